@@ -52,6 +52,7 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
             await CreateTopicAsync(region, topic);
         }
 
+        using var counter = new RecordCounter([.. GatewayPairs.Regions.Select(region => regions.Gateway(region, 0))], topic, Partitions);
         var clients = new List<IWriter>();
         var began = Stopwatch.GetTimestamp();
         try
@@ -88,11 +89,13 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
             do
             {
                 Assert.False(late.IsCancellationRequested, $"{when}: half of the quota is never used:\n{regions.Output}");
-                var (before, since) = await WrittenAsync(topic);
+                var before = await counter.CountAsync(Patience, () => regions.Output);
                 await Task.Delay(TimeSpan.FromSeconds(seconds));
-                var (written, now) = await WrittenAsync(topic);
-                share = (written - before) / Stopwatch.GetElapsedTime(since, now).TotalSeconds / Quota;
-                output.WriteLine($"{store}, {client}, {when}: {share:P1} of the quota");
+                var after = await counter.CountAsync(Patience, () => regions.Output);
+                var written = after.Records * RecordBytes;
+                var measured = Stopwatch.GetElapsedTime(before.At, after.At);
+                share = (after.Records - before.Records) * RecordBytes / measured.TotalSeconds / Quota;
+                output.WriteLine($"{store}, {client}, {when}: {share:P1} of the quota (± {(before.Error + after.Error) / measured:P1})");
 
                 // The quota allows a burst of one second, and each connection may exceed it by one request. The 5 % are for the time while the stores are down.
                 var allowed = Quota * ((Stopwatch.GetElapsedTime(began).TotalSeconds * 1.05) + 3);
@@ -133,38 +136,6 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
         await Wait.UntilClientSeesAsync(
             () => admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions.Select(static p => p.Leader).Where(static leader => leader >= 0).Distinct().Count() == 2,
             () => $"one gateway of {region} leads all partitions of {topic}:\n{regions.Output}");
-    }
-
-    /// <summary>The bytes of all records in a topic, in all regions, and when they were counted.</summary>
-    private async Task<(long Bytes, long At)> WrittenAsync(string topic)
-    {
-        var records = await Task.WhenAll(GatewayPairs.Regions.Select(region => CountAsync(region, topic)));
-        return (records.Sum() * RecordBytes, Stopwatch.GetTimestamp());
-    }
-
-    /// <summary>One request for all partitions: a slow count would be wrong, because the clients go on writing.</summary>
-    private async Task<long> CountAsync(string region, string topic)
-    {
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = regions.Gateway(region, 0) }).Build();
-        TopicPartitionOffsetSpec[] ends = [.. Enumerable.Range(0, Partitions).Select(i => new TopicPartitionOffsetSpec { TopicPartition = new(topic, i), OffsetSpec = OffsetSpec.Latest() })];
-        var records = -1L;
-        await Wait.UntilAsync(
-            async () =>
-            {
-                try
-                {
-                    var found = await admin.ListOffsetsAsync(ends, new() { RequestTimeout = TimeSpan.FromSeconds(30) });
-                    records = found.ResultInfos.Sum(static end => end.TopicPartitionOffsetError.Offset.Value);
-                    return true;
-                }
-                catch (KafkaException)
-                {
-                    return false;
-                }
-            },
-            Patience,
-            () => regions.Output);
-        return records;
     }
 
     /// <summary>An application that tries to write more than its quota allows, until it is disposed.</summary>

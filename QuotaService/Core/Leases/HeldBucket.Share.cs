@@ -5,6 +5,9 @@ namespace QuotaService.Core.Leases;
 /// <summary>What the bucket uses while the store is unreachable.</summary>
 public sealed partial class HeldBucket
 {
+    // Whether the holder has taken tokens from its share since the store's last answer.
+    private volatile bool _usesShare;
+
     /// <summary>
     /// Uses the share in an answer of the quota service, which sends one when the shares from the store have ended. Each answer renews the share, so it ends soon after the
     /// last answer.
@@ -29,6 +32,7 @@ public sealed partial class HeldBucket
         // the next answer, unless the quota service is unreachable.
         var isCurrent = _answeredBusy || now - _unansweredSince >= _times.Patience;
         var rate = isCurrent && IsBusy(now) ? _share * Rate : 0;
+        _usesShare |= rate > 0;
         var savings = rate * Math.Min(_times.Savings.TotalSeconds, _limit.Burst / (2 * Math.Max(1, _limit.Rate)));
 
         // Small limits need room for one request. Otherwise, their clients could do nothing until the store is back.

@@ -194,6 +194,9 @@ public sealed partial class HeldBucket
         var rate = Math.Max(Rate, 0.001);
         var left = Volatile.Read(ref _left) + (rate * Math.Max(0, (now - new Instant(Volatile.Read(ref _leftAt))).TotalSeconds));
 
+        // Tokens at a store that cannot be reached pay for nothing. If they counted, each holder would let its clients run up a debt of one burst.
+        left = _usesShare ? Math.Min(0, left) : left;
+
         // A region that needed little gets more of the limit as soon as its clients wait.
         var soon = Math.Max(rate, Volatile.Read(ref _soon));
         var pace = Volatile.Read(ref _pace) is > 0 and var known ? known * soon / rate : soon;
@@ -315,7 +318,11 @@ public sealed partial class HeldBucket
         Volatile.Write(ref _pace, answer.Pace);
         Volatile.Write(ref _hasAnswer, true);
         _expires = since + (_times.Lease * Safety);
-        _minted = now + (_times.Silence / Safety);
+        _usesShare = false;
+
+        // If the store fails now, the region's rate first pays for what clients took in advance.
+        var debt = TimeSpan.FromSeconds(Math.Clamp(-answer.Left / Math.Max(Rate, 0.001), 0, _times.Fallback.TotalSeconds));
+        _minted = now + (_times.Silence / Safety) + debt;
         _mintEnd = since + (_times.Fallback * Safety);
 
         // If the store has no tokens, ask again when it will have some, not at every tick.

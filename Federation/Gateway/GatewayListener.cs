@@ -14,6 +14,9 @@ namespace Federation.Gateway;
 /// </summary>
 internal sealed class GatewayListener
 {
+    /// <summary>So many clients are accepted at once. More would delay the clients that are connected.</summary>
+    private const int ConnectionBurst = 32;
+
     private readonly GatewayServices _services;
     private readonly FrameServer _server;
     private readonly ConcurrentDictionary<string, Tenant> _tenants = new(StringComparer.Ordinal);
@@ -32,7 +35,15 @@ internal sealed class GatewayListener
         var options = services.Options;
         try
         {
-            _server = FrameServer.Start(new FrameServerOptions { Bind = bind, MaxIdle = options.MaxIdle, Accept = Accept, Tls = signIn?.Tls, Logger = options.Logger });
+            _server = FrameServer.Start(new FrameServerOptions
+            {
+                Bind = bind,
+                MaxIdle = options.MaxIdle,
+                NewConnections = new(options.MaxConnectionRate, ConnectionBurst),
+                Accept = Accept,
+                Tls = signIn?.Tls,
+                Logger = options.Logger,
+            });
         }
         catch (SocketException e)
         {

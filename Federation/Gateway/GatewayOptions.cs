@@ -18,6 +18,9 @@ namespace Federation.Gateway;
 /// </summary>
 public sealed record GatewayOptions
 {
+    /// <summary>The default of <see cref="MaxConnectionRate"/>.</summary>
+    public const int DefaultMaxConnectionRate = 1000;
+
     /// <summary>The region. Clients see it as the rack of the virtual broker.</summary>
     public required RegionId Region { get; init; }
 
@@ -131,6 +134,12 @@ public sealed record GatewayOptions
 
     /// <summary>How long a client's connection may be idle before the gateway closes it; negative: for ever.</summary>
     public TimeSpan MaxIdle { get; init; } = TimeSpan.FromMilliseconds(Limits.ConnectionMaxIdleMs);
+
+    /// <summary>
+    /// Connections that each listener accepts in a second; at least 1. Further clients wait, so that a flood of new connections does not delay the requests on open
+    /// ones (KIP-612).
+    /// </summary>
+    public int MaxConnectionRate { get; init; } = DefaultMaxConnectionRate;
 
     /// <summary>How long the gateway waits for requests in progress when it stops.</summary>
     public TimeSpan Drain { get; init; } = TimeSpan.FromSeconds(5);

@@ -1,15 +1,13 @@
-using System.Collections.Concurrent;
+using Protocol.Transport;
 
 namespace Federation.Gateway;
 
 /// <summary>
-/// Checks record batches that decompress to many bytes, on two threads of their own: an event loop serves many clients, and the thread pool of a small machine begins with one
-/// or two threads. All gateways of the process share them. Each tenant has one batch checked at a time, so that the other tenants' batches soon have their turn. Thread-safe.
+/// Checks record batches that decompress to many bytes on the threads of <see cref="LongWork"/>. Each tenant has one batch checked at a time, so that the other
+/// tenants' batches soon have their turn. Thread-safe.
 /// </summary>
 internal static class LargeBatches
 {
-    private const int Threads = 2;
-
     /// <summary>The most bytes to which all batches of a request may decompress on the thread of an event loop, while its other clients wait.</summary>
     private const int MaxLoopBytes = 1024 * 1024;
 
@@ -18,9 +16,6 @@ internal static class LargeBatches
 
     /// <summary>Data is rarely compressed better. Without this limit, a client could keep an event loop busy with many small requests.</summary>
     private const int UsualExpansion = 32;
-
-    // The threads start with the first large batch, and never end.
-    private static readonly Lazy<BlockingCollection<Task>> Waiting = new(Start);
 
     /// <summary>The most bytes to which a batch may decompress if it is not large. Such a batch is checked at once.</summary>
     /// <param name="batches">How many batches the request has.</param>
@@ -35,32 +30,11 @@ internal static class LargeBatches
         await turn.WaitAsync(closed).ConfigureAwait(false);
         try
         {
-            var task = new Task(check, CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously);
-            Waiting.Value.Add(task, CancellationToken.None);
-            await task.ConfigureAwait(false);
+            await LongWork.RunAsync(check).ConfigureAwait(false);
         }
         finally
         {
             turn.Release();
-        }
-    }
-
-    private static BlockingCollection<Task> Start()
-    {
-        var waiting = new BlockingCollection<Task>();
-        for (var i = 0; i < Threads; i++)
-        {
-            new Thread(Run) { IsBackground = true, Name = $"large-batches-{i}" }.Start();
-        }
-
-        return waiting;
-
-        void Run()
-        {
-            foreach (var task in waiting.GetConsumingEnumerable())
-            {
-                task.RunSynchronously(TaskScheduler.Default);
-            }
         }
     }
 }

@@ -14,10 +14,6 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed class FrameServer : IAsyncDisposable
 {
-    /// <summary>So many overdue connections are closed at one go: closing thousands would delay the others of their loops.</summary>
-    private const int ClosedAtOnce = 64;
-
-    private static readonly TimeSpan ClosingPause = TimeSpan.FromMilliseconds(5);
     private static long _lastConnectionId;
 
     private readonly FrameServerOptions _options;
@@ -28,9 +24,6 @@ public sealed class FrameServer : IAsyncDisposable
     private readonly InnerClients _innerClients = new();
     private readonly Lock _lock = new();
     private readonly HashSet<ServerConnection> _connections = [];
-
-    /// <summary>Connections that the last sweep found and that have not been closed yet. Only for the accepting loop.</summary>
-    private readonly Queue<ServerConnection> _overdue = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isAccepting = true;
     private bool _isStopping;
@@ -43,7 +36,7 @@ public sealed class FrameServer : IAsyncDisposable
         _acceptLoop = _loops.Next();
         var socket = _acceptLoop.Platform.Listen(options.Bind);
         EndPoint = socket.EndPoint;
-        _acceptor = new Acceptor(this, _acceptLoop, socket);
+        _acceptor = new Acceptor(this, _acceptLoop, socket, options.NewConnections);
         _sweep = new LoopTimer(Sweep);
         Handshakes = new HandshakeLog(options.Logger);
     }
@@ -93,28 +86,19 @@ public sealed class FrameServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Closes all connections whose handler meets the condition, which must be fast. Reads nothing more from them, but still answers the requests under way if that
-    /// does not take long. Thread-safe.
+    /// Closes all connections whose handler meets the condition. Reads nothing more from them, but still answers the requests under way if that does not take long.
+    /// Thread-safe.
     /// </summary>
     public void CloseWhere(Func<IConnectionHandler, bool> condition)
     {
-        lock (_lock)
+        foreach (var connection in CopyConnections().Where(c => condition(c.Handler)))
         {
-            foreach (var connection in _connections.Where(c => condition(c.Handler)))
-            {
-                connection.Loop.Post(connection.CloseSoon);
-            }
+            connection.Loop.Post(connection.CloseInTurn);
         }
     }
 
-    /// <summary>Reads something from the handler of each connection, which must be fast. Thread-safe.</summary>
-    public List<T> ReadAll<T>(Func<IConnectionHandler, T> read)
-    {
-        lock (_lock)
-        {
-            return [.. _connections.Select(connection => read(connection.Handler))];
-        }
-    }
+    /// <summary>Reads something from the handler of each connection. Thread-safe.</summary>
+    public List<T> ReadAll<T>(Func<IConnectionHandler, T> read) => [.. CopyConnections().Select(connection => read(connection.Handler))];
 
     /// <summary>Stops without waiting for requests under way.</summary>
     public async ValueTask DisposeAsync() => await StopAsync(TimeSpan.Zero).ConfigureAwait(false);
@@ -150,6 +134,7 @@ public sealed class FrameServer : IAsyncDisposable
         }
 
         loop.Post(() => connection.Open(_options.Tls is { } tls ? TlsSocket.OfServer(socket, tls) : socket));
+        ShortCollections.Note();
     }
 
     internal void OnExhausted() => TransportLog.OutOfDescriptors(_options.Logger, EndPoint);
@@ -214,38 +199,20 @@ public sealed class FrameServer : IAsyncDisposable
     private void Sweep()
     {
         Handshakes.EndInterval();
-        if (_overdue.Count == 0)
+        foreach (var connection in CopyConnections().Where(static c => c.IsOverdue))
         {
-            FindOverdue();
+            connection.Loop.Post(() => connection.Loop.RunInBetween(connection.CloseIfOverdue));
         }
 
-        for (var i = 0; i < ClosedAtOnce && _overdue.TryDequeue(out var connection); i++)
-        {
-            connection.Loop.Post(connection.CloseIfOverdue);
-        }
-
-        if (_overdue.Count > 0)
-        {
-            _acceptLoop.Timers.Schedule(_sweep, ClosingPause);
-        }
-        else
-        {
-            ScheduleSweep();
-        }
+        ScheduleSweep();
     }
 
-    private void FindOverdue()
+    /// <summary>Loops need the lock when connections come and go, so it is held for a copy only.</summary>
+    private ServerConnection[] CopyConnections()
     {
-        // Connections come and go under the lock, so it is held for a copy only.
-        ServerConnection[] connections;
         lock (_lock)
         {
-            connections = [.. _connections];
-        }
-
-        foreach (var connection in connections.Where(static c => c.IsOverdue))
-        {
-            _overdue.Enqueue(connection);
+            return [.. _connections];
         }
     }
 

@@ -32,6 +32,9 @@ public sealed record FrameServerOptions
     /// </summary>
     public Func<int>? PresentMaxConnections { get; init; }
 
+    /// <summary>The pace at which connections are accepted; null: as they come. Meanwhile, further clients wait in the kernel's backlog.</summary>
+    public Pace? NewConnections { get; init; }
+
     /// <summary>
     /// How long a connection may be idle, because its client may have disappeared with its machine. The server closes it after this time or up to an eighth
     /// later, unless the handler still has a request. Negative: never.

@@ -24,6 +24,17 @@ public interface IConnectionHandler
     /// <param name="closed">Cancelled when the connection is gone, on the loop's thread.</param>
     ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed);
 
+    /// <summary>
+    /// The pace at which requests of this kind begin; null: at once. While a request waits for its turn, the server reads nothing more from this client.
+    /// </summary>
+    Pace? PaceOf(ApiKey key) => null;
+
+    /// <summary>
+    /// Whether the last call of <see cref="HandleAsync"/> has left work to another thread that must happen in arrival order. Later requests then wait for its answer.
+    /// The server reads this property after every request.
+    /// </summary>
+    bool IsLastRequestUnfinished => false;
+
     /// <summary>Called once on servers with TLS, after the handshake and before the first request.</summary>
     /// <param name="client">The client's certificate, checked against the server's options; null if the client has none.</param>
     void OnEncrypted(X509Certificate2? client)

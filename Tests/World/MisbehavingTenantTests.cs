@@ -30,17 +30,18 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         // With this rule, gateways decompress the tenant's batches.
         await region.FedAsync("policy", "set", "bad", "max-record=2MB");
         await using var client = new LatencyClient(good, "t");
-        await client.MeasureAsync(Task.Delay(TimeSpan.FromSeconds(2)));
 
-        // The misbehaving clients would run on other machines. Here, they must not take the processors from the gateways and the client that measures.
-        if (!Priority.Raise([.. region.ProcessIds, region.BrokerProcessId, client.Id]))
+        // Processes that have just started compile code and create the topic for offsets when they first need them. In production, they did that long before.
+        await using (var usual = new Overload(bad, region.TlsPort, new(Connections: 200, Names: 2000, MegabytesPerBatch: 1, Frames: 0)))
         {
-            output.WriteLine("The system does not allow higher priorities, so the times include waiting for processors that the misbehaving clients use.");
+            await client.MeasureAsync(usual.Attempts.WaitAsync(Limit));
         }
 
+        // The misbehaving clients would run on other machines. In the longer run, which has the process for itself, they take no processor from the others.
+        using var priority = Environment.GetEnvironmentVariable("CONNECTIONS") is null ? null : new IdlePriority();
         var alone = await client.MeasureAsync(Task.Delay(Measured));
         RecordTimes beside;
-        await using (var overload = new Overload(bad, region.TlsPort, _connections))
+        await using (var overload = new Overload(bad, region.TlsPort, new(_connections)))
         {
             beside = await client.MeasureAsync(Task.WhenAll(overload.Attempts, Task.Delay(Measured)).WaitAsync(Limit));
             (await overload.ResultsAsync()).ForEach(output.WriteLine);

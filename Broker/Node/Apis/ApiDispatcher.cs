@@ -16,6 +16,9 @@ public sealed partial class ApiDispatcher(ApiTable apis, ConnectionState connect
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
+    /// <inheritdoc />
+    public bool IsLastRequestUnfinished { get; private set; }
+
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {
         RequestHeader header;
@@ -49,14 +52,16 @@ public sealed partial class ApiDispatcher(ApiTable apis, ConnectionState connect
         ValueTask<Answer> pending;
         try
         {
-            pending = api.HandleAsync(new RequestContext
+            var context = new RequestContext
             {
                 Header = header,
                 Frame = frame,
                 Body = frame.Bytes[bodyAt..],
                 Connection = connection,
                 Closed = closed,
-            });
+            };
+            pending = api.HandleAsync(context);
+            IsLastRequestUnfinished = context.IsUnfinished;
         }
         catch (Exception e)
         {

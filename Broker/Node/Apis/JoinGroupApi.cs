@@ -28,6 +28,9 @@ internal sealed class JoinGroupApi(GroupCoordinator coordinator) : Api<JoinGroup
             protocols[i] = new MemberProtocol(request.Protocols[i].Name, request.Protocols[i].Metadata.ToArray());
         }
 
+        // Thousands of members may wait for the end of a rebalance, and need not keep their frames for so long.
+        context.Frame.Dispose();
+
         // The client id is only displayed, so one that is too long is shortened, and the member is not refused. The host begins with a slash, as
         // Java writes an address without a host name, because tools display it as it is stored.
         var number = coordinator.NextRequest();

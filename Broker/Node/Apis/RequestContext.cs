@@ -33,6 +33,9 @@ public sealed class RequestContext
     /// <summary>Set by an API to have the connection not read for this long after the answer (KIP-219).</summary>
     public TimeSpan Mute { get; set; }
 
+    /// <summary>Set by an API before its handler returns, if the request takes effect only later. Later requests of the connection then wait for its answer.</summary>
+    public bool IsUnfinished { get; set; }
+
     /// <summary>Only ApiVersions sets this, because it refuses unknown versions with a response of version 0.</summary>
     public short? AnswerVersion { get; set; }
 }

@@ -25,6 +25,7 @@ internal sealed partial class GroupShard : WheelTimer, ICommitWaiter, IThreadPoo
     private readonly Outbox<GroupEffect> _outbox = new();
     private readonly GroupSettings _settings;
     private readonly GroupBatchWriter _writer;
+    private readonly PacedReplies _replies;
     private readonly TimingWheel _wheel;
     private readonly IGroupLog _log;
     private readonly Clock _clock;
@@ -58,6 +59,7 @@ internal sealed partial class GroupShard : WheelTimer, ICommitWaiter, IThreadPoo
         _expiryClock = expiryClock;
         _logger = logger;
         _writer = new GroupBatchWriter(log, this);
+        _replies = new PacedReplies(clock.Provider);
     }
 
     /// <summary>The error for all requests: COORDINATOR_LOAD_IN_PROGRESS, or the reason why the shard has stopped. None while it serves.</summary>
@@ -248,11 +250,12 @@ internal sealed partial class GroupShard : WheelTimer, ICommitWaiter, IThreadPoo
                 case GroupEffect.Answer answer:
                     var isWaiting = _waiters.Remove(answer.Request, out var waiter);
                     Ensure.That(isWaiting, "a request is answered once");
-                    waiter!.Complete(answer.Reply);
+                    _replies.Send(waiter!, answer.Reply);
                     break;
             }
         }
 
+        _replies.EndStep();
         _outbox.Clear();
     }
 
@@ -277,6 +280,7 @@ internal sealed partial class GroupShard : WheelTimer, ICommitWaiter, IThreadPoo
         _wheel.Cancel(this);
         _writer.Dispose();
         _outbox.Clear();
+        _replies.EndStep();
         var reply = new GroupReply.Plain(error);
         foreach (var waiter in _waiters.Values)
         {

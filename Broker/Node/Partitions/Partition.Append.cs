@@ -2,6 +2,7 @@ using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
+using Kernel;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -33,7 +34,11 @@ public sealed partial class Partition
     /// If true, a batch counts as committed when the ISR has it, and the ISR must have min.insync.replicas members. If false, the waiter is called once this
     /// broker has the batch on disk.
     /// </param>
-    public AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter = null, int tag = 0, bool acksAll = true)
+    public AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter = null, int tag = 0, bool acksAll = true) =>
+        Append(records, produceVersion, waiter, tag, acksAll, Limits.MaxDecompressedBatchBytes);
+
+    /// <summary>The same, but a batch that decompresses to more than the given bytes is refused with MESSAGE_TOO_LARGE.</summary>
+    internal AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes)
     {
         if (Topic.Mirror is { } mirror)
         {
@@ -47,7 +52,7 @@ public sealed partial class Partition
 
         var settings = Topic.Settings;
         var nowMs = _services.WallMs;
-        var rules = settings.RulesFor(nowMs, produceVersion);
+        var rules = settings.RulesFor(nowMs, produceVersion) with { MaxDecompressedBytes = maxDecompressedBytes };
         var verdict = BatchCheck.Validate(records.Span, rules);
         if (!verdict.IsAccepted)
         {

@@ -18,12 +18,19 @@ namespace Broker.Node.Producing;
 /// broker's disk. acks=0 waits as acks=1 does although it gets no response, because later requests of the connection wait for it. In flush mode os, an appended
 /// batch counts as on disk. If the topic has rpo.max, a response may also wait for other regions, except with acks=0. One pooled object per request, without a task or
 /// timer for each partition.
+/// <para>A batch that decompresses to many bytes is checked on another thread, together with those after it. Later requests of the connection then wait for the response.</para>
 /// </summary>
 internal sealed class ProduceOperation(
     PartitionTable partitions, TimingWheel wheel, FindBroker findBroker, RequestPool<ProduceOperation> pool) : AnswerSource, ICommitWaiter
 {
     private const short AcksAll = -1;
     private const short AcksNone = 0;
+
+    // What batches may decompress to on the thread of an event loop, while its other clients wait: one batch, and all of a request. Data is rarely compressed better
+    // than the usual expansion, so a batch may always reach that.
+    private const int MaxLoopBatchBytes = 1024 * 1024;
+    private const int MaxLoopRequestBytes = 4 * 1024 * 1024;
+    private const long UsualExpansion = 32;
 
     private readonly ProduceRequestParts _request = new();
     private readonly LeaderHints _leaders = new(partitions.Options.NodeId, findBroker);
@@ -44,6 +51,7 @@ internal sealed class ProduceOperation(
         _decided = 0;
         _awaitsRegions = false;
         _commitsLeft = 1;
+        int? firstLarge = null;
         try
         {
             _request.Read(context.Body, _version);
@@ -53,7 +61,7 @@ internal sealed class ProduceOperation(
                 return AnswerNow(_request.Acks == AcksNone ? Answer.Close : Answer.None);
             }
 
-            AppendAll();
+            firstLarge = AppendAll();
         }
         catch
         {
@@ -67,12 +75,14 @@ internal sealed class ProduceOperation(
         }
         finally
         {
-            // The batches are in the log now, so the request's frame is no longer needed.
-            context.Frame.Dispose();
+            // Once the batches are in the log, the request's frame is no longer needed.
+            if (firstLarge is null)
+            {
+                context.Frame.Dispose();
+            }
         }
 
-        // With acks=0, closing the connection is the only way to tell the client of an error.
-        return _request.Acks == AcksNone && Exists(static (in part) => part.Error != ErrorCode.None) ? AnswerNow(Answer.Close) : AnswerWhenCommitted();
+        return firstLarge is { } first ? AppendLargeAsync(context, first) : AnswerAppended();
     }
 
     /// <inheritdoc/>
@@ -137,6 +147,21 @@ internal sealed class ProduceOperation(
         _leaders.Clear();
         pool.Return(this);
     }
+
+    private async ValueTask<Answer> AppendLargeAsync(RequestContext context, int first)
+    {
+        context.IsUnfinished = true;
+        using (context.Frame)
+        {
+            await LongWork.RunAsync(() => AppendFrom(first, isOnLoop: false)).ConfigureAwait(false);
+        }
+
+        return await AnswerAppended().ConfigureAwait(false);
+    }
+
+    /// <summary>With acks=0, closing the connection is the only way to tell the client of an error.</summary>
+    private ValueTask<Answer> AnswerAppended() =>
+        _request.Acks == AcksNone && Exists(static (in part) => part.Error != ErrorCode.None) ? AnswerNow(Answer.Close) : AnswerWhenCommitted();
 
     private ValueTask<Answer> AnswerNow(Answer answer)
     {
@@ -209,7 +234,8 @@ internal sealed class ProduceOperation(
         return new Answer(ProduceAnswer.Write(_request, _version, _correlationId, _leaders, (int)pause.TotalMilliseconds), Mute: pause);
     }
 
-    private void AppendAll()
+    /// <summary>Returns the first part that is too large for the event loop; null if all parts are done.</summary>
+    private int? AppendAll()
     {
         if (_request.TransactionalId is null && Exists(static (in part) => IsTransactional(part.Records.Span)))
         {
@@ -218,12 +244,17 @@ internal sealed class ProduceOperation(
                 part.Error = ErrorCode.TransactionalIdAuthorizationFailed;
             }
 
-            return;
+            return null;
         }
 
+        return AppendFrom(0, isOnLoop: true);
+    }
+
+    private int? AppendFrom(int first, bool isOnLoop)
+    {
         var topicAt = -1;
         Topic? topic = null;
-        for (var i = 0; i < _request.PartCount; i++)
+        for (var i = first; i < _request.PartCount; i++)
         {
             ref var part = ref _request.Part(i);
             if (part.TopicAt != topicAt)
@@ -236,14 +267,17 @@ internal sealed class ProduceOperation(
             {
                 part.Error = refusal;
             }
-            else
+            else if (!TryAppend(ref part, i, topic!.Find(part.Index)!, isOnLoop))
             {
-                Append(ref part, i, topic!.Find(part.Index)!);
+                return i;
             }
         }
+
+        return null;
     }
 
-    private void Append(ref ProducePart part, int tag, Partition partition)
+    /// <summary>Appends or refuses a batch. Returns false if it does neither, because the batch is too large for the event loop.</summary>
+    private bool TryAppend(ref ProducePart part, int tag, Partition partition, bool isOnLoop)
     {
         part.Found = partition;
         part.Regions = _request.Acks == AcksNone ? null : partition.OtherRegionsOrNull();
@@ -251,7 +285,7 @@ internal sealed class ProduceOperation(
         {
             part.Error = ErrorCode.NotEnoughReplicas;
             part.ErrorMessage = why;
-            return;
+            return true;
         }
 
         part.IsWaiting = true;
@@ -259,7 +293,8 @@ internal sealed class ProduceOperation(
         var waits = part.Regions is null ? 1 : 2;
         Interlocked.Add(ref _commitsLeft, waits);
         Hold();
-        var outcome = partition.Append(part.Records, _version, this, tag, acksAll: _request.Acks == AcksAll);
+        var maxBytes = isOnLoop ? MaxLoopBytesOf(part) : Limits.MaxDecompressedBatchBytes;
+        var outcome = partition.Append(part.Records, _version, this, tag, acksAll: _request.Acks == AcksAll, maxBytes);
         if (outcome.Error == ErrorCode.None)
         {
             part.BaseOffset = outcome.BaseOffset;
@@ -272,7 +307,7 @@ internal sealed class ProduceOperation(
                 _awaitsRegions |= Volatile.Read(ref part.IsMissingElsewhere);
             }
 
-            return;
+            return true;
         }
 
         // A producer whose batch was not stored does not pause for other regions: it may have to find the new leader.
@@ -280,12 +315,21 @@ internal sealed class ProduceOperation(
         part.IsWaiting = part.IsMissingElsewhere = false;
         Interlocked.Add(ref _commitsLeft, -waits);
         Release();
+        if (isOnLoop && outcome.Error == ErrorCode.MessageTooLarge)
+        {
+            return false;
+        }
+
         var form = RefusalForm.Of(outcome.Error, part.Records.Span, outcome.RecordErrors is { Count: > 0 });
         part.Error = outcome.Error;
         part.LogStartOffset = form.HasLogStartOffset ? partition.LogStartOffset : -1;
         part.ErrorMessage = form.HasMessage ? outcome.ErrorMessage : null;
         part.RecordErrors = outcome.RecordErrors;
+        return true;
     }
+
+    private int MaxLoopBytesOf(in ProducePart part) =>
+        (int)Math.Min(MaxLoopBatchBytes, Math.Max(MaxLoopRequestBytes / _request.PartCount, UsualExpansion * part.Records.Length));
 
     /// <summary>What is refused without a look at the batch, in Kafka's order.</summary>
     private ErrorCode RefusalOf(in ProducePart part, Topic? topic)

@@ -52,7 +52,11 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         r.ToCluster(request, protocolType: protocolType);
         var key = CoordinatorKey(request);
         var broker = key is null ? r.Connection.AnyBroker() : Coordinator(r, IsTransaction, key);
-        using var reply = broker is null ? null : await r.AskAsync<TResponse>(broker, request).ConfigureAwait(false);
+        var asked = broker is null ? default : r.AskAsync<TResponse>(broker, request);
+
+        // Thousands of members may wait for the end of a rebalance. Their requests are in the queue to the broker, so their frames can be used again.
+        r.ReleaseFrame();
+        using var reply = await asked.ConfigureAwait(false);
         if (reply is null && key is null)
         {
             return Answer.Close;

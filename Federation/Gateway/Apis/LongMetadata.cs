@@ -10,7 +10,13 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal static class LongMetadata
 {
-    /// <summary>Serves the request. Throws what <see cref="IGatewayApi.HandleAsync"/> throws, and <see cref="OperationCanceledException"/> if the client closes the connection before its turn.</summary>
+    /// <summary>So many parts of a request are served without a pause. Clients rarely name more topics.</summary>
+    private const int PartsAtOnce = 10;
+
+    /// <summary>The pause before each further part. A part takes a few milliseconds, so the gateway and the broker have most of the time for other clients.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
+
+    /// <summary>Serves the request. Throws what <see cref="IGatewayApi.HandleAsync"/> throws, and <see cref="OperationCanceledException"/> if the client closes the connection while it waits.</summary>
     public static async ValueTask<Answer> ServeAsync(IGatewayApi api, GatewayRequest whole)
     {
         // The broker first answers the client's earlier requests, and a fetch may wait long for records. Other clients must not wait for that, too.
@@ -23,8 +29,13 @@ internal static class LongMetadata
         try
         {
             using var parts = new MetadataParts(whole.Version);
-            foreach (var body in MetadataParts.Split(whole.Body, whole.Version))
+            foreach (var (index, body) in MetadataParts.Split(whole.Body, whole.Version).Index())
             {
+                if (index >= PartsAtOnce)
+                {
+                    await Task.Delay(Pause, whole.Closed).ConfigureAwait(false);
+                }
+
                 using var part = whole.PartOf(body, parts);
                 if (await api.HandleAsync(part).ConfigureAwait(false) is { CloseAfter: true } close)
                 {

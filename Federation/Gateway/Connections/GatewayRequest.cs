@@ -427,9 +427,9 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
             return null;
         }
 
-        if (asked.Key == ApiKey.Metadata && received.Bytes.Length >= TenantConnection.LargeBytes)
+        if (asked.Key is not (ApiKey.Fetch or ApiKey.Produce) && received.Bytes.Length >= TenantConnection.LargeBytes)
         {
-            // The answer may have all topics of the cluster, and other clients would wait for the thread of the event loop.
+            // The answer may have all topics of the cluster or all members of a group, and other clients would wait for the thread of the event loop.
             await Task.Yield();
         }
 

@@ -44,6 +44,9 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     /// <inheritdoc />
     public FrameMemory? Memory => _inner?.Memory;
 
+    /// <inheritdoc />
+    public Pace? PaceOf(ApiKey key) => _inner?.PaceOf(key);
+
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {
         if (_hasFailed)

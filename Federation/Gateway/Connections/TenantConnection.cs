@@ -151,6 +151,9 @@ internal sealed class TenantConnection(
         return ServeAsync(api, header, frame, body, closed);
     }
 
+    /// <inheritdoc />
+    public Pace? PaceOf(ApiKey key) => key is ApiKey.JoinGroup or ApiKey.SyncGroup ? tenant.Rebalances : null;
+
     public void OnRefused() => Metrics.BadRequest();
 
     public void OnClosed()

@@ -67,6 +67,7 @@ internal sealed class GatewayPart : IRegionPart
                 : context.AddressesOf(other) is { } there ? (other == region ? null : there.Schemas) ?? there.Registry
                 : null,
             SecureConnections = context.Federation.SecureConnections,
+            MaxConnectionRate = role.MaxConnectionRate,
             Quotas = leases,
             Logger = context.Logger("gateway"),
             AccessLogger = context.Logger("access"),

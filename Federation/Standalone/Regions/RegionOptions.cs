@@ -151,6 +151,9 @@ public sealed record GatewayRole
     /// <summary>How clients sign in with tokens of an identity provider; null: they cannot.</summary>
     public TokenOptions? Tokens { get; init; }
 
+    /// <summary>See <see cref="GatewayOptions.MaxConnectionRate"/>.</summary>
+    public int MaxConnectionRate { get; init; } = GatewayOptions.DefaultMaxConnectionRate;
+
     /// <summary>After this time, clients have to sign in again on the same connection (KIP-368); zero: never.</summary>
     public TimeSpan MaxSession { get; init; }
 }

@@ -265,6 +265,7 @@ internal sealed class RegionFile
             Listeners = listeners,
             Tokens = TokenReader.Read(gateway.Section("oauth"), listeners),
             MaxSession = TimeSpan.FromSeconds(gateway.Number("max-session-seconds", 0, 0, int.MaxValue)),
+            MaxConnectionRate = gateway.Number("max-connection-rate", Gateway.GatewayOptions.DefaultMaxConnectionRate, 1, int.MaxValue),
         };
     }
 

@@ -1,10 +1,12 @@
+using System.Diagnostics;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
 namespace Protocol.Transport.Connections;
 
 /// <summary>An open port on a loop: takes connections as they come and hands them to its server.</summary>
-internal sealed class Acceptor(FrameServer server, EventLoop loop, ListenSocket socket) : IReadySink
+/// <param name="pace">See <see cref="FrameServerOptions.NewConnections"/>.</param>
+internal sealed class Acceptor(FrameServer server, EventLoop loop, ListenSocket socket, Pace? pace) : IReadySink
 {
     /// <summary>How many clients are accepted before others get their turn, so that a rush of new clients does not delay those that are connected.</summary>
     private const int MaxAtOnce = 64;
@@ -29,13 +31,18 @@ internal sealed class Acceptor(FrameServer server, EventLoop loop, ListenSocket 
             {
                 case AcceptResult.Accepted:
                     server.Admit(accepted!, remote);
+                    if (pace?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
+                    {
+                        Pause(wait);
+                        return;
+                    }
+
                     break;
                 case AcceptResult.Nobody:
                     return;
                 case AcceptResult.Exhausted:
                     server.OnExhausted();
-                    loop.Poller.Change(socket, Interest.None);
-                    loop.Timers.Schedule(new LoopTimer(Resume), ExhaustedPause);
+                    Pause(ExhaustedPause);
                     return;
             }
         }
@@ -47,6 +54,12 @@ internal sealed class Acceptor(FrameServer server, EventLoop loop, ListenSocket 
         _isClosed = true;
         loop.Poller.Remove(socket);
         socket.Close();
+    }
+
+    private void Pause(TimeSpan time)
+    {
+        loop.Poller.Change(socket, Interest.None);
+        loop.Timers.Schedule(new LoopTimer(Resume), time);
     }
 
     private void Resume()

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
@@ -17,6 +18,9 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     /// cluster handles one while the other arrives. Less would cost more turns for the same bytes.
     /// </summary>
     private const int MinReadBytes = 64 * 1024;
+
+    /// <summary>After this time, other connections get their turn. Reading takes that long if the kernel first has to find memory for a large frame.</summary>
+    private static readonly TimeSpan ReadBudget = TimeSpan.FromMilliseconds(1);
 
     private readonly SendQueue _sendQueue = new();
     private StreamSocket? _socket;
@@ -210,10 +214,11 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     private void Read()
     {
         var budget = ReadBudgetBytes;
+        var began = Stopwatch.GetTimestamp();
         var isDrained = false;
         while (!isDrained && budget > 0 && CanRead && !receiver.HasRest)
         {
-            if (budget <= ReadBudgetBytes - MinReadBytes && loop.HasOthersDue(this))
+            if (budget <= ReadBudgetBytes - MinReadBytes && (loop.HasOthersDue(this) || Stopwatch.GetElapsedTime(began) >= ReadBudget))
             {
                 // The poller reports again what the kernel still has, and Run asks for a turn if the socket itself holds bytes.
                 return;

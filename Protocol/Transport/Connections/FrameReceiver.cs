@@ -32,6 +32,9 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
     /// </summary>
     private const int GrowWholeBytes = 1024 * 1024;
 
+    /// <summary>The most bytes of a frame that one call receives. If the frame's memory has not been used before, even these can take more than a millisecond.</summary>
+    private const int MaxReceiveBytes = 256 * 1024;
+
     private byte[]? _frame;
     private int _frameLength;
     private int _filled;
@@ -75,7 +78,7 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
                 frame = Grow(frame);
             }
 
-            first = frame.AsSpan(_filled, Math.Min(frame.Length, _frameLength) - _filled);
+            first = frame.AsSpan(_filled, Math.Min(Math.Min(frame.Length, _frameLength) - _filled, MaxReceiveBytes));
             second = _filled + first.Length == _frameLength ? second : default;
         }
 

@@ -34,7 +34,7 @@ internal sealed class ResponseSlot : Outgoing
     public ApiKey Key { get; private set; }
 
     /// <summary>How the request may run alongside others of the connection.</summary>
-    public RequestCourse Course { get; private set; }
+    public RequestCourse Course { get; set; }
 
     /// <summary>How long the request waited before it was handled, in ticks of the Stopwatch class.</summary>
     public long QueueTicks { get; set; }

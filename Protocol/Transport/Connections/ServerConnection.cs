@@ -25,7 +25,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     private readonly long _sinceMs = Environment.TickCount64;
     private RequestOrder _order;
 
-    /// <summary>The next request, if it must wait for earlier ones.</summary>
+    /// <summary>The next request, if it must wait for earlier ones, or for its turn (<see cref="IConnectionHandler.PaceOf"/>).</summary>
     private ReceivedFrame? _next;
     private ApiKey _nextKey;
     private long _nextSince;
@@ -94,6 +94,13 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
     }
 
+    /// <summary>Like <see cref="CloseSoon"/>, for one of thousands of connections. Reading stops at once, but closing takes time, so it waits for its turn.</summary>
+    public void CloseInTurn()
+    {
+        _isEnding = true;
+        Loop.RunInBetween(CloseSoon);
+    }
+
     /// <summary>Closes the connection if it is still overdue and its handler has no request of it. On the loop's thread.</summary>
     public void CloseIfOverdue()
     {
@@ -131,6 +138,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         _underWayBytes -= slot.RequestBytes;
         _unsentBytes -= slot.AnswerBytes;
         _hasSaidGoodbye |= slot.CloseAfter;
+        NoteIfRebalance(slot.Key);
         _handler.OnAnswerSent(slot.Key, slot.QueueTicks, Stopwatch.GetTimestamp() - slot.AnsweredAt);
         if (slot.Mute > TimeSpan.Zero)
         {
@@ -150,7 +158,13 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
 
         var key = RequestOrder.KeyOf(frame.Bytes.Span);
-        if (_order.Allows(RequestOrder.CourseOf(key)))
+        if (_handler.PaceOf(key)?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
+        {
+            _mutes++;
+            Loop.Timers.Schedule(new LoopTimer(Unmute), wait);
+        }
+
+        if (_mutes == 0 && _order.Allows(RequestOrder.CourseOf(key)))
         {
             Begin(frame, key, queueTicks: 0);
         }
@@ -235,6 +249,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
 
         _last = slot;
+        NoteIfRebalance(key);
         try
         {
             var isAnswered = slot.Follow(_handler.HandleAsync(frame, _closed.Token));
@@ -242,6 +257,11 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
             if (isAnswered)
             {
                 Prepare(slot, null);
+            }
+            else if (_handler.IsLastRequestUnfinished)
+            {
+                _order.End(slot.Course);
+                _order.Begin(slot.Course = RequestCourse.Alone);
             }
         }
         catch (Exception e)
@@ -305,6 +325,14 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         Guarded(_closed.Cancel);
         Guarded(_handler.OnClosed);
         server.Forget(this);
+    }
+
+    private static void NoteIfRebalance(ApiKey key)
+    {
+        if (key is ApiKey.JoinGroup or ApiKey.SyncGroup)
+        {
+            ShortCollections.Note();
+        }
     }
 
     private void Guarded(Action cleanUp)

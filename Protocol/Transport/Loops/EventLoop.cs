@@ -20,6 +20,7 @@ internal sealed class EventLoop
     private readonly Thread _thread;
     private readonly List<FrameConnection> _due = [];
     private readonly List<FrameConnection> _turning = [];
+    private readonly Queue<Action> _inBetween = new();
     private LoopWork? _postedHead;
     private LoopWork? _postedTail;
     private bool _waiting;
@@ -98,6 +99,9 @@ internal sealed class EventLoop
         }
     }
 
+    /// <summary>Does work that comes in thousands, such as closing connections. The loop checks all sockets after each piece. The loop's thread only.</summary>
+    public void RunInBetween(Action work) => _inBetween.Enqueue(work);
+
     /// <summary>Whether connections other than this one, which has its turn, wait for theirs. The loop's thread only.</summary>
     public bool HasOthersDue(FrameConnection connection) => _due.Count > (connection.IsDue ? 1 : 0);
 
@@ -120,6 +124,10 @@ internal sealed class EventLoop
             RunPosted();
             Timers.FireDue();
             TakeTurns();
+            if (_inBetween.TryDequeue(out var work))
+            {
+                work();
+            }
         }
 
         _poller.Dispose();
@@ -135,7 +143,7 @@ internal sealed class EventLoop
 
     private int SleepMs()
     {
-        if (_due.Count > 0)
+        if (_due.Count > 0 || _inBetween.Count > 0)
         {
             return 0;
         }

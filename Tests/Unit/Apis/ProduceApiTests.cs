@@ -40,6 +40,21 @@ public class ProduceApiTests
         }
     }
 
+    [Fact]
+    public async Task Each_batch_is_stored_once_if_one_of_them_is_too_large_for_the_event_loop()
+    {
+        await using var node = new DataNode();
+        var topic = node.Topic("t", 4);
+        var large = DataNode.Batch(2, valueBytes: 4_000_000, compression: CompressionType.Zstd);
+        var tooLarge = DataNode.Batch(valueBytes: 2_000_000);
+
+        var answer = await node.AskAsync(DataNode.Produce(topic, acks: -1, (0, DataNode.Batch()), (1, large), (2, tooLarge), (3, DataNode.Batch(3))));
+
+        var errors = answer.Responses[0].PartitionResponses.Select(static partition => (ErrorCode)partition.ErrorCode);
+        Assert.Equal([ErrorCode.None, ErrorCode.None, ErrorCode.MessageTooLarge, ErrorCode.None], errors);
+        Assert.Equal([1, 2, 0, 3], Enumerable.Range(0, 4).Select(i => topic.Find(i)!.HighWatermark));
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(-1)]

@@ -8,6 +8,8 @@ using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using Tests.Unit.Apis;
 using Tests.Unit.Partitions;
 
 namespace Tests.Unit.Node;
@@ -110,6 +112,23 @@ public sealed class PipeliningTests : IAsyncLifetime
             Assert.Equal(0, await PartitionsAsync(client, name));
             Assert.Equal(0, (await deleted).Responses[0].ErrorCode);
         }
+    }
+
+    /// <summary>The broker checks the large batches on another thread.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_small_batch_does_not_overtake_one_that_decompresses_to_many_bytes(bool isGateway)
+    {
+        await using var client = await ConnectAsync(isGateway);
+        (await CreateAsync(client, "t")).Dispose();
+        var large = DataNode.Batch(valueBytes: 8_000_000, compression: CompressionType.Zstd);
+        var produced = Enumerable.Range(0, Rounds).Select(i => Ask<ProduceRequest, ProduceResponse>(
+            client,
+            new() { Acks = -1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = new(i % 2 == 0 ? large : PartitionWorld.Batch()) }] }] },
+            12));
+        var answers = await Task.WhenAll(produced);
+        Assert.Equal(Enumerable.Range(0, Rounds), answers.Select(static answer => (int)answer.Responses[0].PartitionResponses[0].BaseOffset));
     }
 
     private Task<FrameClient> ConnectAsync(bool isGateway) =>

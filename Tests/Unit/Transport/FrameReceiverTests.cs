@@ -12,16 +12,15 @@ public class FrameReceiverTests
         var scratch = new byte[64 * 1024];
         var receiver = new FrameReceiver(Length, trustedBytes: scratch.Length) { Memory = new FrameMemory(Length) };
         var socket = new EndlessSocket(Frames.Bytes(1, Length - sizeof(int)));
-        var reads = 0;
+        var before = GC.GetAllocatedBytesForCurrentThread();
         ReceivedFrame? frame;
         while (!receiver.TryNext(out frame))
         {
             receiver.Receive(socket, scratch, out _);
-            reads++;
         }
 
-        // Each read fills the memory that the frame has: 64 KB in two reads, then 1 MB, then everything.
-        Assert.Equal(4, reads);
+        // The frame gets 64 KB, then 1 MB, and then its full length, without a step of 16 MB.
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, Length, Length + 2_000_000);
         Frames.Check(frame!.Bytes.Span, 1, Length - sizeof(int));
         frame.Dispose();
         receiver.Drop();

@@ -30,6 +30,11 @@ internal sealed class FunctionHandler(Func<ReceivedFrame, CancellationToken, Val
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed) => handle(frame, closed);
 
+    /// <summary>The pace of all its requests; null: none.</summary>
+    public Pace? Requests { get; init; }
+
+    public Pace? PaceOf(ApiKey key) => Requests;
+
     public void OnAnswerSent(ApiKey key, long queueTicks, long sendTicks) => Sent.Enqueue((key, queueTicks));
 
     public void OnClosed() => Assert.True(_closed.TrySetResult(), "closed twice");
@@ -62,7 +67,9 @@ internal sealed class TestServer : IAsyncDisposable
         int threads = 2,
         int? maxFrameBytes = null,
         int? maxConnections = null,
-        TimeSpan? maxIdle = null)
+        TimeSpan? maxIdle = null,
+        Pace? newConnections = null,
+        Func<Pace?>? paceOfConnection = null)
     {
         Loops = new EventLoops(threads, kind == Kind.Native ? SocketPlatform.Native : new PortableSockets());
         var options = new FrameServerOptions
@@ -70,10 +77,11 @@ internal sealed class TestServer : IAsyncDisposable
             Bind = new IPEndPoint(IPAddress.Loopback, 0),
             Accept = _ =>
             {
-                var handler = new FunctionHandler(handle);
+                var handler = new FunctionHandler(handle) { Requests = paceOfConnection?.Invoke() };
                 _handlers.Enqueue(handler);
                 return handler;
             },
+            NewConnections = newConnections,
             Logger = Log,
             Loops = Loops,
         };

@@ -28,9 +28,6 @@ internal sealed class LatencyClient : IAsyncDisposable
         _errors = _process.StandardError.ReadToEndAsync();
     }
 
-    /// <summary>The id of its process.</summary>
-    public int Id => _process.Id;
-
     /// <summary>Waits for a task, and then for the acknowledgements. Returns the times of all records since the previous call. Throws if a record has failed.</summary>
     public async Task<RecordTimes> MeasureAsync(Task until)
     {

@@ -15,20 +15,18 @@ namespace Tests.World.Harness;
 internal sealed class Overload : IAsyncDisposable
 {
     private const int LargestFrame = 100 * 1024 * 1024;
-    private const int Frames = 20;
-    private const int Names = 100_000;
     private const int Requests = 10;
 
     // Many systems allow a process 20,000 open files, or fewer. So each connection joins the group for several members.
     private const int MembersPerConnection = 20;
 
-    // A batch of these records has 100 MB before compression, and a few kilobytes after it. Gateways decompress up to 128 MB.
+    // A batch of such records has only a few kilobytes after compression. Gateways decompress up to 128 MB.
     private const int Batches = 5;
-    private const int RecordsPerBatch = 100;
     private const int MaxBatchBytes = 110_000_000;
     private static readonly byte[] Zeros = new byte[1_000_000];
 
     private readonly ClientConfig _tenant;
+    private readonly Size _size;
     private readonly StopAtEnd _end = new(TestContext.Current.CancellationToken);
     private readonly ConcurrentQueue<TcpClient> _sockets = [];
     private readonly List<FrameClient> _members = [];
@@ -39,10 +37,11 @@ internal sealed class Overload : IAsyncDisposable
 
     /// <param name="tenant">The configuration of the tenant's clients. The tenant has the topic "t".</param>
     /// <param name="tlsPort">The port of the same gateway for clients with TLS.</param>
-    /// <param name="connections">How many idle connections the tenant opens, and how many members its group gets.</param>
-    public Overload(ClientConfig tenant, int tlsPort, int connections)
+    public Overload(ClientConfig tenant, int tlsPort, Size size)
     {
         _tenant = tenant;
+        _size = size;
+        var connections = size.Connections;
         var port = SignedInClient.PortOf(tenant);
         _answered = TimesAsync(Requests, AskForNamesAsync);
         _written = TimesAsync(Batches, WriteBatchAsync);
@@ -52,7 +51,7 @@ internal sealed class Overload : IAsyncDisposable
             ("idle connections", connections, OpenAsync(connections, port, SignInAsync)),
             ("connections without a sign-in", connections / 4, OpenAsync(connections / 4, port, BeginFrameAsync)),
             ("slow TLS handshakes", connections / 4, OpenAsync(connections / 4, tlsPort, BeginHandshakeAsync)),
-            ("unfinished frames of 100 MB", Frames, SendFramesAsync(port)),
+            ("unfinished frames of 100 MB", size.Frames, SendFramesAsync(port)),
         ];
         Task[] all = [_answered, _written, _group, .. _connections.Select(static kind => kind.Opened)];
         Attempts = Task.WhenAll(all);
@@ -71,32 +70,29 @@ internal sealed class Overload : IAsyncDisposable
             results.Add($"{kind}: {connections.Count} of {count}; {connections.Count(static closed => !closed.IsCompleted)} are still open");
         }
 
-        results.Add($"answered metadata requests for 100,000 topics: {(await _answered).Count} of {Requests}");
-        results.Add($"written batches that expand to 100 MB: {(await _written).Count} of {Batches}");
+        results.Add($"answered metadata requests for {_size.Names:N0} topics: {(await _answered).Count} of {Requests}");
+        results.Add($"written batches that expand to {_size.MegabytesPerBatch} MB: {(await _written).Count} of {Batches}");
         results.Add($"members of one group: {await _group}; {_members.Count(static client => client.IsOpen)} of their {_members.Count} connections are still open");
         return results;
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _end.CancelAsync();
-
         // The test has awaited the attempts, or has failed for another reason.
-        await Attempts.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _end.AbandonAsync(Attempts);
         foreach (var socket in _sockets)
         {
             socket.Dispose();
         }
 
         await Task.WhenAll(_members.Select(static client => client.DisposeAsync().AsTask()));
-        _end.Dispose();
     }
 
     /// <summary>Does something many times at once. Returns the results of the attempts that succeeded: the gateway may refuse some.</summary>
     private static async Task<List<T>> TimesAsync<T>(int count, Func<Task<T>> act)
     {
         var results = new ConcurrentQueue<T>();
-        await Parallel.ForEachAsync(Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = count }, async (_, _) =>
+        await Parallel.ForEachAsync(Enumerable.Range(0, count), new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, count) }, async (_, _) =>
         {
             try
             {
@@ -142,7 +138,7 @@ internal sealed class Overload : IAsyncDisposable
     {
         // One such frame uses all memory that the gateway has for a tenant's long requests. So the requests with many names come first.
         await _answered;
-        return await OpenAsync(Frames, port, async stream =>
+        return await OpenAsync(_size.Frames, port, async stream =>
         {
             await SignInAsync(stream);
             await stream.WriteAsync((byte[])[LargestFrame >> 24, (LargestFrame >> 16) & 0xff, (LargestFrame >> 8) & 0xff, LargestFrame & 0xff], _end.Token);
@@ -158,10 +154,10 @@ internal sealed class Overload : IAsyncDisposable
     private async Task<int> AskForNamesAsync()
     {
         await using var client = await SignedInClient.ConnectAsync(_tenant, _end.Token);
-        var topics = Enumerable.Range(0, Names).Select(static i => new MetadataRequest.MetadataRequestTopic { Name = $"n{i}" });
+        var topics = Enumerable.Range(0, _size.Names).Select(static i => new MetadataRequest.MetadataRequestTopic { Name = $"n{i}" });
         var request = new MetadataRequest { AllowAutoTopicCreation = false, Topics = [.. topics] };
         using var answer = await client.CallAsync<MetadataRequest, MetadataResponse>(request, 9, _end.Token);
-        Assert.Equal(Names, answer.Message.Topics.Count);
+        Assert.Equal(_size.Names, answer.Message.Topics.Count);
         return answer.Message.Topics.Count;
     }
 
@@ -174,7 +170,7 @@ internal sealed class Overload : IAsyncDisposable
             CompressionType = CompressionType.Zstd, BatchSize = MaxBatchBytes, MessageMaxBytes = MaxBatchBytes, LingerMs = 1000,
         };
         using var producer = new ProducerBuilder<Null, byte[]>(config).Build();
-        var written = await Task.WhenAll(Enumerable.Range(0, RecordsPerBatch).Select(_ => producer.ProduceAsync("t", new() { Value = Zeros }, _end.Token)));
+        var written = await Task.WhenAll(Enumerable.Range(0, _size.MegabytesPerBatch).Select(_ => producer.ProduceAsync("t", new() { Value = Zeros }, _end.Token)));
         return written.Length;
     }
 
@@ -193,7 +189,7 @@ internal sealed class Overload : IAsyncDisposable
         // The members send no heartbeats, so their sessions have to be longer than the test.
         var request = new JoinGroupRequest
         {
-            GroupId = "crowd", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 300_000, ProtocolType = "crowd", Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
+            GroupId = $"crowd-{_size.Connections}", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 300_000, ProtocolType = "crowd", Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
         };
         try
         {
@@ -205,4 +201,11 @@ internal sealed class Overload : IAsyncDisposable
             return (ErrorCode.Local_Transport, 0);
         }
     }
+
+    /// <summary>How much the tenant tries.</summary>
+    /// <param name="Connections">How many idle connections it opens, and how many members its group gets.</param>
+    /// <param name="Names">The topics in each of its Metadata requests.</param>
+    /// <param name="MegabytesPerBatch">The size of its batches before compression.</param>
+    /// <param name="Frames">How many frames of 100 MB it begins.</param>
+    public sealed record Size(int Connections, int Names = 100_000, int MegabytesPerBatch = 100, int Frames = 20);
 }

@@ -81,9 +81,6 @@ public class TwoGateways : IAsyncLifetime
     /// <summary>The ids of the gateways' processes. All gateways must run.</summary>
     public IReadOnlyList<int> ProcessIds => [.. _gateways.Select(static gateway => gateway!.Id)];
 
-    /// <summary>The id of the process with the broker and the control node.</summary>
-    public int BrokerProcessId => _region!.Id;
-
     /// <summary>Runs the command line tool; returns its output, fails on a non-zero exit.</summary>
     public Task<string> FedAsync(params string[] arguments) => Run.FedAsync(Url, arguments);
 

@@ -10,6 +10,7 @@ internal sealed unsafe class LinuxSockets : SocketPlatform
     {
         // sendfile has no MSG_NOSIGNAL: a client that went away must be an error, not the end of the process.
         _ = Libc.Signal(Libc.SIGPIPE, Libc.SigIgnore);
+        DescriptorTable.Enlarge();
     }
 
     public override Poller CreatePoller() => new EpollPoller();

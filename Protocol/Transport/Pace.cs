@@ -1,0 +1,29 @@
+using System.Diagnostics;
+
+namespace Protocol.Transport;
+
+/// <summary>
+/// Spreads a flood of work over time, so that other work is done in between. Each caller gets a turn. A few turns begin at once, and further ones at a fixed rate.
+/// Nothing is refused. Thread-safe.
+/// </summary>
+/// <param name="perSecond">Turns in a second; at least 1.</param>
+/// <param name="burst">Turns that begin at once after a quiet time; at least 1. Timers may be some milliseconds late, so it should cover the turns of that time.</param>
+public sealed class Pace(int perSecond, int burst)
+{
+    private readonly long _interval = Stopwatch.Frequency / perSecond;
+    private readonly Lock _gate = new();
+
+    // When all turns so far will have passed at the fixed rate.
+    private long _busyUntil = long.MinValue;
+
+    /// <summary>Takes the next turn. Returns how long the caller has to wait for it; zero if it begins now.</summary>
+    /// <param name="now">A timestamp of <see cref="Stopwatch"/>.</param>
+    public TimeSpan TakeTurn(long now)
+    {
+        lock (_gate)
+        {
+            _busyUntil = Math.Max(_busyUntil, now) + _interval;
+            return Stopwatch.GetElapsedTime(now, Math.Max(now, _busyUntil - (burst * _interval)));
+        }
+    }
+}

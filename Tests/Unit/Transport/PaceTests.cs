@@ -1,0 +1,67 @@
+using System.Diagnostics;
+using Protocol.Transport;
+
+namespace Tests.Unit.Transport;
+
+/// <summary>Floods of connections and requests are spread over time, and nothing is lost.</summary>
+public class PaceTests
+{
+    [Fact]
+    public void A_burst_begins_at_once_and_further_turns_at_the_rate()
+    {
+        var pace = new Pace(perSecond: 10, burst: 2);
+        Assert.Equal([0, 0, 100, 200], WaitsMs(pace, turns: 4, now: 0));
+
+        // A quiet time gives one burst, however long it is.
+        Assert.Equal([0, 0, 100], WaitsMs(pace, turns: 3, now: 3600 * Stopwatch.Frequency));
+    }
+
+    [Theory]
+    [InlineData(Kind.Native)]
+    [InlineData(Kind.Portable)]
+    public async Task Clients_that_wait_for_their_turn_are_served_in_order(Kind kind)
+    {
+        const int Requests = 5;
+        var requests = new Pace(perSecond: 200, burst: 1);
+        await using var server = new TestServer(Frames.Echo, kind, newConnections: new(perSecond: 100, burst: 1), paceOfConnection: () => requests);
+        List<RawPeer> peers = [.. Enumerable.Range(0, 5).Select(_ => new RawPeer(server.Server))];
+        peers.ForEach(static peer => peer.Send([.. Enumerable.Range(0, Requests).SelectMany(static n => Frames.Bytes(n))]));
+        foreach (var peer in peers)
+        {
+            using (peer)
+            {
+                Assert.Equal(Enumerable.Range(0, Requests), Enumerable.Range(0, Requests).Select(_ => Frames.Number(peer.ReadFrame())));
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_request_that_waits_for_its_turn_does_not_hold_back_other_clients()
+    {
+        var busy = new Pace(perSecond: 1, burst: 1);
+        _ = WaitsMs(busy, turns: 3600, Stopwatch.GetTimestamp());
+        var paces = new Queue<Pace?>([busy, null]);
+        var handled = 0;
+        await using var server = new TestServer(Count, threads: 1, paceOfConnection: paces.Dequeue);
+        using var waiting = new RawPeer(server.Server);
+        waiting.Send(Frames.Bytes(1));
+        using var other = new RawPeer(server.Server);
+
+        // With the second request, the loop has certainly read the other connection, too.
+        foreach (var number in (int[])[2, 3])
+        {
+            other.Send(Frames.Bytes(number));
+            Assert.Equal(number, Frames.Number(other.ReadFrame()));
+        }
+
+        Assert.Equal(2, Volatile.Read(ref handled));
+
+        ValueTask<Answer> Count(ReceivedFrame frame, CancellationToken closed)
+        {
+            Interlocked.Increment(ref handled);
+            return Frames.Echo(frame, closed);
+        }
+    }
+
+    private static List<double> WaitsMs(Pace pace, int turns, long now) => [.. Enumerable.Range(0, turns).Select(_ => Math.Round(pace.TakeTurn(now).TotalMilliseconds))];
+}

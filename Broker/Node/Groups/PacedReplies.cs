@@ -17,10 +17,10 @@ internal sealed class PacedReplies(TimeProvider time)
     private List<(GroupWaiter Waiter, GroupReply Reply)>? _later;
     private int _sent;
 
-    /// <summary>Sends a reply now, or after <see cref="EndStep"/>.</summary>
+    /// <summary>Sends a reply now, or after <see cref="EndStep"/>. Only replies to JoinGroup and SyncGroup wait: a consumer that commits waits for its reply.</summary>
     public void Send(GroupWaiter waiter, GroupReply reply)
     {
-        if (_sent++ < Portion)
+        if (reply is not (GroupReply.Joined or GroupReply.Synced) || _sent++ < Portion)
         {
             waiter.Complete(reply);
         }

@@ -32,8 +32,11 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
     /// </summary>
     private const int GrowWholeBytes = 1024 * 1024;
 
-    /// <summary>The most bytes of a frame that one call receives. If the frame's memory has not been used before, even these can take more than a millisecond.</summary>
-    private const int MaxReceiveBytes = 256 * 1024;
+    /// <summary>Longer frames are rare, so their memory has often not been used before. The kernel then needs up to a millisecond for each portion.</summary>
+    private const int UsualFrameBytes = 2 * 1024 * 1024;
+
+    /// <summary>The most bytes of such a frame that one call receives.</summary>
+    private const int PortionBytes = 64 * 1024;
 
     private byte[]? _frame;
     private int _frameLength;
@@ -78,7 +81,8 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
                 frame = Grow(frame);
             }
 
-            first = frame.AsSpan(_filled, Math.Min(Math.Min(frame.Length, _frameLength) - _filled, MaxReceiveBytes));
+            var missing = Math.Min(frame.Length, _frameLength) - _filled;
+            first = frame.AsSpan(_filled, _frameLength > UsualFrameBytes ? Math.Min(missing, PortionBytes) : missing);
             second = _filled + first.Length == _frameLength ? second : default;
         }
 

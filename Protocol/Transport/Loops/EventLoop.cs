@@ -12,6 +12,9 @@ internal sealed class EventLoop
     /// <summary>The first bytes of each frame are received here, so that idle connections need no buffer.</summary>
     private const int ScratchBytes = 64 * 1024;
 
+    /// <summary>So many pieces of <see cref="RunInBetween"/> are done before a pause of a few milliseconds.</summary>
+    private const int PiecesAtOnce = 16;
+
     [ThreadStatic]
     private static EventLoop? _current;
 
@@ -21,6 +24,7 @@ internal sealed class EventLoop
     private readonly List<FrameConnection> _due = [];
     private readonly List<FrameConnection> _turning = [];
     private readonly Queue<Action> _inBetween = new();
+    private readonly LoopTimer _nextPieces;
     private LoopWork? _postedHead;
     private LoopWork? _postedTail;
     private bool _waiting;
@@ -30,6 +34,7 @@ internal sealed class EventLoop
     {
         Platform = platform;
         _poller = platform.CreatePoller();
+        _nextPieces = new LoopTimer(RunPieces);
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
@@ -99,8 +104,12 @@ internal sealed class EventLoop
         }
     }
 
-    /// <summary>Does work that comes in thousands, such as closing connections. The loop checks all sockets after each piece. The loop's thread only.</summary>
-    public void RunInBetween(Action work) => _inBetween.Enqueue(work);
+    /// <summary>Does work that comes in thousands, such as closing connections. The loop pauses it after every few pieces. The loop's thread only.</summary>
+    public void RunInBetween(Action work)
+    {
+        _inBetween.Enqueue(work);
+        SchedulePieces();
+    }
 
     /// <summary>Whether connections other than this one, which has its turn, wait for theirs. The loop's thread only.</summary>
     public bool HasOthersDue(FrameConnection connection) => _due.Count > (connection.IsDue ? 1 : 0);
@@ -124,13 +133,27 @@ internal sealed class EventLoop
             RunPosted();
             Timers.FireDue();
             TakeTurns();
-            if (_inBetween.TryDequeue(out var work))
-            {
-                work();
-            }
         }
 
         _poller.Dispose();
+    }
+
+    private void RunPieces()
+    {
+        for (var i = 0; i < PiecesAtOnce && _inBetween.TryDequeue(out var work); i++)
+        {
+            work();
+        }
+
+        SchedulePieces();
+    }
+
+    private void SchedulePieces()
+    {
+        if (_inBetween.Count > 0 && _nextPieces.DueMs == LoopTimer.Idle)
+        {
+            Timers.Schedule(_nextPieces, TimeSpan.FromMilliseconds(3));
+        }
     }
 
     private void EndThread()
@@ -143,7 +166,7 @@ internal sealed class EventLoop
 
     private int SleepMs()
     {
-        if (_due.Count > 0 || _inBetween.Count > 0)
+        if (_due.Count > 0)
         {
             return 0;
         }

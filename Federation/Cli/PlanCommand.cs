@@ -47,7 +47,7 @@ internal static class PlanCommand
         foreach (var clients in plan.Clients)
         {
             var software = clients.Software.Length == 0 ? "a library that does not say its name" : $"{clients.Software} {clients.Version}";
-            Output.Say($"  {clients.Connections} connections with {software}: " + clients.NeedRestart switch
+            Output.Say($"  {clients.Connections} {(clients.Connections == 1 ? "connection" : "connections")} with {software}: " + clients.NeedRestart switch
             {
                 true => "have to be restarted",
                 false => "connect by themselves",

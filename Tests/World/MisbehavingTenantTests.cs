@@ -19,6 +19,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
 
     // In the longer run, long enough for thousands of records, so that the 99th percentile does not depend on a few of them.
     private static readonly TimeSpan Measured = TimeSpan.FromSeconds(TestSettings.Number("MEASURED_SECONDS", 10));
+    private static readonly bool IsLongRun = Environment.GetEnvironmentVariable("CONNECTIONS") is not null;
     private readonly int _connections = TestSettings.Number("CONNECTIONS", 1000);
 
     [Fact]
@@ -32,13 +33,15 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         await using var client = new LatencyClient(good, "t");
 
         // Processes that have just started compile code and create the topic for offsets when they first need them. In production, they did that long before.
-        await using (var usual = new Overload(bad, region.TlsPort, new(Connections: 200, Names: 2000, MegabytesPerBatch: 1, Frames: 0)))
+        // The runtime compiles code that is used often three times, and waits in between, so the longer run has three small loads.
+        foreach (var connections in IsLongRun ? (int[])[200, 300, 400] : [200])
         {
+            await using var usual = new Overload(bad, region.TlsPort, new(connections, Names: 2000, MegabytesPerBatch: 1, Frames: 0));
             await client.MeasureAsync(usual.Attempts.WaitAsync(Limit));
         }
 
         // The misbehaving clients would run on other machines. In the longer run, which has the process for itself, they take no processor from the others.
-        using var priority = Environment.GetEnvironmentVariable("CONNECTIONS") is null ? null : new IdlePriority();
+        using var priority = IsLongRun ? new IdlePriority() : null;
         var alone = await client.MeasureAsync(Task.Delay(Measured));
         RecordTimes beside;
         await using (var overload = new Overload(bad, region.TlsPort, new(_connections)))

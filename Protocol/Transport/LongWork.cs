@@ -3,13 +3,12 @@ using System.Collections.Concurrent;
 namespace Protocol.Transport;
 
 /// <summary>
-/// Threads for work that keeps a processor busy for long, such as decompressing a large batch. An event loop serves many clients, and the thread pool of a small
+/// Two threads for work that keeps a processor busy for long, such as decompressing a large batch. An event loop serves many clients, and the thread pool of a small
 /// machine begins with one or two threads, so other clients would wait there. All servers of the process share these threads. Thread-safe.
 /// </summary>
 public static class LongWork
 {
-    /// <summary>One for every four processors, so that this work leaves most of them to the event loops, also if a gateway and a broker share a machine.</summary>
-    private static readonly int Threads = Math.Max(1, Environment.ProcessorCount / 4);
+    private const int Threads = 2;
 
     // The threads start with the first work, and never end.
     private static readonly Lazy<BlockingCollection<Task>> Waiting = new(Start);

@@ -50,6 +50,13 @@ public sealed class GrowthTests
             }
 
             await trio.StartAsync();
+
+            // The new brokers may not know all topics yet, and a client may remember for minutes that a topic is unknown.
+            foreach (var topic in Lines(expected, "log").Where(IsInEu).Select(static line => Tenant + line.GetProperty("topic").GetString()).Distinct())
+            {
+                await trio.UntilAsync(topic, 3, static _ => true);
+            }
+
             Assert.Equal(before, await ReadAllAsync(trio.Bootstrap, expected));
             await CheckPositionsAsync(trio.Bootstrap, expected);
 
@@ -127,7 +134,7 @@ public sealed class GrowthTests
         var config = new ConsumerConfig { BootstrapServers = bootstrap, GroupId = "reader", EnableAutoCommit = false };
         using var consumer = new ConsumerBuilder<byte[], byte[]>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         var read = new List<string>();
-        foreach (var line in Lines(expected, "log").Where(line => line.GetProperty("region").GetString() == "eu"))
+        foreach (var line in Lines(expected, "log").Where(IsInEu))
         {
             var partition = new TopicPartition(Tenant + line.GetProperty("topic").GetString(), line.GetProperty("partition").GetInt32());
             var (low, high) = (line.GetProperty("low").GetInt64(), line.GetProperty("high").GetInt64());
@@ -164,6 +171,8 @@ public sealed class GrowthTests
 
         return read;
     }
+
+    private static bool IsInEu(JsonElement line) => line.GetProperty("region").GetString() == "eu";
 
     private static IEnumerable<JsonElement> Lines(IEnumerable<string> expected, string what) =>
         expected.Select(line => JsonDocument.Parse(line).RootElement).Where(line => line.GetProperty("what").GetString() == what);

@@ -1,35 +1,27 @@
-using System.Text.RegularExpressions;
-
 namespace Kernel.Ids;
 
 /// <summary>A region's name: 1 to 32 characters of [a-z0-9-], beginning with a letter.</summary>
-public readonly partial record struct RegionId(string Name)
+public readonly record struct RegionId(string Name)
 {
     /// <summary>Whether a text can be such a name.</summary>
-    public static bool IsLegal(string name) => LegalName().IsMatch(name);
+    public static bool IsLegal(string name) => ShortName.IsLegal(name);
 
     public override string ToString() => Name;
-
-    [GeneratedRegex("^[a-z][a-z0-9-]{0,31}\\z", RegexOptions.NonBacktracking)]
-    private static partial Regex LegalName();
 }
 
 /// <summary>
 /// A tenant's name: 1 to 32 characters of [a-z0-9-], beginning with a letter. It holds neither '.' nor '_', so the prefix
 /// "tenant." of one tenant is never a prefix of another's, also where Kafka treats '.' and '_' as the same.
 /// </summary>
-public readonly partial record struct TenantId(string Name)
+public readonly record struct TenantId(string Name)
 {
     /// <summary>The tenant of clients without credentials, and of requests that name no tenant.</summary>
     public static readonly TenantId Development = new("demo");
 
     /// <summary>Whether a text can be such a name.</summary>
-    public static bool IsLegal(string name) => LegalName().IsMatch(name);
+    public static bool IsLegal(string name) => ShortName.IsLegal(name);
 
     public override string ToString() => Name;
-
-    [GeneratedRegex("^[a-z][a-z0-9-]{0,31}\\z", RegexOptions.NonBacktracking)]
-    private static partial Regex LegalName();
 }
 
 /// <summary>A broker's number within its cluster, 0 or above.</summary>

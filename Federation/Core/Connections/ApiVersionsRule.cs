@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Federation.Core.Tenancy;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -6,7 +5,7 @@ using Protocol.Wire.Messages;
 namespace Federation.Core.Connections;
 
 /// <summary>Decides the answer to ApiVersions, which a gateway gives itself, as Apache Kafka would give it.</summary>
-public static partial class ApiVersionsRule
+public static class ApiVersionsRule
 {
     /// <summary>The answer to a request of a version that is not known: in the format of version 0, with the range that is (KIP-511).</summary>
     public static ApiVersionsResponse Unsupported() => new()
@@ -20,7 +19,7 @@ public static partial class ApiVersionsRule
     /// <param name="signsIn">Whether clients of the listener sign in with SASL.</param>
     public static ApiVersionsResponse Answer(ApiVersionsRequest request, short version, TenantView? view, ApiVersionTable table, bool signsIn = false)
     {
-        if (version >= 3 && !(LegalSoftware().IsMatch(request.ClientSoftwareName) && LegalSoftware().IsMatch(request.ClientSoftwareVersion)))
+        if (version >= 3 && !(IsLegalSoftware(request.ClientSoftwareName) && IsLegalSoftware(request.ClientSoftwareVersion)))
         {
             return new() { ErrorCode = (short)ErrorCode.InvalidRequest };
         }
@@ -42,6 +41,7 @@ public static partial class ApiVersionsRule
         var (cluster, node) => cluster == view.ClusterId && node == view.NodeId ? ErrorCode.None : ErrorCode.RebootstrapRequired,
     };
 
-    [GeneratedRegex("^[a-zA-Z0-9](?:[a-zA-Z0-9\\-.]*[a-zA-Z0-9])?\\z", RegexOptions.NonBacktracking)]
-    private static partial Regex LegalSoftware();
+    // KIP-511: letters and digits, with '-' and '.' between them.
+    private static bool IsLegalSoftware(string text) =>
+        text.Length > 0 && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1]) && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.');
 }

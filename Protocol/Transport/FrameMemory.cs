@@ -17,7 +17,7 @@ public sealed class FrameMemory(long limit, FrameMemory? whole = null)
     /// <summary>
     /// Longer arrays are not pooled: the pool rounds sizes up to a power of two and keeps arrays for a while, and a few of these would fill a small process.
     /// </summary>
-    private const int MaxPooledBytes = 16 * 1024 * 1024;
+    internal const int MaxPooledBytes = 16 * 1024 * 1024;
 
     private long _used;
 

@@ -132,6 +132,11 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     {
     }
 
+    /// <summary>A part of a very long frame has arrived: see <see cref="FrameReceiver.TakePause"/>.</summary>
+    protected virtual void OnPauseDue()
+    {
+    }
+
     /// <summary>An item was dropped unsent; its frame has been disposed.</summary>
     protected abstract void OnDropped(Outgoing item);
 
@@ -239,6 +244,11 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
                 default:
                     budget -= received;
                     Pump();
+                    if (receiver.TakePause())
+                    {
+                        OnPauseDue();
+                    }
+
                     break;
             }
         }

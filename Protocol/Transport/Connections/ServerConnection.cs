@@ -19,6 +19,9 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     /// <summary>How long a connection whose next frame waits for memory is not read.</summary>
     private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>With this pause after each part, a very long frame arrives at about 50 MB/s.</summary>
+    private static readonly TimeSpan LongFramePause = TimeSpan.FromMilliseconds(4);
+
     private readonly IConnectionHandler _handler = options.Accept(accepted);
     private readonly ILogger _log = options.Logger;
     private readonly CancellationTokenSource _closed = new();
@@ -160,8 +163,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         var key = RequestOrder.KeyOf(frame.Bytes.Span);
         if (_handler.PaceOf(key)?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
         {
-            _mutes++;
-            Loop.Timers.Schedule(new LoopTimer(Unmute), wait);
+            MuteFor(wait);
         }
 
         if (_mutes == 0 && _order.Allows(RequestOrder.CourseOf(key)))
@@ -173,6 +175,8 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
             (_next, _nextKey, _nextSince) = (frame, key, Stopwatch.GetTimestamp());
         }
     }
+
+    protected override void OnPauseDue() => MuteFor(LongFramePause);
 
     protected override void OnStarved()
     {
@@ -364,6 +368,12 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         {
             _mutes++;
         }
+    }
+
+    private void MuteFor(TimeSpan time)
+    {
+        _mutes++;
+        Loop.Timers.Schedule(new LoopTimer(Unmute), time);
     }
 
     private void Unmute()

@@ -8,20 +8,47 @@ namespace Federation.Control.Http;
 internal static class HealthEndpoints
 {
     private const string PrometheusText = "text/plain; version=0.0.4; charset=utf-8";
+    private const string LivePath = "/health/live";
+    private const string ReadyPath = "/health/ready";
+
+    /// <summary>
+    /// Middleware that answers probes before the router sees them. At its first request, the router prepares all endpoints of the API. That takes time and some
+    /// megabytes, which a region should only spend when somebody uses the API.
+    /// </summary>
+    public static Task AnswerProbeAsync(HttpContext context, RequestDelegate next, RegionHttpOptions options) =>
+        (HttpMethods.IsGet(context.Request.Method) ? context.Request.Path.Value : null) switch
+        {
+            LivePath => LiveAsync(context),
+            ReadyPath => ReadyAsync(context, options),
+            _ => next(context),
+        };
 
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
         // A degraded region still answers 200: load balancers must not remove it because another region is unreachable.
         app.MapMethods("/health", Reads.Methods, async (CancellationToken cancel) =>
             Results.Json(await HealthAsync(options, cancel).ConfigureAwait(false), ControlJson.Default.HealthResource, statusCode: options.IsReady() ? 200 : 503));
-        app.MapMethods("/health/live", Reads.Methods, () => Results.Text("live"));
-        app.MapMethods("/health/ready", Reads.Methods, () => options.IsReady() ? Results.Text("ready") : Results.Text("starting", statusCode: 503));
+        app.MapMethods(LivePath, Reads.Methods, LiveAsync);
+        app.MapMethods(ReadyPath, Reads.Methods, context => ReadyAsync(context, options));
         app.MapMethods("/metrics", Reads.Methods, () =>
         {
             var text = new StringWriter();
             options.WriteMetrics(text);
             return Results.Text(text.ToString(), PrometheusText);
         });
+    }
+
+    private static Task LiveAsync(HttpContext context) => WriteAsync(context.Response, StatusCodes.Status200OK, "live");
+
+    private static Task ReadyAsync(HttpContext context, RegionHttpOptions options) =>
+        options.IsReady() ? WriteAsync(context.Response, StatusCodes.Status200OK, "ready") : WriteAsync(context.Response, StatusCodes.Status503ServiceUnavailable, "starting");
+
+    private static Task WriteAsync(HttpResponse response, int status, string word)
+    {
+        response.StatusCode = status;
+        response.ContentType = "text/plain; charset=utf-8";
+        response.ContentLength = word.Length;
+        return response.WriteAsync(word);
     }
 
     private static async Task<HealthResource> HealthAsync(RegionHttpOptions options, CancellationToken cancel)

@@ -62,6 +62,8 @@ public sealed class RegionHttp : IAsyncDisposable
             });
         });
         var app = builder.Build();
+        app.Use((context, next) => HealthEndpoints.AnswerProbeAsync(context, next, options));
+        app.UseRouting();
         app.Use(Problems.CatchAsync);
         if (options.Operators is { } operators)
         {

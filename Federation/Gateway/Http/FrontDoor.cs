@@ -3,12 +3,12 @@ using Federation.Core.Regions;
 using Kernel;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Yarp.ReverseProxy;
@@ -16,6 +16,7 @@ using Yarp.ReverseProxy.Configuration;
 using Yarp.ReverseProxy.Health;
 using Yarp.ReverseProxy.LoadBalancing;
 using Yarp.ReverseProxy.Model;
+using Yarp.ReverseProxy.SessionAffinity;
 
 namespace Federation.Gateway.Http;
 
@@ -68,7 +69,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
             options.SecureConnections?.Invoke(handler);
             Upstream.LimitConnecting(handler, options.ConnectTimeout);
         });
-        WithoutKeyRing(builder.Services);
+        RemoveSessionAffinity(builder.Services);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
@@ -145,12 +146,11 @@ public sealed partial class FrontDoor : IAsyncDisposable
     }
 
     /// <summary>
-    /// The proxy's session affinity, which is not used, brings data protection, which would write a key into the user's home at every first
-    /// start.
+    /// The front end does not use the proxy's session affinity. Its policies need data protection, which would load more code and write a key into the user's home folder.
     /// </summary>
-    private static void WithoutKeyRing(IServiceCollection services)
+    private static void RemoveSessionAffinity(IServiceCollection services)
     {
-        services.AddDataProtection().UseEphemeralDataProtectionProvider();
+        services.RemoveAll<ISessionAffinityPolicy>();
         foreach (var service in services.Where(s => s.ServiceType == typeof(IHostedService)
             && s.ImplementationType?.Namespace?.StartsWith("Microsoft.AspNetCore.DataProtection", StringComparison.Ordinal) == true).ToList())
         {

@@ -1,3 +1,4 @@
+using System.Runtime;
 using System.Runtime.InteropServices;
 using Broker.Node;
 using Hosting;
@@ -70,6 +71,10 @@ internal static class ServeCommand
     {
         var since = Clock.System.Monotonic;
         await using var federation = await StartAsync(options, loggers, cancel).ConfigureAwait(false);
+        await using var release = StartMemory.ReleaseSoon(Clock.System);
+
+        // From now on, the whole heap is collected in the background unless memory is short. Otherwise one collection can stop all clients for 70 ms.
+        GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
         Console.Out.WriteLine(describe(Clock.System.Monotonic - since));
         var failure = await federation.UntilBrokerStopsAsync(cancel).ConfigureAwait(false);
         Console.Out.WriteLine("stopping");

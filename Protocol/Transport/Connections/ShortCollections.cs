@@ -4,8 +4,8 @@ namespace Protocol.Transport.Connections;
 
 /// <summary>
 /// Keeps the garbage collector's pauses short while thousands of clients connect or join a group. A pause takes time for each young object that is still in use. The
-/// runtime collects after 16 MB or more, which is cheap when requests end soon. But connections and members stay, and one pause then stops all clients for 100 ms.
-/// So this asks for a collection after each few of them. The runtime's own limits would also slow down all other work (docs/decisions/0013-floods.md). Thread-safe.
+/// runtime collects after 6 MB or more, which is cheap when requests end soon. But connections and members stay, and one pause then stops all clients for tens of milliseconds.
+/// So this asks for a collection after each few of them (docs/decisions/0013-floods.md). Thread-safe.
 /// </summary>
 internal static class ShortCollections
 {

@@ -8,7 +8,7 @@ namespace Federation.Control.Http;
 
 /// <summary>
 /// Allows only operators to use the control API, and logs each change with its operator and time. Health and metrics need no token, because the programs that
-/// read them have none.
+/// read them have none. It must run after the router.
 /// </summary>
 internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<byte> secret, Clock clock, ILogger log)
 {
@@ -26,7 +26,7 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
 
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
-        if (!context.Request.Path.StartsWithSegments("/v1", StringComparison.Ordinal))
+        if (NeedsNoToken(context))
         {
             await next(context).ConfigureAwait(false);
             return;
@@ -70,6 +70,15 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
         {
             LogChange(log, at, caller.Name, context.Request.Method, context.Request.Path, what, context.Response.StatusCode);
         }
+    }
+
+    /// <summary>Every endpoint except health and metrics needs a token, however its path is written. Outside the API, a path without an endpoint is simply not found.</summary>
+    private static bool NeedsNoToken(HttpContext context)
+    {
+        return IsBelow("/health") || IsBelow("/metrics") || (context.GetEndpoint() is null && !IsBelow("/v1"));
+
+        // The router ignores case, too.
+        bool IsBelow(string prefix) => context.Request.Path.StartsWithSegments(prefix, StringComparison.OrdinalIgnoreCase);
     }
 
     private static IEnumerable<string> Describe(IQueryCollection parameters) =>

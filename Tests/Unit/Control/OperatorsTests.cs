@@ -52,6 +52,13 @@ public sealed class OperatorsTests : IDisposable, ILoggerProvider, ILogger
             await Task.WhenAll(new[] { null, "x", "v", "a", "from-the-environment" }.Select(token => AskAsync(api, "/v1/topics", token))));
         Assert.Equal(HttpStatusCode.OK, await AskAsync(api, "/health/ready", null));
 
+        // The router ignores the case of a path.
+        Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(api, "/V1/topics", null));
+        Assert.Equal(HttpStatusCode.Unauthorized, await AskAsync(api, "/%561/topics/x", null, method: HttpMethod.Delete));
+        Assert.Equal(HttpStatusCode.Forbidden, await AskAsync(api, "/V1/topics/x", "v", method: HttpMethod.Delete));
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(api, "/Metrics", null));
+        Assert.Equal(HttpStatusCode.NotFound, await AskAsync(api, "/subjects", null));
+
         const string topic = """{"name":"orders","home":"ap","configs":{"secret":"hidden"}}""";
         Assert.Equal(HttpStatusCode.Forbidden, await AskAsync(api, "/v1/topics", "v", topic));
         Assert.Equal(HttpStatusCode.BadRequest, await AskAsync(api, "/v1/topics", "a", topic));

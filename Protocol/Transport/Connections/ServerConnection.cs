@@ -19,7 +19,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     /// <summary>How long a connection whose next frame waits for memory is not read.</summary>
     private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>With this pause after each part, a very long frame arrives at about 50 MB/s.</summary>
+    /// <summary>With this pause after each part, a very long frame arrives at 30 to 60 MB/s, depending on how exact timers are.</summary>
     private static readonly TimeSpan LongFramePause = TimeSpan.FromMilliseconds(4);
 
     private readonly IConnectionHandler _handler = options.Accept(accepted);

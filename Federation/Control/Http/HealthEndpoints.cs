@@ -12,8 +12,8 @@ internal static class HealthEndpoints
     private const string ReadyPath = "/health/ready";
 
     /// <summary>
-    /// Middleware that answers probes before the router sees them. At its first request, the router prepares all endpoints of the API. That takes time and some
-    /// megabytes, which a region should only spend when somebody uses the API.
+    /// Middleware that answers probes before the router sees them. The router builds all endpoints of the control API when it gets its first request, which takes
+    /// time and memory. With this middleware, a liveness or readiness probe does not cause that work.
     /// </summary>
     public static Task AnswerProbeAsync(HttpContext context, RequestDelegate next, RegionHttpOptions options) =>
         (HttpMethods.IsGet(context.Request.Method) ? context.Request.Path.Value : null) switch

@@ -38,7 +38,7 @@ internal sealed class ApiVersionsApi(Func<ApiTable> apis, MetadataStore metadata
 
     protected override ValueTask<ApiVersionsResponse?> HandleAsync(RequestContext context, ApiVersionsRequest request)
     {
-        if (context.Version >= FirstWithNames && !(IsName(request.ClientSoftwareName) && IsName(request.ClientSoftwareVersion)))
+        if (context.Version >= FirstWithNames && !(ClientSoftwareNames.IsLegal(request.ClientSoftwareName) && ClientSoftwareNames.IsLegal(request.ClientSoftwareVersion)))
         {
             return Refused(ErrorCode.InvalidRequest);
         }
@@ -85,11 +85,4 @@ internal sealed class ApiVersionsApi(Func<ApiTable> apis, MetadataStore metadata
             ? ErrorCode.None
             : ErrorCode.RebootstrapRequired;
     }
-
-    /// <summary>[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])? (KIP-511)</summary>
-    private static bool IsName(string text)
-        => text.Length > 0
-            && char.IsAsciiLetterOrDigit(text[0])
-            && char.IsAsciiLetterOrDigit(text[^1])
-            && text.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.');
 }

@@ -19,7 +19,7 @@ public static class ApiVersionsRule
     /// <param name="signsIn">Whether clients of the listener sign in with SASL.</param>
     public static ApiVersionsResponse Answer(ApiVersionsRequest request, short version, TenantView? view, ApiVersionTable table, bool signsIn = false)
     {
-        if (version >= 3 && !(IsLegalSoftware(request.ClientSoftwareName) && IsLegalSoftware(request.ClientSoftwareVersion)))
+        if (version >= 3 && !(ClientSoftwareNames.IsLegal(request.ClientSoftwareName) && ClientSoftwareNames.IsLegal(request.ClientSoftwareVersion)))
         {
             return new() { ErrorCode = (short)ErrorCode.InvalidRequest };
         }
@@ -40,8 +40,4 @@ public static class ApiVersionsRule
         (null, _) or (_, -1) => ErrorCode.InvalidRequest,
         var (cluster, node) => cluster == view.ClusterId && node == view.NodeId ? ErrorCode.None : ErrorCode.RebootstrapRequired,
     };
-
-    // KIP-511: letters and digits, with '-' and '.' between them.
-    private static bool IsLegalSoftware(string text) =>
-        text.Length > 0 && char.IsAsciiLetterOrDigit(text[0]) && char.IsAsciiLetterOrDigit(text[^1]) && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '.');
 }

@@ -10,11 +10,11 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal static class LongMetadata
 {
-    /// <summary>So many parts of a request are served without a pause. Clients rarely name more topics.</summary>
-    private const int PartsAtOnce = 10;
+    /// <summary>The parts for the first 10,000 topics are served without a pause. Clients rarely name more topics.</summary>
+    private const int PartsAtOnce = 10_000 / MetadataParts.MaxTopics;
 
-    /// <summary>The pause before each further part. A part takes a few milliseconds, so the gateway and the broker have most of the time for other clients.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(15);
+    /// <summary>The pause before each further part. A part takes about a millisecond, so the gateway and the broker have most of the time for other clients.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(4);
 
     /// <summary>Serves the request. Throws what <see cref="IGatewayApi.HandleAsync"/> throws, and <see cref="OperationCanceledException"/> if the client closes the connection while it waits.</summary>
     public static async ValueTask<Answer> ServeAsync(IGatewayApi api, GatewayRequest whole)

@@ -9,30 +9,56 @@ namespace Protocol.Transport.Connections;
 /// </summary>
 internal static class ShortCollections
 {
-    /// <summary>So many connections or members have about 300 KB of objects.</summary>
-    private const int NotesPerCollection = 64;
+    /// <summary>
+    /// A collection follows after 24 to 40 calls of <see cref="Note"/>, which is about 150 KB of objects. The number varies, because a gateway and its broker see the
+    /// same requests. With a fixed number, one would pause right after the other, and a client's request would wait for both.
+    /// </summary>
+    private const int FewestNotes = 24;
+    private const int MostNotes = 40;
 
     /// <summary>After a collection, the process runs at least this many times as long before the next one is asked for.</summary>
     private const int RunsPerPause = 4;
 
-    private static int _notes;
+    /// <summary>
+    /// The runtime promotes the survivors of a collection only if they exceed about 6 % of the size of generation 0, which Runtime.props sets to 6 MB. Fewer survivors
+    /// stay young, and each collection visits them again. Empty byte arrays raise the survivors above that limit. Each is under 85,000 bytes, so it starts in generation 0.
+    /// </summary>
+    private const int FillerArrays = 5;
+    private const int FillerArrayBytes = 80_000;
+
+    private static int _notesLeft = MostNotes;
     private static long _notBefore;
 
     /// <summary>Notes that a connection or a request has begun that stays for long, or that such a request has ended.</summary>
     public static void Note()
     {
-        if (Interlocked.Increment(ref _notes) % NotesPerCollection != 0)
+        // Only the thread that reaches zero collects. Until it has set the next number, other threads get negative values.
+        if (Interlocked.Decrement(ref _notesLeft) != 0)
         {
             return;
         }
 
+        Volatile.Write(ref _notesLeft, Random.Shared.Next(FewestNotes, MostNotes + 1));
         var began = Stopwatch.GetTimestamp();
         if (began >= Volatile.Read(ref _notBefore))
         {
-            // Generation 1, too: otherwise the survivors would gather there for one long pause. If the runtime adds generation 2, it collects that in the background.
-            GC.Collect(1, GCCollectionMode.Forced, blocking: false);
+            Collect();
             var ended = Stopwatch.GetTimestamp();
             Volatile.Write(ref _notBefore, ended + (RunsPerPause * (ended - began)));
         }
+    }
+
+    private static void Collect()
+    {
+        var filler = new byte[FillerArrays][];
+        for (var i = 0; i < filler.Length; i++)
+        {
+            filler[i] = GC.AllocateUninitializedArray<byte>(FillerArrayBytes);
+        }
+
+        // Generation 1, too: otherwise the survivors would gather there for one long pause. This does not force the runtime to collect generation 2 in a pause.
+        // Without compacting, the gaps between the survivors would be promoted with them, and the heap would grow twice as fast.
+        GC.Collect(1, GCCollectionMode.Forced, blocking: true, compacting: true);
+        GC.KeepAlive(filler);
     }
 }

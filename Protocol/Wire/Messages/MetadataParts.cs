@@ -10,7 +10,7 @@ namespace Protocol.Wire.Messages;
 public sealed class MetadataParts(short version) : IDisposable
 {
     /// <summary>The most topics in one part.</summary>
-    public const int MaxTopics = 1000;
+    public const int MaxTopics = 250;
 
     private readonly FrameWriter _topics = new();
     private MetadataResponse? _whole;
@@ -44,7 +44,7 @@ public sealed class MetadataParts(short version) : IDisposable
         }
 
         // Behind the topics there are only AllowAutoTopicCreation, IncludeClusterAuthorizedOperations, IncludeTopicAuthorizedOperations and the tagged fields. The parts do
-        // not get tagged fields: none is known here, and many copies of long ones would need too much memory.
+        // not get tagged fields: none applies to named topics, and many copies of long ones would need too much memory.
         var settings = reader.Position;
         reader.Skip((version >= 4 ? 1 : 0) + (version is >= 8 and <= 10 ? 1 : 0) + (version >= 8 ? 1 : 0));
         var end = reader.Position;

@@ -33,8 +33,8 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         await using var client = new LatencyClient(good, "t");
 
         // Processes that have just started compile code and create the topic for offsets when they first need them. In production, they did that long before.
-        // The runtime compiles code that is used often three times, and waits in between, so the longer run has three small loads.
-        foreach (var connections in IsLongRun ? (int[])[200, 300, 400] : [200])
+        // The runtime optimizes a method after 500 calls, and waits in between, so the longer run has three smaller loads.
+        foreach (var connections in IsLongRun ? (int[])[400, 1000, 1200] : [200])
         {
             await using var usual = new Overload(bad, region.TlsPort, new(connections, Names: 2000, MegabytesPerBatch: 1, Frames: 0));
             await client.MeasureAsync(usual.Attempts.WaitAsync(Limit));
@@ -42,6 +42,9 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
 
         // The misbehaving clients would run on other machines. In the longer run, which has the process for itself, they take no processor from the others.
         using var priority = IsLongRun ? new IdlePriority() : null;
+
+        // The gateway still closes the connections of those loads. That must not be part of the baseline, or the overload would look harmless beside it.
+        await client.MeasureAsync(Task.Delay(Measured / 6));
         var alone = await client.MeasureAsync(Task.Delay(Measured));
         RecordTimes beside;
         await using (var overload = new Overload(bad, region.TlsPort, new(_connections)))

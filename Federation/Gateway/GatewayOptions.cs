@@ -166,6 +166,7 @@ public sealed record GatewayOptions
         Require(Bind is not null || SignInListeners.Count > 0, "the gateway has no listener");
         Require(NodeId is >= 0 and < int.MaxValue, $"{NodeId} is not a broker's id");
         Require(AdvertisedPort is null or (> 0 and <= 65_535), $"{AdvertisedPort} is not a port");
+        Require(MaxConnectionRate >= 1, "the rate of new connections must be at least 1");
     }
 
     private static void Require(bool condition, string message)

@@ -250,6 +250,7 @@ public class PassingTests
         await Assert.ThrowsAsync<GatewayStartException>(() => GatewayNode.StartAsync(options with { Secret = new byte[15] }));
         await Assert.ThrowsAsync<GatewayStartException>(() => GatewayNode.StartAsync(options with { Tenant = new("Bad_name") }));
         await Assert.ThrowsAsync<GatewayStartException>(() => GatewayNode.StartAsync(options with { Bootstrap = Array.Empty<DnsEndPoint>() }));
+        await Assert.ThrowsAsync<GatewayStartException>(() => GatewayNode.StartAsync(options with { MaxConnectionRate = 0 }));
     }
 
     private static string Metrics(Door door)

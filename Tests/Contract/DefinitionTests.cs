@@ -69,11 +69,11 @@ public class DefinitionTests
 
     private static void Compare(Type type, JsonElement fields, Definition definition, string path, List<string> differences)
     {
-        // Fields that came after 4.3 have no counterpart.
+        // Fields that came after 4.3, and Federation's own tagged fields, have no counterpart.
         var made = Activator.CreateInstance(type)!;
         var ours = type.GetProperties(BindingFlags.Public | BindingFlags.Instance | BindingFlags.DeclaredOnly)
             .Select(property => (Property: property, Field: property.GetCustomAttribute<FieldAttribute>()))
-            .Where(p => p.Field is not null && !IsEmpty(Cut(VersionRange.Parse(p.Field.Versions), definition.Versions)))
+            .Where(p => p.Field is { Tag: < FieldAttribute.FirstOwnTag } && !IsEmpty(Cut(VersionRange.Parse(p.Field.Versions), definition.Versions)))
             .OrderBy(p => p.Property.MetadataToken).ToList();
         var theirs = fields.EnumerateArray().Where(f => !IsEmpty(Cut(Range(f, "versions"), definition.Versions))).ToList();
         var names = theirs.Select(f => Capital(f.GetProperty("name").GetString()!)).ToList();

@@ -18,6 +18,7 @@ public class MetadataPartsTests
         var chance = new Prng((ulong)version + 1);
         var request = new MetadataRequest();
         RandomMessage.Fill(request, chance);
+        request.TopicPrefix = null;
         request.Topics = [.. Enumerable.Range(0, topics).Select(i => new MetadataRequest.MetadataRequestTopic { Name = new string('x', i % 300) + i, TopicId = new Guid(i, 0, 0, new byte[8]) })];
         var body = Bytes(request, version);
         var parts = MetadataParts.Split(body, version).Select(part => Read<MetadataRequest>(part, version)).ToList();

@@ -23,7 +23,7 @@ internal sealed class MetadataApi(MetadataStore metadata, PartitionTable partiti
         var asked = request.Topics;
         if (asked is null || (context.Version == 0 && asked.Count == 0))
         {
-            return new(Answer(context, request, metadata.Image, image => image.Topics.Values.Select(t => Known(image, t, request))));
+            return new(Answer(context, request, metadata.Image, image => WithPrefix(image, request.TopicPrefix).Select(t => Known(image, t, request))));
         }
 
         var byId = asked.Where(t => t.TopicId != Guid.Empty).Select(t => t.TopicId).Distinct().ToList();
@@ -84,6 +84,9 @@ internal sealed class MetadataApi(MetadataStore metadata, PartitionTable partiti
         Topics = [.. topics(image)],
         ClusterAuthorizedOperations = request.IncludeClusterAuthorizedOperations ? AuthorizedOperations.OfCluster : AuthorizedOperations.NotAsked,
     };
+
+    private static IEnumerable<TopicImage> WithPrefix(ClusterImage image, string? prefix)
+        => prefix is null ? image.Topics.Values : image.Topics.Values.Where(t => t.Name.StartsWith(prefix, StringComparison.Ordinal));
 
     private static bool IsMissing(ClusterImage image, string name)
         => image.Find(name) is null && TopicNames.WhyIllegal(name) is null && name != TopicNames.ClusterMetadata;

@@ -14,7 +14,7 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse>
 {
-    /// <summary>The memory to reserve for a request for all topics. The request is short, but the broker answers with the topics of all tenants.</summary>
+    /// <summary>The memory to reserve for a request for all topics. The request is short, but the broker may answer with the topics of all tenants.</summary>
     private const int AllTopicsBytes = 8 * 1024 * 1024;
 
     /// <summary>The first version in which a request can say that the cluster must not create topics.</summary>
@@ -28,6 +28,8 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             return Answer.Close;
         }
 
+        // A prefix that the client has sent is never passed on.
+        request.TopicPrefix = isAll ? r.Tenant.Names.Prefix : null;
         request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r);
         var internals = TakeInternal(request);
 

@@ -86,6 +86,9 @@ public sealed class KafkaStructAttribute : Attribute;
 [AttributeUsage(AttributeTargets.Property)]
 public sealed class FieldAttribute(string versions) : Attribute
 {
+    /// <summary>Fields that Federation adds to Kafka's messages have tags from this number on. Kafka counts its own tags from 0.</summary>
+    public const int FirstOwnTag = 10_000;
+
     public string Versions { get; } = versions;
 
     /// <summary>The versions in which null may be written.</summary>

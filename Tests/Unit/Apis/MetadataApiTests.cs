@@ -34,6 +34,19 @@ public class MetadataApiTests
     }
 
     [Fact]
+    public async Task A_prefix_limits_the_list_of_all_topics_but_not_named_topics()
+    {
+        using var apis = await ClusterApis.StartAsync();
+        foreach (var name in (string[])["a.t", "b.t", "b.u", "bb.t"])
+        {
+            await apis.MakeAsync(name);
+        }
+
+        Assert.Equal(["b.t", "b.u"], (await Call(apis, new MetadataRequest { Topics = null, TopicPrefix = "b." }, 9)).Topics.Select(t => t.Name));
+        Assert.Equal(["a.t"], (await Call(apis, new MetadataRequest { Topics = [new() { Name = "a.t" }], TopicPrefix = "b." }, 9)).Topics.Select(t => t.Name));
+    }
+
+    [Fact]
     public async Task A_topic_has_its_id_partitions_and_operations()
     {
         using var apis = await ClusterApis.StartAsync();

@@ -62,6 +62,20 @@ public class PassingTests
         Assert.All(asked, static part => Assert.InRange(part.Count, 1, MetadataParts.MaxTopics));
     }
 
+    [Theory]
+    [InlineData(true, "demo.")]
+    [InlineData(false, null)]
+    public async Task The_broker_gets_the_tenants_prefix_and_never_the_clients(bool isAll, string? prefix)
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = _ => new(broker.DefaultMetadata());
+        await using var door = await Door.OpenAsync(broker);
+        await using var client = await door.ConnectAsync();
+        await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = isAll ? null : [], TopicPrefix = "other." });
+        var asked = Assert.Single(broker.RequestsOf(ApiKey.Metadata), static r => r.ClientId == "test");
+        Assert.Equal(prefix, ((MetadataRequest)asked.Message).TopicPrefix);
+    }
+
     /// <summary>The broker answers the first client's fetch before its Metadata request.</summary>
     [Fact]
     public async Task Metadata_requests_with_many_topics_do_not_wait_for_another_clients_fetch()

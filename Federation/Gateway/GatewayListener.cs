@@ -14,8 +14,11 @@ namespace Federation.Gateway;
 /// </summary>
 internal sealed class GatewayListener
 {
-    /// <summary>So many clients are accepted at once. More would delay the clients that are connected.</summary>
-    private const int ConnectionBurst = 32;
+    /// <summary>So many new connections are served at once. More would delay the clients that are connected.</summary>
+    private const int ConnectionBurst = 8;
+
+    /// <summary>One IP address gets a quarter of the listener's rate of new connections. A flood from one machine then costs other clients little processor time.</summary>
+    private const int AddressesForFullRate = 4;
 
     private readonly GatewayServices _services;
     private readonly FrameServer _server;
@@ -39,7 +42,7 @@ internal sealed class GatewayListener
             {
                 Bind = bind,
                 MaxIdle = options.MaxIdle,
-                NewConnections = new(options.MaxConnectionRate, ConnectionBurst),
+                NewConnections = new(options.MaxConnectionRate, Math.Max(1, options.MaxConnectionRate / AddressesForFullRate), ConnectionBurst),
                 Accept = Accept,
                 Tls = signIn?.Tls,
                 Logger = options.Logger,

@@ -136,8 +136,8 @@ public sealed record GatewayOptions
     public TimeSpan MaxIdle { get; init; } = TimeSpan.FromMilliseconds(Limits.ConnectionMaxIdleMs);
 
     /// <summary>
-    /// Connections that each listener accepts in a second; at least 1. Further clients wait, so that a flood of new connections does not delay the requests on open
-    /// ones (KIP-612).
+    /// New connections that each listener serves in a second; at least 1. One IP address gets at most a quarter of them. Further clients wait, so that a flood of new
+    /// connections does not delay the requests on open ones (KIP-612).
     /// </summary>
     public int MaxConnectionRate { get; init; } = DefaultMaxConnectionRate;
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Protocol.Transport;
 
 namespace Federation.Gateway;
@@ -17,6 +18,9 @@ internal static class LargeBatches
     /// <summary>Data is rarely compressed better. Without this limit, a client could keep an event loop busy with many small requests.</summary>
     private const int UsualExpansion = 32;
 
+    /// <summary>A pause follows a check that takes longer. Batches of a few megabytes take less time.</summary>
+    private static readonly TimeSpan LongCheck = TimeSpan.FromMilliseconds(20);
+
     /// <summary>The most bytes to which a batch may decompress if it is not large. Such a batch is checked at once.</summary>
     /// <param name="batches">How many batches the request has.</param>
     /// <param name="batchBytes">The size of this batch, as the producer sent it.</param>
@@ -28,13 +32,32 @@ internal static class LargeBatches
     public static async Task RunAsync(SemaphoreSlim turn, Action check, CancellationToken closed)
     {
         await turn.WaitAsync(closed).ConfigureAwait(false);
+        var took = TimeSpan.Zero;
         try
         {
-            await LongWork.RunAsync(check).ConfigureAwait(false);
+            await LongWork.RunAsync(Measure).ConfigureAwait(false);
         }
         finally
         {
-            turn.Release();
+            _ = ReleaseAsync(turn, PauseAfter(took));
         }
+
+        void Measure()
+        {
+            var began = Stopwatch.GetTimestamp();
+            check();
+            took = Stopwatch.GetElapsedTime(began);
+        }
+    }
+
+    /// <summary>
+    /// How long the tenant's next check waits. The broker now decompresses the same batch. If the gateway went on meanwhile, the tenant would keep two processors busy.
+    /// </summary>
+    internal static TimeSpan PauseAfter(TimeSpan check) => check <= LongCheck ? TimeSpan.Zero : check * 2;
+
+    private static async Task ReleaseAsync(SemaphoreSlim turn, TimeSpan pause)
+    {
+        await Task.Delay(pause).ConfigureAwait(false);
+        turn.Release();
     }
 }

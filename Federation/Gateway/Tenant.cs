@@ -39,11 +39,8 @@ internal sealed class Tenant(
     /// <summary>Taken while one of the tenant's Metadata requests with many topics is served (<see cref="LongMetadata"/>).</summary>
     public SemaphoreSlim LongMetadataTurn { get; } = new(1, 1);
 
-    /// <summary>
-    /// The pace of the tenant's JoinGroup and SyncGroup requests, which all members of a group send at the same time. 10,000 members have joined within the shortest
-    /// session timeout, which is 6 s.
-    /// </summary>
-    public Pace Rebalances { get; } = new(perSecond: 2000, burst: 32);
+    /// <summary>The paces of the tenant's JoinGroup and SyncGroup requests.</summary>
+    public RebalancePaces Rebalances { get; } = new();
 
     /// <summary>The refused requests of the tenant's clients, for the access log.</summary>
     public required RecentRefusals Refusals { get; init; }

@@ -14,6 +14,9 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed class FrameServer : IAsyncDisposable
 {
+    private const int ConnectionsPerYield = 512;
+    private const int RefusalLineIntervalMs = 10_000;
+
     private static long _lastConnectionId;
 
     private readonly FrameServerOptions _options;
@@ -28,6 +31,7 @@ public sealed class FrameServer : IAsyncDisposable
     private bool _isAccepting = true;
     private bool _isStopping;
     private bool _isCutShort;
+    private long _nextRefusalLineMs;
 
     private FrameServer(FrameServerOptions options)
     {
@@ -91,9 +95,18 @@ public sealed class FrameServer : IAsyncDisposable
     /// </summary>
     public void CloseWhere(Func<IConnectionHandler, bool> condition)
     {
-        foreach (var connection in CopyConnections().Where(c => condition(c.Handler)))
+        foreach (var (index, connection) in CopyConnections().Index())
         {
-            connection.Loop.Post(connection.CloseInTurn);
+            if (condition(connection.Handler))
+            {
+                connection.Loop.Post(connection.CloseInTurn);
+            }
+
+            // Looking at 10,000 connections takes about 6 ms. Meanwhile, an event loop may be waiting for this processor.
+            if (index % ConnectionsPerYield == ConnectionsPerYield - 1)
+            {
+                Thread.Yield();
+            }
         }
     }
 
@@ -138,6 +151,16 @@ public sealed class FrameServer : IAsyncDisposable
     }
 
     internal void OnExhausted() => TransportLog.OutOfDescriptors(_options.Logger, EndPoint);
+
+    /// <summary>A new connection is closed because too many others wait. Thousands may follow, so only some are logged. On the thread that accepts.</summary>
+    internal void OnTooManyWaiting(IPEndPoint remote)
+    {
+        if (Environment.TickCount64 >= _nextRefusalLineMs)
+        {
+            _nextRefusalLineMs = Environment.TickCount64 + RefusalLineIntervalMs;
+            TransportLog.TooManyWaiting(_options.Logger, remote, EndPoint);
+        }
+    }
 
     /// <summary>A connection is closed.</summary>
     internal void Forget(ServerConnection connection)

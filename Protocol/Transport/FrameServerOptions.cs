@@ -32,8 +32,8 @@ public sealed record FrameServerOptions
     /// </summary>
     public Func<int>? PresentMaxConnections { get; init; }
 
-    /// <summary>The pace at which connections are accepted; null: as they come. Meanwhile, further clients wait in the kernel's backlog.</summary>
-    public Pace? NewConnections { get; init; }
+    /// <summary>How fast new connections are served; null: as they come. A client that would wait for more than a minute is disconnected.</summary>
+    public ConnectionRates? NewConnections { get; init; }
 
     /// <summary>
     /// How long a connection may be idle, because its client may have disappeared with its machine. The server closes it after this time or up to an eighth

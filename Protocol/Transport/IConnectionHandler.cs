@@ -25,9 +25,10 @@ public interface IConnectionHandler
     ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed);
 
     /// <summary>
-    /// The pace at which requests of this kind begin; null: at once. While a request waits for its turn, the server reads nothing more from this client.
+    /// The pace at which this request begins; null: at once. While a request waits for its turn, the server reads nothing more from this client.
     /// </summary>
-    Pace? PaceOf(ApiKey key) => null;
+    /// <param name="request">The frame without its length. It may be malformed, and is valid only during the call.</param>
+    Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => null;
 
     /// <summary>
     /// Whether the last call of <see cref="HandleAsync"/> has left work to another thread that must happen in arrival order. Later requests then wait for its answer.

@@ -13,8 +13,14 @@ public sealed class Pace(int perSecond, int burst)
     private readonly long _interval = Stopwatch.Frequency / perSecond;
     private readonly Lock _gate = new();
 
-    // When all turns so far will have passed at the fixed rate.
-    private long _busyUntil = long.MinValue;
+    // When all turns so far will have passed at the fixed rate. It begins far in the past, with room to subtract a burst.
+    private long _busyUntil = long.MinValue / 2;
+
+    /// <summary>The timestamp from which the next turn would begin without a wait.</summary>
+    internal long NextTurn => Volatile.Read(ref _busyUntil) - ((burst - 1) * _interval);
+
+    /// <summary>Whether a whole burst could begin at this timestamp.</summary>
+    internal bool IsQuiet(long now) => Volatile.Read(ref _busyUntil) <= now;
 
     /// <summary>Takes the next turn. Returns how long the caller has to wait for it; zero if it begins now.</summary>
     /// <param name="now">A timestamp of <see cref="Stopwatch"/>.</param>

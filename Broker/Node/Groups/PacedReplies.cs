@@ -9,10 +9,10 @@ namespace Broker.Node.Groups;
 internal sealed class PacedReplies(TimeProvider time)
 {
     /// <summary>The most replies that are sent at once.</summary>
-    public const int Portion = 32;
+    public const int Portion = 16;
 
     /// <summary>The time between two portions. 10,000 members have their replies within three seconds, which is half of the shortest session timeout.</summary>
-    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(5);
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(3);
 
     private List<(GroupWaiter Waiter, GroupReply Reply)>? _later;
     private int _sent;

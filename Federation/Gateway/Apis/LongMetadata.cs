@@ -10,10 +10,10 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal static class LongMetadata
 {
-    /// <summary>The parts for the first 10,000 topics are served without a pause. Clients rarely name more topics.</summary>
+    /// <summary>A request with up to 10,000 topics is served without pauses. Clients rarely name more topics.</summary>
     private const int PartsAtOnce = 10_000 / MetadataParts.MaxTopics;
 
-    /// <summary>The pause before each further part. A part takes about a millisecond, so the gateway and the broker have most of the time for other clients.</summary>
+    /// <summary>The pause before each part of a longer request. A part takes about a millisecond, so the gateway and the broker have most of the time for other clients.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(4);
 
     /// <summary>Serves the request. Throws what <see cref="IGatewayApi.HandleAsync"/> throws, and <see cref="OperationCanceledException"/> if the client closes the connection while it waits.</summary>
@@ -29,9 +29,10 @@ internal static class LongMetadata
         try
         {
             using var parts = new MetadataParts(whole.Version);
-            foreach (var (index, body) in MetadataParts.Split(whole.Body, whole.Version).Index())
+            var bodies = MetadataParts.Split(whole.Body, whole.Version);
+            foreach (var body in bodies)
             {
-                if (index >= PartsAtOnce)
+                if (bodies.Count > PartsAtOnce)
                 {
                     await Task.Delay(Pause, whole.Closed).ConfigureAwait(false);
                 }

@@ -45,7 +45,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     public FrameMemory? Memory => _inner?.Memory;
 
     /// <inheritdoc />
-    public Pace? PaceOf(ApiKey key) => _inner?.PaceOf(key);
+    public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => _inner?.PaceOf(key, request);
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {

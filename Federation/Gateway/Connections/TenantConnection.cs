@@ -46,6 +46,7 @@ internal sealed class TenantConnection(
     private readonly (int Day, string? Name)[] _uses = new (int, string?)[(int)UseKind.Commit + 1];
     private UpstreamBroker? _anyBroker;
     private AccessLog? _access;
+    private Pace? _rebalances;
     private bool _isClosed;
 
     /// <summary>See <see cref="IConnectionQuota.Refusal"/>.</summary>
@@ -152,7 +153,14 @@ internal sealed class TenantConnection(
     }
 
     /// <inheritdoc />
-    public Pace? PaceOf(ApiKey key) => key is ApiKey.JoinGroup or ApiKey.SyncGroup ? tenant.Rebalances : null;
+    public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => key switch
+    {
+        ApiKey.JoinGroup => _rebalances = tenant.Rebalances.OfJoin(request),
+
+        // SyncGroup has no timeouts of its own. It follows the member's JoinGroup.
+        ApiKey.SyncGroup => _rebalances ?? tenant.Rebalances.Fast,
+        _ => null,
+    };
 
     public void OnRefused() => Metrics.BadRequest();
 

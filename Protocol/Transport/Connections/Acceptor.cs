@@ -1,72 +1,117 @@
 using System.Diagnostics;
+using System.Net;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
 namespace Protocol.Transport.Connections;
 
-/// <summary>An open port on a loop: takes connections as they come and hands them to its server.</summary>
-/// <param name="pace">See <see cref="FrameServerOptions.NewConnections"/>.</param>
-internal sealed class Acceptor(FrameServer server, EventLoop loop, ListenSocket socket, Pace? pace) : IReadySink
+/// <summary>
+/// An open port on a loop. It accepts connections as they come, and hands them to its server, at once or when it is their turn. Clients wait here and not in the kernel's
+/// backlog, because the backlog has one queue for all addresses, and drops clients when it is full.
+/// </summary>
+internal sealed class Acceptor : IReadySink
 {
     /// <summary>How many clients are accepted before others get their turn, so that a rush of new clients does not delay those that are connected.</summary>
-    private const int MaxAtOnce = 64;
+    private const int MaxAtOnce = 8;
 
     /// <summary>How long no client is accepted if the process has no free file descriptors. Clients still wait at the port, so without a pause the loop would try again and again.</summary>
     private static readonly TimeSpan ExhaustedPause = TimeSpan.FromMilliseconds(100);
 
+    private readonly FrameServer _server;
+    private readonly EventLoop _loop;
+    private readonly ListenSocket _socket;
+    private readonly WaitingClients<(StreamSocket Socket, IPEndPoint Remote)>? _waiting;
+    private readonly LoopTimer _nextTurn;
     private bool _isClosed;
+
+    /// <param name="rates">See <see cref="FrameServerOptions.NewConnections"/>.</param>
+    public Acceptor(FrameServer server, EventLoop loop, ListenSocket socket, ConnectionRates? rates)
+    {
+        (_server, _loop, _socket) = (server, loop, socket);
+        _waiting = rates is null ? null : new(rates);
+        _nextTurn = new LoopTimer(AdmitWaiting);
+    }
 
     /// <summary>Begins, on the loop's thread.</summary>
     public void Open()
     {
-        socket.Sink = this;
-        loop.Poller.Add(socket, Interest.Read);
+        _socket.Sink = this;
+        _loop.Poller.Add(_socket, Interest.Read);
     }
 
     public void OnReady(Interest ready)
     {
+        AcceptSome();
+        AdmitWaiting();
+    }
+
+    /// <summary>Closes the port and the connections that wait. On the loop's thread.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        _loop.Poller.Remove(_socket);
+        _socket.Close();
+        _loop.Timers.Cancel(_nextTurn);
+        _waiting?.TakeAll().ForEach(static client => client.Socket.Close());
+    }
+
+    private void AcceptSome()
+    {
         for (var i = 0; i < MaxAtOnce && !_isClosed; i++)
         {
-            switch (socket.TryAccept(out var accepted, out var remote))
+            switch (_socket.TryAccept(out var accepted, out var remote))
             {
                 case AcceptResult.Accepted:
-                    server.Admit(accepted!, remote);
-                    if (pace?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
-                    {
-                        Pause(wait);
-                        return;
-                    }
-
+                    Take(accepted!, remote);
                     break;
                 case AcceptResult.Nobody:
                     return;
                 case AcceptResult.Exhausted:
-                    server.OnExhausted();
-                    Pause(ExhaustedPause);
+                    _server.OnExhausted();
+                    _loop.Poller.Change(_socket, Interest.None);
+                    _loop.Timers.Schedule(new LoopTimer(Resume), ExhaustedPause);
                     return;
             }
         }
     }
 
-    /// <summary>On the loop's thread.</summary>
-    public void Close()
+    private void Take(StreamSocket socket, IPEndPoint remote)
     {
-        _isClosed = true;
-        loop.Poller.Remove(socket);
-        socket.Close();
+        if (_waiting is null)
+        {
+            _server.Admit(socket, remote);
+        }
+        else if (!_waiting.TryAdd(remote.Address, (socket, remote), Stopwatch.GetTimestamp()))
+        {
+            _server.OnTooManyWaiting(remote);
+            socket.Close();
+        }
     }
 
-    private void Pause(TimeSpan time)
+    private void AdmitWaiting()
     {
-        loop.Poller.Change(socket, Interest.None);
-        loop.Timers.Schedule(new LoopTimer(Resume), time);
+        if (_waiting is null)
+        {
+            return;
+        }
+
+        var now = Stopwatch.GetTimestamp();
+        while (_waiting.TryTake(now, out var client))
+        {
+            _server.Admit(client.Socket, client.Remote);
+        }
+
+        if (_waiting.NextTurn is { } turn)
+        {
+            _loop.Timers.Schedule(_nextTurn, Stopwatch.GetElapsedTime(now, turn));
+        }
     }
 
     private void Resume()
     {
         if (!_isClosed)
         {
-            loop.Poller.Change(socket, Interest.Read);
+            _loop.Poller.Change(_socket, Interest.Read);
         }
     }
 }

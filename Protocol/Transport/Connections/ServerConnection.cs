@@ -141,7 +141,11 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         _underWayBytes -= slot.RequestBytes;
         _unsentBytes -= slot.AnswerBytes;
         _hasSaidGoodbye |= slot.CloseAfter;
-        NoteIfRebalance(slot.Key);
+        if (IsRebalance(slot.Key))
+        {
+            ShortCollections.NoteReply();
+        }
+
         _handler.OnAnswerSent(slot.Key, slot.QueueTicks, Stopwatch.GetTimestamp() - slot.AnsweredAt);
         if (slot.Mute > TimeSpan.Zero)
         {
@@ -161,7 +165,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
 
         var key = RequestOrder.KeyOf(frame.Bytes.Span);
-        if (_handler.PaceOf(key)?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
+        if (_handler.PaceOf(key, frame.Bytes)?.TakeTurn(Stopwatch.GetTimestamp()) is { Ticks: > 0 } wait)
         {
             MuteFor(wait);
         }
@@ -253,7 +257,11 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
 
         _last = slot;
-        NoteIfRebalance(key);
+        if (IsRebalance(key))
+        {
+            ShortCollections.Note();
+        }
+
         try
         {
             var isAnswered = slot.Follow(_handler.HandleAsync(frame, _closed.Token));
@@ -331,13 +339,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         server.Forget(this);
     }
 
-    private static void NoteIfRebalance(ApiKey key)
-    {
-        if (key is ApiKey.JoinGroup or ApiKey.SyncGroup)
-        {
-            ShortCollections.Note();
-        }
-    }
+    private static bool IsRebalance(ApiKey key) => key is ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     private void Guarded(Action cleanUp)
     {

@@ -26,10 +26,23 @@ internal static class ShortCollections
     private const int FillerArrays = 5;
     private const int FillerArrayBytes = 80_000;
 
+    /// <summary>A reply leaves fewer survivors than a request or a connection, so this many replies count as one note.</summary>
+    private const int RepliesPerNote = 4;
+
+    private static int _replies;
     private static int _notesLeft = MostNotes;
     private static long _notBefore;
 
-    /// <summary>Notes that a connection or a request has begun that stays for long, or that such a request has ended.</summary>
+    /// <summary>Notes that a request which stayed for long has its reply.</summary>
+    public static void NoteReply()
+    {
+        if (Interlocked.Increment(ref _replies) % RepliesPerNote == 0)
+        {
+            Note();
+        }
+    }
+
+    /// <summary>Notes that a connection or a request has begun that stays for long.</summary>
     public static void Note()
     {
         // Only the thread that reaches zero collects. Until it has set the next number, other threads get negative values.

@@ -32,4 +32,7 @@ internal static partial class TransportLog
 
     [LoggerMessage(9, LogLevel.Information, "{Count} more connections were closed because the TLS handshake failed")]
     public static partial void HandshakesOmitted(ILogger log, int count);
+
+    [LoggerMessage(10, LogLevel.Warning, "Connection {Remote} refused, and perhaps others: too many new connections wait at {EndPoint}. Clients must connect less often, or the maximum connection rate must be raised")]
+    public static partial void TooManyWaiting(ILogger log, IPEndPoint remote, IPEndPoint endPoint);
 }

@@ -36,6 +36,12 @@ public sealed class LargeBatchesTests
         }
     }
 
+    [Theory]
+    [InlineData(20, 0)]
+    [InlineData(21, 42)]
+    public void A_pause_follows_only_a_long_check(int checkMs, int pauseMs) =>
+        Assert.Equal(TimeSpan.FromMilliseconds(pauseMs), LargeBatches.PauseAfter(TimeSpan.FromMilliseconds(checkMs)));
+
     /// <summary>Otherwise, a request with many batches could keep all clients of an event loop waiting.</summary>
     [Theory]
     [InlineData(1, 100, 16 * 1024)]

@@ -33,7 +33,7 @@ internal sealed class FunctionHandler(Func<ReceivedFrame, CancellationToken, Val
     /// <summary>The pace of all its requests; null: none.</summary>
     public Pace? Requests { get; init; }
 
-    public Pace? PaceOf(ApiKey key) => Requests;
+    public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => Requests;
 
     public void OnAnswerSent(ApiKey key, long queueTicks, long sendTicks) => Sent.Enqueue((key, queueTicks));
 
@@ -68,7 +68,7 @@ internal sealed class TestServer : IAsyncDisposable
         int? maxFrameBytes = null,
         int? maxConnections = null,
         TimeSpan? maxIdle = null,
-        Pace? newConnections = null,
+        ConnectionRates? newConnections = null,
         Func<Pace?>? paceOfConnection = null)
     {
         Loops = new EventLoops(threads, kind == Kind.Native ? SocketPlatform.Native : new PortableSockets());

@@ -23,7 +23,7 @@ public class PaceTests
     {
         const int Requests = 5;
         var requests = new Pace(perSecond: 200, burst: 1);
-        await using var server = new TestServer(Frames.Echo, kind, newConnections: new(perSecond: 100, burst: 1), paceOfConnection: () => requests);
+        await using var server = new TestServer(Frames.Echo, kind, newConnections: new(PerSecond: 1000, PerSecondAndAddress: 100, Burst: 1), paceOfConnection: () => requests);
         List<RawPeer> peers = [.. Enumerable.Range(0, 5).Select(_ => new RawPeer(server.Server))];
         peers.ForEach(static peer => peer.Send([.. Enumerable.Range(0, Requests).SelectMany(static n => Frames.Bytes(n))]));
         foreach (var peer in peers)
@@ -60,6 +60,25 @@ public class PaceTests
         {
             Interlocked.Increment(ref handled);
             return Frames.Echo(frame, closed);
+        }
+    }
+
+    [Fact]
+    public async Task A_server_that_stops_closes_the_connections_that_wait()
+    {
+        await using var server = new TestServer(Frames.Echo, newConnections: new(PerSecond: 1, PerSecondAndAddress: 1, Burst: 1));
+        List<RawPeer> peers = [.. Enumerable.Range(0, 20).Select(_ => new RawPeer(server.Server))];
+
+        // After the second client's turn, the server has accepted all of them.
+        peers[1].Send(Frames.Bytes(1));
+        Assert.Equal(1, Frames.Number(peers[1].ReadFrame()));
+        await server.Server.StopAsync(TimeSpan.Zero);
+        foreach (var peer in peers)
+        {
+            using (peer)
+            {
+                Assert.True(peer.IsAtEnd());
+            }
         }
     }
 

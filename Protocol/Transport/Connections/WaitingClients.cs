@@ -1,0 +1,117 @@
+using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+
+namespace Protocol.Transport.Connections;
+
+/// <summary>
+/// The clients of one listener that have connected and are not served yet. Decides which one is next, and when. Addresses take turns, so a client waits for at most one
+/// client of each other address. It reads no clock: all times are timestamps of <see cref="Stopwatch"/>. The <see cref="Acceptor"/> owns it.
+/// </summary>
+internal sealed class WaitingClients<T>(ConnectionRates rates)
+{
+    /// <summary>A client is refused if it would wait longer. Kafka's clients give up earlier, so this mainly limits the sockets that a flood can occupy.</summary>
+    public const int MaxWaitSeconds = 60;
+
+    /// <summary>Addresses without waiting clients are removed when there are at least this many addresses.</summary>
+    private const int FewAddresses = 64;
+
+    private readonly Pace _all = new(rates.PerSecond, rates.Burst);
+    private readonly Dictionary<IPAddress, Source> _sources = [];
+
+    // Each address with waiting clients, once, by the time from which its first client may be served.
+    private readonly PriorityQueue<Source, (long From, long Number)> _line = new();
+    private long _lastNumber;
+    private int _removeAt = FewAddresses;
+
+    /// <summary>How many clients wait.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>When the next client may be served; null if none waits.</summary>
+    public long? NextTurn => _line.TryPeek(out _, out var first) ? Math.Max(first.From, _all.NextTurn) : null;
+
+    /// <summary>How many addresses it remembers.</summary>
+    public int AddressCount => _sources.Count;
+
+    /// <summary>Adds a client. Returns false if too many clients wait, from its address or from all addresses.</summary>
+    public bool TryAdd(IPAddress address, T client, long now)
+    {
+        if (!_sources.TryGetValue(address, out var source))
+        {
+            RemoveQuietAddresses(now);
+            _sources[address] = source = new(new(rates.PerSecondAndAddress, rates.Burst));
+        }
+
+        // The first client of an address is never refused, so that a flood from many addresses does not keep out the others.
+        if (source.Clients.Count > 0 && (source.Clients.Count >= (long)rates.PerSecondAndAddress * MaxWaitSeconds || Count >= (long)rates.PerSecond * MaxWaitSeconds))
+        {
+            return false;
+        }
+
+        source.Clients.Enqueue(client);
+        Count++;
+        if (source.Clients.Count == 1)
+        {
+            LineUp(source, now);
+        }
+
+        return true;
+    }
+
+    /// <summary>Takes the next client if it may be served now.</summary>
+    public bool TryTake(long now, [MaybeNullWhen(false)] out T client)
+    {
+        if (NextTurn is not { } turn || turn > now)
+        {
+            client = default;
+            return false;
+        }
+
+        var source = _line.Dequeue();
+        client = source.Clients.Dequeue();
+        Count--;
+        _all.TakeTurn(now);
+        source.Pace.TakeTurn(now);
+        if (source.Clients.Count > 0)
+        {
+            LineUp(source, now);
+        }
+
+        return true;
+    }
+
+    /// <summary>Removes all clients and returns them.</summary>
+    public List<T> TakeAll()
+    {
+        List<T> clients = [.. _sources.Values.SelectMany(static source => source.Clients)];
+        _sources.Clear();
+        _line.Clear();
+        Count = 0;
+        return clients;
+    }
+
+    private void LineUp(Source source, long now) => _line.Enqueue(source, (Math.Max(now, source.Pace.NextTurn), ++_lastNumber));
+
+    private void RemoveQuietAddresses(long now)
+    {
+        if (_sources.Count < _removeAt)
+        {
+            return;
+        }
+
+        foreach (var (address, source) in _sources)
+        {
+            if (source.Clients.Count == 0 && source.Pace.IsQuiet(now))
+            {
+                _sources.Remove(address);
+            }
+        }
+
+        _removeAt = Math.Max(FewAddresses, 2 * _sources.Count);
+    }
+
+    private sealed record Source(Pace Pace)
+    {
+        public Queue<T> Clients { get; } = new();
+    }
+}

@@ -36,9 +36,11 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         // The runtime optimizes a method after 500 calls, and waits in between, so the longer run has three smaller loads.
         foreach (var connections in IsLongRun ? (int[])[400, 1000, 1200] : [200])
         {
-            await using var usual = new Overload(bad, region.TlsPort, new(connections, Names: 2000, MegabytesPerBatch: 1, Frames: 0));
+            await using var usual = new Overload(bad, region.TlsPort, new(connections, names: 2000, megabytesPerBatch: 1, frames: 0));
             await client.MeasureAsync(usual.Attempts.WaitAsync(Limit));
         }
+
+        var plan = new OverloadPlan(_connections);
 
         // The misbehaving clients would run on other machines. In the longer run, which has the process for itself, they take no processor from the others.
         using var priority = IsLongRun ? new IdlePriority() : null;
@@ -47,7 +49,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         await client.MeasureAsync(Task.Delay(Measured / 6));
         var alone = await client.MeasureAsync(Task.Delay(Measured));
         RecordTimes beside;
-        await using (var overload = new Overload(bad, region.TlsPort, new(_connections)))
+        await using (var overload = new Overload(bad, region.TlsPort, plan))
         {
             beside = await client.MeasureAsync(Task.WhenAll(overload.Attempts, Task.Delay(Measured)).WaitAsync(Limit));
             (await overload.ResultsAsync()).ForEach(output.WriteLine);

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Confluent.Kafka;
 using Protocol.Transport;
 using Protocol.Wire.Codec;
@@ -16,32 +18,28 @@ internal sealed class Overload : IAsyncDisposable
 {
     private const int LargestFrame = 100 * 1024 * 1024;
     private const int Requests = 10;
+    private const int Batches = 5;
 
     // Many systems allow a process 20,000 open files, or fewer. So each connection joins the group for several members.
     private const int MembersPerConnection = 20;
 
-    // A batch of such records has only a few kilobytes after compression. Gateways decompress up to 128 MB.
-    private const int Batches = 5;
-    private const int MaxBatchBytes = 110_000_000;
-    private static readonly byte[] Zeros = new byte[1_000_000];
-
     private readonly ClientConfig _tenant;
-    private readonly Size _size;
+    private readonly OverloadPlan _plan;
     private readonly StopAtEnd _end = new(TestContext.Current.CancellationToken);
     private readonly ConcurrentQueue<TcpClient> _sockets = [];
     private readonly List<FrameClient> _members = [];
     private readonly Task<List<int>> _answered;
-    private readonly Task<List<int>> _written;
+    private readonly Task<List<ErrorCode>> _written;
     private readonly Task<string> _group;
     private readonly List<(string Kind, int Count, Task<List<Task>> Opened)> _connections;
 
     /// <param name="tenant">The configuration of the tenant's clients. The tenant has the topic "t".</param>
     /// <param name="tlsPort">The port of the same gateway for clients with TLS.</param>
-    public Overload(ClientConfig tenant, int tlsPort, Size size)
+    public Overload(ClientConfig tenant, int tlsPort, OverloadPlan plan)
     {
         _tenant = tenant;
-        _size = size;
-        var connections = size.Connections;
+        _plan = plan;
+        var connections = plan.Connections;
         var port = SignedInClient.PortOf(tenant);
         _answered = TimesAsync(Requests, AskForNamesAsync);
         _written = TimesAsync(Batches, WriteBatchAsync);
@@ -51,7 +49,7 @@ internal sealed class Overload : IAsyncDisposable
             ("idle connections", connections, OpenAsync(connections, port, SignInAsync)),
             ("connections without a sign-in", connections / 4, OpenAsync(connections / 4, port, BeginFrameAsync)),
             ("slow TLS handshakes", connections / 4, OpenAsync(connections / 4, tlsPort, BeginHandshakeAsync)),
-            ("unfinished frames of 100 MB", size.Frames, SendFramesAsync(port)),
+            ("unfinished frames of 100 MB", plan.Frames, SendFramesAsync(port)),
         ];
         Task[] all = [_answered, _written, _group, .. _connections.Select(static kind => kind.Opened)];
         Attempts = Task.WhenAll(all);
@@ -70,8 +68,8 @@ internal sealed class Overload : IAsyncDisposable
             results.Add($"{kind}: {connections.Count} of {count}; {connections.Count(static closed => !closed.IsCompleted)} are still open");
         }
 
-        results.Add($"answered metadata requests for {_size.Names:N0} topics: {(await _answered).Count} of {Requests}");
-        results.Add($"written batches that expand to {_size.MegabytesPerBatch} MB: {(await _written).Count} of {Batches}");
+        results.Add($"answered metadata requests for {_plan.Names:N0} topics: {(await _answered).Count} of {Requests}");
+        results.Add($"written batches that expand to {_plan.MegabytesPerBatch} MB: {(await _written).Count(static error => error == ErrorCode.NoError)} of {Batches}");
         results.Add($"members of one group: {await _group}; {_members.Count(static client => client.IsOpen)} of their {_members.Count} connections are still open");
         return results;
     }
@@ -109,13 +107,25 @@ internal sealed class Overload : IAsyncDisposable
     /// <summary>Opens connections, and does something on each. Returns a task for each one where that succeeded. It completes when the gateway closes the connection.</summary>
     private Task<List<Task>> OpenAsync(int count, int port, Func<NetworkStream, Task> begin) => TimesAsync<Task>(count, async () =>
     {
-        var client = new TcpClient();
+        var client = new TcpClient(AddressFamily.InterNetwork);
         _sockets.Enqueue(client);
+        ComeFromOwnAddress(client.Client);
         await client.ConnectAsync("127.0.0.1", port, _end.Token);
         var stream = client.GetStream();
         await begin(stream);
         return stream.ReadAsync(new byte[1], _end.Token).AsTask();
     });
+
+    /// <summary>The flood would come from another machine than the other clients. Only Linux has more than one loopback address by default.</summary>
+    private static void ComeFromOwnAddress(Socket socket)
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            // IP_BIND_ADDRESS_NO_PORT: the kernel chooses the port when the socket connects, as it does without an address.
+            socket.SetRawSocketOption(optionLevel: 0, optionName: 24, BitConverter.GetBytes(1));
+            socket.Bind(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));
+        }
+    }
 
     private Task<Stream> SignInAsync(NetworkStream stream) => SignedInClient.AccessOf(_tenant).OpenAsync(stream, "127.0.0.1", "test", _end.Token);
 
@@ -138,7 +148,7 @@ internal sealed class Overload : IAsyncDisposable
     {
         // One such frame uses all memory that the gateway has for a tenant's long requests. So the requests with many names come first.
         await _answered;
-        return await OpenAsync(_size.Frames, port, async stream =>
+        return await OpenAsync(_plan.Frames, port, async stream =>
         {
             await SignInAsync(stream);
             await stream.WriteAsync((byte[])[LargestFrame >> 24, (LargestFrame >> 16) & 0xff, (LargestFrame >> 8) & 0xff, LargestFrame & 0xff], _end.Token);
@@ -150,28 +160,29 @@ internal sealed class Overload : IAsyncDisposable
         });
     }
 
-    /// <summary>Asks for many topics in one request. Returns how many topics the answer has.</summary>
+    /// <summary>Asks for many topics in one request. Returns the size of the answer in bytes.</summary>
     private async Task<int> AskForNamesAsync()
     {
         await using var client = await SignedInClient.ConnectAsync(_tenant, _end.Token);
-        var topics = Enumerable.Range(0, _size.Names).Select(static i => new MetadataRequest.MetadataRequestTopic { Name = $"n{i}" });
-        var request = new MetadataRequest { AllowAutoTopicCreation = false, Topics = [.. topics] };
-        using var answer = await client.CallAsync<MetadataRequest, MetadataResponse>(request, 9, _end.Token);
-        Assert.Equal(_size.Names, answer.Message.Topics.Count);
-        return answer.Message.Topics.Count;
+        var request = new FrameWriter(_plan.MetadataFrame.Length);
+        request.WriteRaw(_plan.MetadataFrame);
+        using var answer = await client.SendAsync(request, OverloadPlan.CorrelationId).AsTask().WaitAsync(_end.Token);
+
+        // Decoding the whole answer would take the processor from the servers.
+        Assert.True(answer.Bytes.Span.IndexOf(Encoding.ASCII.GetBytes($"n{_plan.Names}")) > 0, "the answer lacks the last topic");
+        return answer.Bytes.Length;
     }
 
-    /// <summary>Writes one batch that is small only because it is compressed. Returns the number of its records.</summary>
-    private async Task<int> WriteBatchAsync()
+    /// <summary>Writes one batch that is small only because it is compressed. Returns the error of the answer.</summary>
+    private async Task<ErrorCode> WriteBatchAsync()
     {
-        // A configuration that is made of another one would change that one, so this one is made of a copy.
-        var config = new ProducerConfig(_tenant.ToDictionary())
+        await using var client = await SignedInClient.ConnectAsync(_tenant, _end.Token);
+        var request = new ProduceRequest
         {
-            CompressionType = CompressionType.Zstd, BatchSize = MaxBatchBytes, MessageMaxBytes = MaxBatchBytes, LingerMs = 1000,
+            Acks = -1, TimeoutMs = 60_000, TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = new WireRecords(_plan.Batch) }] }],
         };
-        using var producer = new ProducerBuilder<Null, byte[]>(config).Build();
-        var written = await Task.WhenAll(Enumerable.Range(0, _size.MegabytesPerBatch).Select(_ => producer.ProduceAsync("t", new() { Value = Zeros }, _end.Token)));
-        return written.Length;
+        using var answer = await client.CallAsync<ProduceRequest, ProduceResponse>(request, 9, _end.Token);
+        return (ErrorCode)answer.Message.Responses[0].PartitionResponses[0].ErrorCode;
     }
 
     /// <summary>Lets all members join a group at the same time, so that they are in its first generation. Returns how many it has, and how the joins were answered.</summary>
@@ -189,7 +200,7 @@ internal sealed class Overload : IAsyncDisposable
         // The members send no heartbeats, so their sessions have to be longer than the test.
         var request = new JoinGroupRequest
         {
-            GroupId = $"crowd-{_size.Connections}", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 300_000, ProtocolType = "crowd", Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
+            GroupId = $"crowd-{_plan.Connections}", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 300_000, ProtocolType = "crowd", Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
         };
         try
         {
@@ -201,11 +212,4 @@ internal sealed class Overload : IAsyncDisposable
             return (ErrorCode.Local_Transport, 0);
         }
     }
-
-    /// <summary>How much the tenant tries.</summary>
-    /// <param name="Connections">How many idle connections it opens, and how many members its group gets.</param>
-    /// <param name="Names">The topics in each of its Metadata requests.</param>
-    /// <param name="MegabytesPerBatch">The size of its batches before compression.</param>
-    /// <param name="Frames">How many frames of 100 MB it begins.</param>
-    public sealed record Size(int Connections, int Names = 100_000, int MegabytesPerBatch = 100, int Frames = 20);
 }

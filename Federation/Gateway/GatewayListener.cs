@@ -14,10 +14,13 @@ namespace Federation.Gateway;
 /// </summary>
 internal sealed class GatewayListener
 {
-    /// <summary>So many new connections are served at once. More would delay the clients that are connected.</summary>
-    private const int ConnectionBurst = 8;
+    /// <summary>So many new connections are served at once at the default rate. More would delay the clients that are connected.</summary>
+    private const int MinBurst = 8;
 
-    /// <summary>One IP address gets a quarter of the listener's rate of new connections. A flood from one machine then costs other clients little processor time.</summary>
+    /// <summary>Timers fire only every few milliseconds, so a higher rate needs larger bursts.</summary>
+    private const int BurstsPerSecond = 125;
+
+    /// <summary>So many IP addresses are needed to reach the listener's rate. A flood from one machine then takes little processor time from other clients.</summary>
     private const int AddressesForFullRate = 4;
 
     private readonly GatewayServices _services;
@@ -42,7 +45,7 @@ internal sealed class GatewayListener
             {
                 Bind = bind,
                 MaxIdle = options.MaxIdle,
-                NewConnections = new(options.MaxConnectionRate, Math.Max(1, options.MaxConnectionRate / AddressesForFullRate), ConnectionBurst),
+                NewConnections = new(options.MaxConnectionRate, Math.Max(1, options.MaxConnectionRate / AddressesForFullRate), Math.Max(MinBurst, options.MaxConnectionRate / BurstsPerSecond)),
                 Accept = Accept,
                 Tls = signIn?.Tls,
                 Logger = options.Logger,

@@ -21,6 +21,9 @@ internal static class LargeBatches
     /// <summary>A pause follows a check that takes longer. Batches of a few megabytes take less time.</summary>
     private static readonly TimeSpan LongCheck = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>A check also takes long if the machine is busy. That must not make producers time out.</summary>
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(500);
+
     /// <summary>The most bytes to which a batch may decompress if it is not large. Such a batch is checked at once.</summary>
     /// <param name="batches">How many batches the request has.</param>
     /// <param name="batchBytes">The size of this batch, as the producer sent it.</param>
@@ -45,15 +48,21 @@ internal static class LargeBatches
         void Measure()
         {
             var began = Stopwatch.GetTimestamp();
-            check();
-            took = Stopwatch.GetElapsedTime(began);
+            try
+            {
+                check();
+            }
+            finally
+            {
+                took = Stopwatch.GetElapsedTime(began);
+            }
         }
     }
 
     /// <summary>
     /// How long the tenant's next check waits. The broker now decompresses the same batch. If the gateway went on meanwhile, the tenant would keep two processors busy.
     /// </summary>
-    internal static TimeSpan PauseAfter(TimeSpan check) => check <= LongCheck ? TimeSpan.Zero : check * 2;
+    internal static TimeSpan PauseAfter(TimeSpan check) => check <= LongCheck ? TimeSpan.Zero : check * 2 < MaxPause ? check * 2 : MaxPause;
 
     private static async Task ReleaseAsync(SemaphoreSlim turn, TimeSpan pause)
     {

@@ -11,7 +11,7 @@ internal sealed class PacedReplies(TimeProvider time)
     /// <summary>The most replies that are sent at once.</summary>
     public const int Portion = 16;
 
-    /// <summary>The time between two portions. 10,000 members have their replies within three seconds, which is half of the shortest session timeout.</summary>
+    /// <summary>The time between two portions. On Linux, 10,000 members have their replies within three seconds, which is half of the shortest session timeout.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(3);
 
     private List<(GroupWaiter Waiter, GroupReply Reply)>? _later;

@@ -17,10 +17,16 @@ internal sealed class Acceptor : IReadySink
     /// <summary>How long no client is accepted if the process has no free file descriptors. Clients still wait at the port, so without a pause the loop would try again and again.</summary>
     private static readonly TimeSpan ExhaustedPause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>
+    /// A client that has waited this long and has ended its side of the connection has given up. After a shorter wait, it may have sent its only request, and may still
+    /// read the answer.
+    /// </summary>
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
+
     private readonly FrameServer _server;
     private readonly EventLoop _loop;
     private readonly ListenSocket _socket;
-    private readonly WaitingClients<(StreamSocket Socket, IPEndPoint Remote)>? _waiting;
+    private readonly WaitingClients<(StreamSocket Socket, IPEndPoint Remote, long Since)>? _waiting;
     private readonly LoopTimer _nextTurn;
     private bool _isClosed;
 
@@ -80,8 +86,11 @@ internal sealed class Acceptor : IReadySink
         if (_waiting is null)
         {
             _server.Admit(socket, remote);
+            return;
         }
-        else if (!_waiting.TryAdd(remote.Address, (socket, remote), Stopwatch.GetTimestamp()))
+
+        var now = Stopwatch.GetTimestamp();
+        if (!_waiting.TryAdd(remote.Address, (socket, remote, now), now))
         {
             _server.OnTooManyWaiting(remote);
             socket.Close();
@@ -96,9 +105,20 @@ internal sealed class Acceptor : IReadySink
         }
 
         var now = Stopwatch.GetTimestamp();
-        while (_waiting.TryTake(now, out var client))
+        var closed = 0;
+        while (closed < MaxAtOnce && _waiting.TryPeek(now, out var client))
         {
-            _server.Admit(client.Socket, client.Remote);
+            var hasGivenUp = Stopwatch.GetElapsedTime(client.Since, now) >= LongWait && client.Socket.HasPeerEnded;
+            _waiting.RemoveNext(now, isServed: !hasGivenUp);
+            if (hasGivenUp)
+            {
+                client.Socket.Close();
+                closed++;
+            }
+            else
+            {
+                _server.Admit(client.Socket, client.Remote);
+            }
         }
 
         if (_waiting.NextTurn is { } turn)

@@ -10,7 +10,7 @@ namespace Protocol.Transport.Connections;
 /// </summary>
 internal sealed class WaitingClients<T>(ConnectionRates rates)
 {
-    /// <summary>A client is refused if it would wait longer. Kafka's clients give up earlier, so this mainly limits the sockets that a flood can occupy.</summary>
+    /// <summary>So many seconds of a rate may wait: for one address, and for all of them. This limits the sockets that a flood can occupy.</summary>
     public const int MaxWaitSeconds = 60;
 
     /// <summary>Addresses without waiting clients are removed when there are at least this many addresses.</summary>
@@ -42,8 +42,9 @@ internal sealed class WaitingClients<T>(ConnectionRates rates)
             _sources[address] = source = new(new(rates.PerSecondAndAddress, rates.Burst));
         }
 
-        // The first client of an address is never refused, so that a flood from many addresses does not keep out the others.
-        if (source.Clients.Count > 0 && (source.Clients.Count >= (long)rates.PerSecondAndAddress * MaxWaitSeconds || Count >= (long)rates.PerSecond * MaxWaitSeconds))
+        // The first clients of addresses have twice the room, so that a flood from some addresses does not keep out the others.
+        var room = (long)rates.PerSecond * MaxWaitSeconds * (source.Clients.Count == 0 ? 2 : 1);
+        if (Count >= room || source.Clients.Count >= (long)rates.PerSecondAndAddress * MaxWaitSeconds)
         {
             return false;
         }
@@ -58,26 +59,30 @@ internal sealed class WaitingClients<T>(ConnectionRates rates)
         return true;
     }
 
-    /// <summary>Takes the next client if it may be served now.</summary>
-    public bool TryTake(long now, [MaybeNullWhen(false)] out T client)
+    /// <summary>Gets the next client if it may be served now. It stays in line until <see cref="RemoveNext"/>.</summary>
+    public bool TryPeek(long now, [MaybeNullWhen(false)] out T client)
     {
-        if (NextTurn is not { } turn || turn > now)
+        client = default;
+        return NextTurn <= now && _line.Peek().Clients.TryPeek(out client);
+    }
+
+    /// <summary>Removes the client that <see cref="TryPeek"/> has returned.</summary>
+    /// <param name="isServed">False for a client that has given up. It uses no turn: otherwise clients that connect again and again could fill the line for ever.</param>
+    public void RemoveNext(long now, bool isServed)
+    {
+        var source = _line.Dequeue();
+        source.Clients.Dequeue();
+        Count--;
+        if (isServed)
         {
-            client = default;
-            return false;
+            _all.TakeTurn(now);
+            source.Pace.TakeTurn(now);
         }
 
-        var source = _line.Dequeue();
-        client = source.Clients.Dequeue();
-        Count--;
-        _all.TakeTurn(now);
-        source.Pace.TakeTurn(now);
         if (source.Clients.Count > 0)
         {
             LineUp(source, now);
         }
-
-        return true;
     }
 
     /// <summary>Removes all clients and returns them.</summary>

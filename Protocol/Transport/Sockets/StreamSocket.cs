@@ -18,6 +18,9 @@ internal abstract class StreamSocket : PollSource
     /// <summary>The local end of the connection; null if it is not known.</summary>
     public abstract IPEndPoint? LocalEnd { get; }
 
+    /// <summary>Whether the peer has closed or reset the connection, even if its last bytes are not read yet. False on systems that cannot tell.</summary>
+    public virtual bool HasPeerEnded => false;
+
     /// <summary>Why the last call returned <see cref="Failed"/>.</summary>
     public string Failure { get; protected set; } = "";
 

@@ -39,6 +39,7 @@ public sealed class LargeBatchesTests
     [Theory]
     [InlineData(20, 0)]
     [InlineData(21, 42)]
+    [InlineData(5000, 500)]
     public void A_pause_follows_only_a_long_check(int checkMs, int pauseMs) =>
         Assert.Equal(TimeSpan.FromMilliseconds(pauseMs), LargeBatches.PauseAfter(TimeSpan.FromMilliseconds(checkMs)));
 

@@ -82,5 +82,32 @@ public class PaceTests
         }
     }
 
+    [Fact]
+    public async Task Clients_that_gave_up_while_they_waited_get_no_handler()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux tells that a peer has closed a connection with unread bytes");
+        var handlers = 0;
+        await using var server = new TestServer(Frames.Echo, newConnections: new(PerSecond: 1, PerSecondAndAddress: 1, Burst: 1), paceOfConnection: CountHandler);
+
+        // These get the turns of the first two seconds, so the others wait for long.
+        using RawPeer first = new(server.Server), second = new(server.Server), third = new(server.Server);
+        for (var i = 0; i < 20; i++)
+        {
+            using var gone = new RawPeer(server.Server);
+            gone.Send(Frames.Bytes(i));
+        }
+
+        using var last = new RawPeer(server.Server);
+        last.Send(Frames.Bytes(1));
+        Assert.Equal(1, Frames.Number(last.ReadFrame()));
+        Assert.Equal(4, Volatile.Read(ref handlers));
+
+        Pace? CountHandler()
+        {
+            Interlocked.Increment(ref handlers);
+            return null;
+        }
+    }
+
     private static List<double> WaitsMs(Pace pace, int turns, long now) => [.. Enumerable.Range(0, turns).Select(_ => Math.Round(pace.TakeTurn(now).TotalMilliseconds))];
 }

@@ -52,13 +52,30 @@ public class WaitingClientsTests
     }
 
     [Fact]
+    public void First_clients_of_addresses_have_a_limit_too()
+    {
+        var waiting = new WaitingClients<string>(new(PerSecond: 1, PerSecondAndAddress: 1, Burst: 1));
+
+        Assert.Equal(2 * WaitingClients<string>.MaxWaitSeconds, Enumerable.Range(0, 1000).Count(address => waiting.TryAdd(new IPAddress(address), "client", now: 0)));
+    }
+
+    [Fact]
+    public void A_client_that_has_given_up_uses_no_turn()
+    {
+        var waiting = new WaitingClients<string>(new(PerSecond: 10, PerSecondAndAddress: 10, Burst: 1));
+        Add(waiting, address: 1, "a", "gone", "gone", "b");
+
+        Assert.Equal([("a", 0), ("gone", 100), ("gone", 100), ("b", 100)], Serve(waiting));
+    }
+
+    [Fact]
     public void Quiet_addresses_are_forgotten()
     {
         var waiting = new WaitingClients<string>(new(PerSecond: 10, PerSecondAndAddress: 10, Burst: 1));
         for (var second = 0; second < 10_000; second++)
         {
             Assert.True(waiting.TryAdd(new IPAddress(second), "client", second * Stopwatch.Frequency));
-            Assert.True(waiting.TryTake(second * Stopwatch.Frequency, out _));
+            waiting.RemoveNext(second * Stopwatch.Frequency, isServed: true);
         }
 
         Assert.InRange(waiting.AddressCount, 1, 100);
@@ -74,9 +91,10 @@ public class WaitingClientsTests
         var now = 0L;
         while (waiting.NextTurn is { } turn)
         {
-            Assert.False(waiting.TryTake(turn - 1, out _));
+            Assert.False(waiting.TryPeek(turn - 1, out _));
             now = Math.Max(now, turn);
-            Assert.True(waiting.TryTake(now, out var client));
+            Assert.True(waiting.TryPeek(now, out var client));
+            waiting.RemoveNext(now, isServed: client != "gone");
             served.Add((client, (int)Math.Round(Stopwatch.GetElapsedTime(0, now).TotalMilliseconds)));
         }
 

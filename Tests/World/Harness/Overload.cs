@@ -68,6 +68,8 @@ internal sealed class Overload : IAsyncDisposable
             results.Add($"{kind}: {connections.Count} of {count}; {connections.Count(static closed => !closed.IsCompleted)} are still open");
         }
 
+        // If the gateway refused the batch because it is malformed, the overload would lack a part.
+        Assert.Contains(ErrorCode.NoError, await _written);
         results.Add($"answered metadata requests for {_plan.Names:N0} topics: {(await _answered).Count} of {Requests}");
         results.Add($"written batches that expand to {_plan.MegabytesPerBatch} MB: {(await _written).Count(static error => error == ErrorCode.NoError)} of {Batches}");
         results.Add($"members of one group: {await _group}; {_members.Count(static client => client.IsOpen)} of their {_members.Count} connections are still open");

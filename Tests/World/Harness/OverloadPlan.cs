@@ -7,8 +7,8 @@ using Protocol.Wire.Records;
 namespace Tests.World.Harness;
 
 /// <summary>
-/// How much a tenant tries in an <see cref="Overload"/>, and its large requests. They are built in advance: that takes a processor for seconds, which the gateway would not
-/// share with its clients in production.
+/// How much a tenant tries in an <see cref="Overload"/>, and its large requests. They are built in advance, because that takes seconds of processor time. In
+/// production, clients do it on their own machines.
 /// </summary>
 /// <param name="connections">How many idle connections it opens, and how many members its group gets.</param>
 /// <param name="names">The topics in each of its Metadata requests.</param>

@@ -29,6 +29,7 @@ internal static unsafe partial class Libc
     internal const int AF_INET6 = 10;
     internal const int IPPROTO_TCP = 6;
     internal const int TCP_NODELAY = 1;
+    internal const int TCP_INFO = 11;
     internal const int SOL_SOCKET = 1;
     internal const int SO_ERROR = 4;
     internal const int SO_KEEPALIVE = 9;

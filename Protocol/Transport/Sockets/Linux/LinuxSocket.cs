@@ -29,6 +29,18 @@ internal sealed unsafe class LinuxSocket(int descriptor) : StreamSocket
         }
     }
 
+    public override bool HasPeerEnded
+    {
+        get
+        {
+            // The first byte of struct tcp_info is the connection's state.
+            const byte established = 1;
+            var state = established;
+            var length = 1u;
+            return Libc.GetSocketOption(_descriptor, Libc.IPPROTO_TCP, Libc.TCP_INFO, &state, &length) == 0 && state != established;
+        }
+    }
+
     public override int Receive(Span<byte> first, Span<byte> second)
     {
         fixed (byte* one = first)

@@ -181,7 +181,9 @@ internal sealed class Overload : IAsyncDisposable
         await using var client = await SignedInClient.ConnectAsync(_tenant, _end.Token);
         var request = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 60_000, TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = new WireRecords(_plan.Batch) }] }],
+            Acks = -1,
+            TimeoutMs = 60_000,
+            TopicData = [new() { Name = "t", PartitionData = [new() { Index = 0, Records = new WireRecords(_plan.Batch) }] }],
         };
         using var answer = await client.CallAsync<ProduceRequest, ProduceResponse>(request, 9, _end.Token);
         return (ErrorCode)answer.Message.Responses[0].PartitionResponses[0].ErrorCode;
@@ -202,7 +204,11 @@ internal sealed class Overload : IAsyncDisposable
         // The members send no heartbeats, so their sessions have to be longer than the test.
         var request = new JoinGroupRequest
         {
-            GroupId = $"crowd-{_plan.Connections}", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 300_000, ProtocolType = "crowd", Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
+            GroupId = $"crowd-{_plan.Connections}",
+            SessionTimeoutMs = 600_000,
+            RebalanceTimeoutMs = 300_000,
+            ProtocolType = "crowd",
+            Protocols = [new() { Name = "any", Metadata = new byte[1000] }],
         };
         try
         {

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using System.Text;
 using Confluent.Kafka;
 using Protocol.Transport;
 using Protocol.Wire.Codec;
+using Protocol.Wire.Framing;
 using Protocol.Wire.Messages;
 using Xunit;
 
@@ -28,7 +28,7 @@ internal sealed class Overload : IAsyncDisposable
     private readonly StopAtEnd _end = new(TestContext.Current.CancellationToken);
     private readonly ConcurrentQueue<TcpClient> _sockets = [];
     private readonly List<FrameClient> _members = [];
-    private readonly Task<List<int>> _answered;
+    private readonly Task<List<byte[]>> _answered;
     private readonly Task<List<ErrorCode>> _written;
     private readonly Task<string> _group;
     private readonly List<(string Kind, int Count, Task<List<Task>> Opened)> _connections;
@@ -67,6 +67,8 @@ internal sealed class Overload : IAsyncDisposable
             var connections = await opened;
             results.Add($"{kind}: {connections.Count} of {count}; {connections.Count(static closed => !closed.IsCompleted)} are still open");
         }
+
+        Assert.All(await _answered, answer => Assert.Equal(_plan.Names, CountTopics(answer)));
 
         // If the gateway refused the batch because it is malformed, the overload would lack a part.
         Assert.Contains(ErrorCode.NoError, await _written);
@@ -162,17 +164,23 @@ internal sealed class Overload : IAsyncDisposable
         });
     }
 
-    /// <summary>Asks for many topics in one request. Returns the size of the answer in bytes.</summary>
-    private async Task<int> AskForNamesAsync()
+    /// <summary>Asks for many topics in one request. Returns the answer's bytes: decoding them now would take a processor from the servers.</summary>
+    private async Task<byte[]> AskForNamesAsync()
     {
         await using var client = await SignedInClient.ConnectAsync(_tenant, _end.Token);
         var request = new FrameWriter(_plan.MetadataFrame.Length);
         request.WriteRaw(_plan.MetadataFrame);
         using var answer = await client.SendAsync(request, OverloadPlan.CorrelationId).AsTask().WaitAsync(_end.Token);
+        return answer.Bytes.ToArray();
+    }
 
-        // Decoding the whole answer would take the processor from the servers.
-        Assert.True(answer.Bytes.Span.IndexOf(Encoding.ASCII.GetBytes($"n{_plan.Names}")) > 0, "the answer lacks the last topic");
-        return answer.Bytes.Length;
+    private static int CountTopics(byte[] answer)
+    {
+        var reader = new WireReader(answer);
+        ResponseHeader.ReadCorrelationId(ref reader, Protocol.Wire.ApiKey.Metadata, OverloadPlan.MetadataVersion);
+        var response = new MetadataResponse();
+        response.Read(ref reader, OverloadPlan.MetadataVersion);
+        return response.Topics.Count;
     }
 
     /// <summary>Writes one batch that is small only because it is compressed. Returns the error of the answer.</summary>

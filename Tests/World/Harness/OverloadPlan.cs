@@ -19,6 +19,9 @@ internal sealed class OverloadPlan(int connections, int names = 100_000, int meg
     /// <summary>The correlation id in <see cref="MetadataFrame"/>.</summary>
     public const int CorrelationId = 1000;
 
+    /// <summary>The version of the request in <see cref="MetadataFrame"/>.</summary>
+    public const short MetadataVersion = 9;
+
     public int Connections => connections;
 
     public int Names { get; } = names;
@@ -37,7 +40,7 @@ internal sealed class OverloadPlan(int connections, int names = 100_000, int meg
     {
         var topics = Enumerable.Range(1, names).Select(static i => new MetadataRequest.MetadataRequestTopic { Name = $"n{i}" });
         var request = new MetadataRequest { AllowAutoTopicCreation = false, Topics = [.. topics] };
-        using var frame = FrameClient.WriteRequest(request, ApiKey.Metadata, version: 9, CorrelationId, "test");
+        using var frame = FrameClient.WriteRequest(request, ApiKey.Metadata, MetadataVersion, CorrelationId, "test");
         return frame.ToArray();
     }
 

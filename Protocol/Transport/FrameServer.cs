@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.Logging;
 using Protocol.Transport.Connections;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
@@ -152,15 +153,11 @@ public sealed class FrameServer : IAsyncDisposable
 
     internal void OnExhausted() => TransportLog.OutOfDescriptors(_options.Logger, EndPoint);
 
-    /// <summary>A new connection is closed because too many others wait. Thousands may follow, so only some are logged. On the thread that accepts.</summary>
-    internal void OnTooManyWaiting(IPEndPoint remote)
-    {
-        if (Environment.TickCount64 >= _nextRefusalLineMs)
-        {
-            _nextRefusalLineMs = Environment.TickCount64 + RefusalLineIntervalMs;
-            TransportLog.TooManyWaiting(_options.Logger, remote, EndPoint);
-        }
-    }
+    /// <summary>A new connection is closed because too many others wait. On the thread that accepts.</summary>
+    internal void OnTooManyWaiting(IPEndPoint remote) => LogRefusal(TransportLog.TooManyWaiting, remote);
+
+    /// <summary>A new connection is closed because the process is near its limit of open files. On the thread that accepts.</summary>
+    internal void OnFewDescriptors(IPEndPoint remote) => LogRefusal(TransportLog.FewDescriptors, remote);
 
     /// <summary>A connection is closed.</summary>
     internal void Forget(ServerConnection connection)
@@ -169,6 +166,16 @@ public sealed class FrameServer : IAsyncDisposable
         {
             _connections.Remove(connection);
             CompleteIfStopped();
+        }
+    }
+
+    /// <summary>Thousands of refusals may follow each other, so only some are logged.</summary>
+    private void LogRefusal(Action<ILogger, IPEndPoint, IPEndPoint> log, IPEndPoint remote)
+    {
+        if (Environment.TickCount64 >= _nextRefusalLineMs)
+        {
+            _nextRefusalLineMs = Environment.TickCount64 + RefusalLineIntervalMs;
+            log(_options.Logger, remote, EndPoint);
         }
     }
 

@@ -90,7 +90,13 @@ internal sealed class Acceptor : IReadySink
         }
 
         var now = Stopwatch.GetTimestamp();
-        if (!_waiting.TryAdd(remote.Address, (socket, remote, now), now))
+        var room = socket.Room;
+        if (room == DescriptorRoom.OnlyReserve || (room == DescriptorRoom.Little && _waiting.HasClientFrom(remote.Address)))
+        {
+            _server.OnFewDescriptors(remote);
+            socket.Close();
+        }
+        else if (!_waiting.TryAdd(remote.Address, (socket, remote, now), now))
         {
             _server.OnTooManyWaiting(remote);
             socket.Close();

@@ -35,4 +35,7 @@ internal static partial class TransportLog
 
     [LoggerMessage(10, LogLevel.Warning, "Connection {Remote} refused, and perhaps others: too many new connections wait at {EndPoint}. Clients must connect less often, or the maximum connection rate must be raised")]
     public static partial void TooManyWaiting(ILogger log, IPEndPoint remote, IPEndPoint endPoint);
+
+    [LoggerMessage(11, LogLevel.Warning, "Connection {Remote} refused at {EndPoint}, and perhaps others: the process is near its limit of open files. Raise it (ulimit -n), or add gateways")]
+    public static partial void FewDescriptors(ILogger log, IPEndPoint remote, IPEndPoint endPoint);
 }

@@ -33,6 +33,9 @@ internal sealed class WaitingClients<T>(ConnectionRates rates)
     /// <summary>How many addresses it remembers.</summary>
     public int AddressCount => _sources.Count;
 
+    /// <summary>Whether a client from this address waits.</summary>
+    public bool HasClientFrom(IPAddress address) => _sources.TryGetValue(address, out var source) && source.Clients.Count > 0;
+
     /// <summary>Adds a client. Returns false if too many clients wait, from its address or from all addresses.</summary>
     public bool TryAdd(IPAddress address, T client, long now)
     {

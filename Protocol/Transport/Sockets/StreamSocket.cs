@@ -21,6 +21,9 @@ internal abstract class StreamSocket : PollSource
     /// <summary>Whether the peer has closed or reset the connection, even if its last bytes are not read yet. False on systems that cannot tell.</summary>
     public virtual bool HasPeerEnded => false;
 
+    /// <summary>How near the process is to its limit of open files. Only a socket that was just accepted can tell.</summary>
+    public virtual DescriptorRoom Room => DescriptorRoom.Enough;
+
     /// <summary>Why the last call returned <see cref="Failed"/>.</summary>
     public string Failure { get; protected set; } = "";
 

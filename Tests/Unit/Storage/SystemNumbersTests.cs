@@ -37,8 +37,9 @@ public class SystemNumbersTests
         ["EINTR"] = 4, ["EAGAIN"] = 11, ["ENOMEM"] = 12, ["EINVAL"] = 22, ["ENFILE"] = 23, ["EMFILE"] = 24, ["ENOSYS"] = 38, ["ENETUNREACH"] = 101, ["ENOBUFS"] = 105,
         ["ETIMEDOUT"] = 110, ["ECONNREFUSED"] = 111, ["EHOSTUNREACH"] = 113, ["EINPROGRESS"] = 115,
         ["CloseOnExec"] = Convert.ToInt32("02000000", 8), ["NonBlocking"] = Convert.ToInt32("00004000", 8),
-        ["F_DUPFD_CLOEXEC"] = 1030,
-        ["SOCK_STREAM"] = 1, ["AF_INET"] = 2, ["AF_INET6"] = 10, ["IPPROTO_TCP"] = 6, ["TCP_NODELAY"] = 1, ["SOL_SOCKET"] = 1, ["SO_ERROR"] = 4, ["SO_KEEPALIVE"] = 9,
+        ["F_DUPFD_CLOEXEC"] = 1030, ["RLIMIT_NOFILE"] = 7,
+        ["SOCK_STREAM"] = 1, ["AF_INET"] = 2, ["AF_INET6"] = 10, ["IPPROTO_TCP"] = 6, ["TCP_NODELAY"] = 1, ["TCP_INFO"] = 11,
+        ["SOL_SOCKET"] = 1, ["SO_ERROR"] = 4, ["SO_KEEPALIVE"] = 9,
         ["MSG_NOSIGNAL"] = 0x4000, ["MSG_MORE"] = 0x8000, ["SIGPIPE"] = 13,
     };
 
@@ -54,8 +55,8 @@ public class SystemNumbersTests
     /// <summary>The C functions that we call. Both musl 1.2.5 and glibc export them. Since 1.2.4, musl has no names that end with 64.</summary>
     private static readonly HashSet<string> InBothLibraries =
     [
-        "accept4", "close", "connect", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fcntl", "fdatasync", "flock", "fsync", "getsockname", "getsockopt", "open", "read", "readv",
-        "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
+        "accept4", "close", "connect", "epoll_create1", "epoll_ctl", "epoll_wait", "eventfd", "fcntl", "fdatasync", "flock", "fsync", "getrlimit", "getsockname", "getsockopt", "open",
+        "read", "readv", "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
     ];
 
     /// <summary>Functions that musl lacks. Their callers work without them.</summary>

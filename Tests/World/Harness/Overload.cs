@@ -58,6 +58,20 @@ internal sealed class Overload : IAsyncDisposable
     /// <summary>Completes when the tenant has tried everything. Its connections stay open, unless the gateway closes them.</summary>
     public Task Attempts { get; }
 
+    /// <summary>A client of a flood, which would come from another machine than the other clients. Only Linux has more than one loopback address by default.</summary>
+    public static TcpClient NewClient()
+    {
+        var client = new TcpClient(AddressFamily.InterNetwork);
+        if (OperatingSystem.IsLinux())
+        {
+            // IP_BIND_ADDRESS_NO_PORT: the kernel chooses the port when the socket connects, as it does without an address.
+            client.Client.SetRawSocketOption(optionLevel: 0, optionName: 24, BitConverter.GetBytes(1));
+            client.Client.Bind(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));
+        }
+
+        return client;
+    }
+
     /// <summary>How much the gateway allowed, and which connections are open at present. Call this after <see cref="Attempts"/>.</summary>
     public async Task<List<string>> ResultsAsync()
     {
@@ -111,25 +125,13 @@ internal sealed class Overload : IAsyncDisposable
     /// <summary>Opens connections, and does something on each. Returns a task for each one where that succeeded. It completes when the gateway closes the connection.</summary>
     private Task<List<Task>> OpenAsync(int count, int port, Func<NetworkStream, Task> begin) => TimesAsync<Task>(count, async () =>
     {
-        var client = new TcpClient(AddressFamily.InterNetwork);
+        var client = NewClient();
         _sockets.Enqueue(client);
-        ComeFromOwnAddress(client.Client);
         await client.ConnectAsync("127.0.0.1", port, _end.Token);
         var stream = client.GetStream();
         await begin(stream);
         return stream.ReadAsync(new byte[1], _end.Token).AsTask();
     });
-
-    /// <summary>The flood would come from another machine than the other clients. Only Linux has more than one loopback address by default.</summary>
-    private static void ComeFromOwnAddress(Socket socket)
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            // IP_BIND_ADDRESS_NO_PORT: the kernel chooses the port when the socket connects, as it does without an address.
-            socket.SetRawSocketOption(optionLevel: 0, optionName: 24, BitConverter.GetBytes(1));
-            socket.Bind(new IPEndPoint(IPAddress.Parse("127.0.0.2"), 0));
-        }
-    }
 
     private Task<Stream> SignInAsync(NetworkStream stream) => SignedInClient.AccessOf(_tenant).OpenAsync(stream, "127.0.0.1", "test", _end.Token);
 

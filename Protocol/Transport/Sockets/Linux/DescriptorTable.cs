@@ -9,6 +9,31 @@ internal static class DescriptorTable
     /// <summary>With this descriptor, the table has room for twice as many, and takes 512 KB.</summary>
     private const int High = 32_768;
 
+    /// <summary>The reserve is a twentieth of the limit, and at most 1,000 descriptors.</summary>
+    private const int LimitPerReserved = 20;
+    private const int MaxReserved = 1000;
+
+    /// <summary>The process's limit of open files. Operators can change it while the process runs.</summary>
+    public static unsafe int Limit
+    {
+        get
+        {
+            // struct rlimit: the soft limit, then the hard one.
+            var limits = stackalloc ulong[2];
+            return Libc.GetLimit(Libc.RLIMIT_NOFILE, limits) == 0 ? (int)Math.Min(limits[0], int.MaxValue) : int.MaxValue;
+        }
+    }
+
+    /// <summary>
+    /// How much room is left when the kernel has just given out this descriptor. It always gives out the lowest free number. So if clients never keep the highest
+    /// numbers, those stay free for other uses, and nobody has to count descriptors.
+    /// </summary>
+    public static DescriptorRoom RoomAbove(int descriptor, int limit)
+    {
+        var (above, reserved) = (limit - 1 - descriptor, Math.Min(limit / LimitPerReserved, MaxReserved));
+        return above < reserved ? DescriptorRoom.OnlyReserve : above < 2 * reserved ? DescriptorRoom.Little : DescriptorRoom.Enough;
+    }
+
     /// <summary>Enlarges the table once, on a thread of its own. It never shrinks. A failure only means that it grows later.</summary>
     public static void Enlarge() => new Thread(Run) { IsBackground = true, Name = "descriptors" }.Start();
 

@@ -37,6 +37,7 @@ internal static unsafe partial class Libc
     internal const int MSG_MORE = 0x8000;
     internal const int SIGPIPE = 13;
     internal const int F_DUPFD_CLOEXEC = 1030;
+    internal const int RLIMIT_NOFILE = 7;
 
     internal static readonly nint SigIgnore = 1;
 
@@ -82,6 +83,9 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "fcntl", SetLastError = true)]
     internal static partial int FileControl(int descriptor, int command, nint argument);
+
+    [LibraryImport("libc", EntryPoint = "getrlimit", SetLastError = true)]
+    internal static partial int GetLimit(int resource, ulong* limits);
 
     [LibraryImport("libc", EntryPoint = "socket", SetLastError = true)]
     internal static partial int Socket(int family, int type, int protocol);

@@ -41,6 +41,8 @@ internal sealed unsafe class LinuxSocket(int descriptor) : StreamSocket
         }
     }
 
+    public override DescriptorRoom Room => DescriptorTable.RoomAbove(_descriptor, DescriptorTable.Limit);
+
     public override int Receive(Span<byte> first, Span<byte> second)
     {
         fixed (byte* one = first)

@@ -20,7 +20,6 @@ using Host = LedgerHost<FederationCommand, FederationRecord, FederationReply, Fe
 public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(10);
     private readonly QuorumOptions _options;
     private readonly QuorumPeers _peers;
     private readonly Clock _clock;
@@ -86,9 +85,11 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
 
     public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
     {
-        using var late = new CancellationTokenSource(CommandLimit, _clock.Provider);
+        using var late = new CancellationTokenSource(_options.CommandLimit, _clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel, _stop.Token);
-        var reason = "no leader is known";
+
+        // For a quorum that has a leader. Without one, Trouble is the reason.
+        var reason = "the leader has not confirmed the change in time, and it may still take effect. A disk or the network may be slow";
 
         // A leader may commit the command and be lost before it answers. The next one recognizes the command by its id.
         command = command.CommandId is null ? command with { CommandId = Guid.NewGuid() } : command;

@@ -23,6 +23,9 @@ public sealed record QuorumOptions
     /// <summary>The timeouts of the quorum. The defaults fit regions with delays of up to 400 ms between them.</summary>
     public RaftSettings Raft { get; init; } = new();
 
+    /// <summary>How long a command waits for a leader and for its confirmation.</summary>
+    internal TimeSpan CommandLimit { get; init; } = TimeSpan.FromSeconds(10);
+
     /// <summary>Sets up TLS; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? Secure { get; init; }
 

@@ -103,6 +103,23 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         Assert.Contains("fewer than three control-nodes", refused.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_slow_leader_says_that_the_change_may_still_take_effect()
+    {
+        _voters.Add(new("eu", new Uri($"http://127.0.0.1:{Ports.Free()}")));
+        await using var ledger = new QuorumLedger(OptionsOf("eu", "eu") with { CommandLimit = TimeSpan.FromMilliseconds(100) }, Clock.System, _log);
+        await ledger.StartAsync(CancellationToken.None).WaitAsync(Limit);
+
+        // A command is confirmed after the handlers have returned.
+        var failed = new TaskCompletionSource();
+        ledger.Changed += () => failed.Task.Wait(Limit);
+        var failure = await Record.ExceptionAsync(async () => await ledger.ExecuteAsync(new FederationCommand.JoinRegion(new RegionId("eu"))));
+        failed.SetResult();
+
+        Assert.Contains("it may still take effect", Assert.IsType<IOException>(failure).Message, StringComparison.Ordinal);
+        await Wait.UntilAsync(() => ledger.Image.Regions.ContainsKey("eu"));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

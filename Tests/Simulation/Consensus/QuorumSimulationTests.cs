@@ -83,7 +83,9 @@ internal static class QuorumRuns
         var (events, done) = (0L, 0);
         var failures = new SortedDictionary<ulong, string>();
         var watch = System.Diagnostics.Stopwatch.StartNew();
-        Parallel.For(0, runs, (i, state) =>
+
+        // Without a limit, the pool adds threads for as long as the runs last.
+        Parallel.For(0, runs, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, (i, state) =>
         {
             var seed = from + (ulong)i;
             var simulation = new QuorumSimulation(seed, planted);

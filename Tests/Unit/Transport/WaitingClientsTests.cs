@@ -75,6 +75,7 @@ public class WaitingClientsTests
         for (var second = 0; second < 10_000; second++)
         {
             Assert.True(waiting.TryAdd(new IPAddress(second), "client", second * Stopwatch.Frequency));
+            Assert.True(waiting.TryPeek(second * Stopwatch.Frequency, out _));
             waiting.RemoveNext(second * Stopwatch.Frequency, isServed: true);
         }
 

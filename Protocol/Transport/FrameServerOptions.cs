@@ -32,7 +32,7 @@ public sealed record FrameServerOptions
     /// </summary>
     public Func<int>? PresentMaxConnections { get; init; }
 
-    /// <summary>How fast new connections are served; null: as they come. If the clients for one minute are waiting already, further ones are disconnected.</summary>
+    /// <summary>How fast new connections are served; null: as they come. The server closes new connections if its queue would take more than a minute to serve.</summary>
     public ConnectionRates? NewConnections { get; init; }
 
     /// <summary>

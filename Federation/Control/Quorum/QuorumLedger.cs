@@ -88,7 +88,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
         using var late = new CancellationTokenSource(_options.CommandLimit, _clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel, _stop.Token);
 
-        // For a quorum that has a leader. Without one, Trouble is the reason.
+        // The error gives this reason only if the quorum has a leader. Otherwise it gives Trouble.
         var reason = "the leader has not confirmed the change in time, and it may still take effect. A disk or the network may be slow";
 
         // A leader may commit the command and be lost before it answers. The next one recognizes the command by its id.

@@ -10,7 +10,7 @@ namespace Protocol.Transport.Connections;
 /// </summary>
 internal sealed class WaitingClients<T>(ConnectionRates rates)
 {
-    /// <summary>So many seconds of a rate may wait: for one address, and for all of them. This limits the sockets that a flood can occupy.</summary>
+    /// <summary>The queue holds as many clients as the rate admits in this time, for each address and in total. This limits the sockets that a flood can occupy.</summary>
     public const int MaxWaitSeconds = 60;
 
     /// <summary>Addresses without waiting clients are removed when there are at least this many addresses.</summary>
@@ -45,7 +45,7 @@ internal sealed class WaitingClients<T>(ConnectionRates rates)
             _sources[address] = source = new(new(rates.PerSecondAndAddress, rates.Burst));
         }
 
-        // The first clients of addresses have twice the room, so that a flood from some addresses does not keep out the others.
+        // For an address without waiting clients, the total limit is twice as high, so that a flood from some addresses does not keep out the others.
         var room = (long)rates.PerSecond * MaxWaitSeconds * (source.Clients.Count == 0 ? 2 : 1);
         if (Count >= room || source.Clients.Count >= (long)rates.PerSecondAndAddress * MaxWaitSeconds)
         {

@@ -25,8 +25,8 @@ internal static class DescriptorTable
     }
 
     /// <summary>
-    /// How much room is left when the kernel has just given out this descriptor. It always gives out the lowest free number. So if clients never keep the highest
-    /// numbers, those stay free for other uses, and nobody has to count descriptors.
+    /// Estimates from a new socket's descriptor how near the process is to its limit. Linux assigns the lowest free descriptor, so all lower ones are in use.
+    /// The acceptor closes connections that get one of the highest descriptors, which keeps these free for log files and connections to brokers.
     /// </summary>
     public static DescriptorRoom RoomAbove(int descriptor, int limit)
     {

@@ -28,6 +28,33 @@ public partial class DocumentTests
     }
 
     [Fact]
+    public void Links_lead_to_files_and_headings_that_exist()
+    {
+        var broken = new List<string>();
+        foreach (var document in Repository.Files(".md"))
+        {
+            foreach (Match link in Link().Matches(Repository.Read(document)))
+            {
+                var (file, anchor) = (link.Groups["file"].Value, link.Groups["anchor"].Value);
+                var target = file.Length == 0 ? document : Path.Combine(Path.GetDirectoryName(document) ?? "", file);
+                if (!Exists(target) || (anchor.Length > 0 && !AnchorsOf(target).Contains(anchor)))
+                {
+                    broken.Add($"{document}: {link.Value}");
+                }
+            }
+        }
+
+        Assert.True(broken.Count == 0, string.Join('\n', broken));
+    }
+
+    [Fact]
+    public void The_changelog_begins_with_the_version_that_is_built()
+    {
+        var version = Repository.Read("CHANGELOG.md").Split('\n').First(static line => line.StartsWith("## ", StringComparison.Ordinal)).Split(' ')[1];
+        Assert.Contains($"<VersionPrefix>{version}</VersionPrefix>", Repository.Read("Directory.Build.props"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Decisions_are_numbered_without_gaps()
     {
         var numbers = Repository.Files(".md").Where(p => p.StartsWith("docs/decisions/", StringComparison.Ordinal) && !p.EndsWith("README.md", StringComparison.Ordinal))
@@ -62,6 +89,15 @@ public partial class DocumentTests
         var full = Path.Combine(SourceTree.Root, path);
         return File.Exists(full) || Directory.Exists(full);
     }
+
+    /// <summary>The anchors of a document's headings, as GitHub forms them.</summary>
+    private static IEnumerable<string> AnchorsOf(string document) => Repository.Read(document).Split('\n').Where(static line => line.StartsWith('#'))
+        .Select(static heading => string.Concat(heading.TrimStart('#', ' ').Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '-' or '_')))
+        .Select(static heading => heading.Replace(' ', '-').ToLowerInvariant());
+
+    // A link within the repository: it has no scheme.
+    [GeneratedRegex(@"\]\((?<file>[A-Za-z0-9_.\-/]*)(#(?<anchor>[^)]+))?\)", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]
+    private static partial Regex Link();
 
     // `Folder/File.ext` or `Folder/Folder/`: at least one slash, no blanks, no patterns, and a top-level name of ours in front.
     [GeneratedRegex(@"`(?<path>(?:Kernel|Protocol|Broker|Federation|Hosting|Loadtests|Tests|docs|deploy|Samples|\.ci)/[A-Za-z0-9_.\-/]+)`", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Tests.Tidy;
 
-/// <summary>Alert rules and dashboards use metrics that the product has.</summary>
+/// <summary>Alert rules and dashboards use metrics that the product has, and each alert has a runbook.</summary>
 public partial class ObserveTests
 {
     [Fact]
@@ -16,6 +16,20 @@ public partial class ObserveTests
         Assert.Contains(used, static metric => metric.path.EndsWith(".yaml", StringComparison.Ordinal));
         Assert.Contains(used, static metric => metric.path.EndsWith(".json", StringComparison.Ordinal));
         Assert.DoesNotContain(used, metric => !known.Contains(metric.Value));
+    }
+
+    [Fact]
+    public void Every_alert_has_a_runbook()
+    {
+        var rules = Repository.Read("deploy/observe/alerts.yaml").Split("- alert: ")[1..];
+        Assert.NotEmpty(rules);
+        Assert.All(rules, static rule =>
+        {
+            var lines = rule.Split('\n', StringSplitOptions.TrimEntries);
+            var runbook = Assert.Single(lines, static line => line.StartsWith("runbook: ", StringComparison.Ordinal))["runbook: ".Length..];
+            Assert.Contains($"`{lines[0]}`", Repository.Read(runbook), StringComparison.Ordinal);
+            Assert.Contains($"`{lines[0]}`", Repository.Read("docs/runbooks/README.md"), StringComparison.Ordinal);
+        });
     }
 
     [GeneratedRegex(@"\b(?:broker|fed|federation|schema_registry)_[a-z_]+[a-z]\b", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect a job named federation that scrapes /metrics of each region's HTTP address, and of the region's other processes at the
-# address in their setting `metrics`. What to do is in docs/operations.md.
+# address in their setting `metrics`. Each rule names its runbook.
 groups:
   - name: federation
     rules:
@@ -9,116 +9,136 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} does not answer; if it is the region's only broker, topics with their home there accept no writes"
+          runbook: docs/runbooks/region-down.md
       - alert: FederationGatewayWithoutCluster
         expr: federation_gateway_ready == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The gateway of {{ $labels.region }} does not reach its cluster"
+          runbook: docs/runbooks/gateway-without-cluster.md
       - alert: FederationControlUnavailable
         expr: federation_control_available == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.region }} receives no changes of the control ledger: topics and tenants cannot be changed there; `fed status` says why"
+          runbook: docs/runbooks/control-unavailable.md
       - alert: FederationRegionUnreachable
         expr: federation_region_reachable == 0
         for: 2m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.region }} does not reach {{ $labels.other }}; `fed status` says what that affects"
+          runbook: docs/runbooks/region-unreachable.md
       - alert: FederationLogFailed
         expr: broker_failed_logs > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} logs of a broker in {{ $labels.region }} accept no writes after an error of their disk; restart the broker when the disk works again"
+          runbook: docs/runbooks/log-failed.md
       - alert: FederationPartitionsOffline
         expr: broker_offline_partitions > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions in {{ $labels.region }} have no leader; start their brokers, which `fed cluster status` shows"
+          runbook: docs/runbooks/partitions-offline.md
       - alert: FederationPartitionsUnderMinIsr
         expr: broker_under_min_isr_partitions > 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions that {{ $labels.instance }} leads refuse writes with acks=all, because too few replicas are in sync"
+          runbook: docs/runbooks/partitions-under-min-isr.md
       - alert: FederationPartitionsUnderReplicated
         expr: broker_under_replicated_partitions > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions that {{ $labels.instance }} leads have replicas that are not in sync; `fed cluster status` shows the brokers"
+          runbook: docs/runbooks/partitions-under-replicated.md
       - alert: FederationMirrorFailed
         expr: federation_mirror_state == 3
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "The mirror of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.destination }} has stopped; `fed mirror status` says why"
+          runbook: docs/runbooks/mirror-failed.md
       - alert: FederationMirrorDisconnected
         expr: federation_mirror_state == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.destination }} does not reach {{ $labels.source }}, the home of {{ $labels.topic }}"
+          runbook: docs/runbooks/mirror-disconnected.md
       - alert: FederationMirrorBehind
         expr: federation_mirror_lag_milliseconds > 60000
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The mirror of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.destination }} is {{ $value | humanize }} ms behind its home"
+          runbook: docs/runbooks/mirror-behind.md
       - alert: FederationCertificateExpires
         expr: federation_certificate_expires_seconds - time() < 7 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.file }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}; replace the file, which needs no restart"
+          runbook: docs/runbooks/certificate-expires.md
       - alert: FederationQuotaServiceDown
         expr: fed_quota_service_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The quota service of {{ $labels.region }} cannot start; each gateway applies the quotas alone, so tenants may get more. `fed status` says why"
+          runbook: docs/runbooks/quota-service-down.md
       - alert: FederationQuotaStoreDown
         expr: fed_quota_store_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "The quota store of {{ $labels.region }} does not answer; each gateway uses its share of the quotas"
+          runbook: docs/runbooks/quota-store-down.md
       - alert: FederationQuotaAllocatorDown
         expr: fed_quota_allocator_up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.region }} does not reach the first region, which divides the quotas; it uses its equal part"
+          runbook: docs/runbooks/quota-allocator-down.md
       - alert: FederationQuotaReached
         expr: sum by (region, tenant, limit, dimension) (rate(fed_quota_throttle_seconds_total[5m])) > 0.5
         for: 15m
         labels: {severity: info}
         annotations:
           summary: "Clients of {{ $labels.limit }} in {{ $labels.region }} wait because of the quota for {{ $labels.dimension }}; `fed quota why {{ $labels.tenant }}` shows more"
+          runbook: docs/runbooks/quota-reached.md
       - alert: FederationStorageQuotaNearlyUsed
         expr: max by (region, tenant) (fed_quota_used{dimension="storage"} / fed_quota_limit) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.tenant }} uses {{ $value | humanizePercentage }} of its quota for storage in {{ $labels.region }}; at 100 % its writes are refused"
+          runbook: docs/runbooks/storage-quota-nearly-used.md
       - alert: FederationPartitionQuotaNearlyUsed
         expr: max by (region, tenant) (fed_quota_used{dimension="partitions"} / fed_quota_limit) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.tenant }} has {{ $value | humanizePercentage }} of the partitions that its quota allows in {{ $labels.region }}; at 100 % it cannot create more"
+          runbook: docs/runbooks/partition-quota-nearly-used.md
       - alert: FederationTopicQuotaNearlyUsed
         expr: max by (region, tenant) (fed_quota_used{dimension="topics"} / fed_quota_limit) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.tenant }} has {{ $value | humanizePercentage }} of the topics that its quota allows in {{ $labels.region }}; at 100 % it cannot create more"
+          runbook: docs/runbooks/topic-quota-nearly-used.md
       - alert: FederationConnectionsRefused
         expr: sum by (region) (rate(federation_gateway_over_quota_connections_total[5m])) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Gateways in {{ $labels.region }} close new connections, because a tenant has as many as its quota allows, or opens too many per second; `fed quota why TENANT` shows how many"
+          runbook: docs/runbooks/connections-refused.md

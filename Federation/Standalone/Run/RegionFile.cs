@@ -10,7 +10,7 @@ namespace Federation.Standalone.Run;
 
 /// <summary>
 /// Reads the options of a region's process from a configuration file and environment variables. Only the region's name is required; all other settings have
-/// defaults. docs/operations.md describes the settings.
+/// defaults. docs/settings.md describes the settings.
 /// </summary>
 internal sealed class RegionFile
 {

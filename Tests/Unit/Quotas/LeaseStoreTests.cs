@@ -39,7 +39,7 @@ public class LeaseStoreTests
         }
     }
 
-    /// <summary>A private authority is trusted as docs/operations.md describes it.</summary>
+    /// <summary>A private authority is trusted as docs/settings.md describes it.</summary>
     [Fact]
     public async Task Redis_with_TLS_is_used_only_if_its_certificate_is_trusted()
     {

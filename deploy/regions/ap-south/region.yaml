@@ -1,4 +1,4 @@
-# Region ap-south: one process with all roles. `fed run --check --config FILE` finds mistakes; docs/operations.md explains the settings.
+# Region ap-south: one process with all roles. `fed run --check --config FILE` finds mistakes; docs/settings.md explains the settings.
 region: ap-south
 
 # How other machines reach this one, and on which of its addresses it listens.

@@ -18,10 +18,10 @@ internal static class MirrorMetrics
         var metrics = new MetricWriter(writer, labels);
         var copies = status.Where(s => s.Region == region.Name).ToList();
         var followed = status.Where(s => s.Region != region.Name).ToList();
-        OfPartitions("federation_mirror_lag_records", "Records committed at the source and not durable in the copy; -1 unknown.", copies, static s => s.LagRecords);
-        OfPartitions("federation_mirror_lag_milliseconds", "Age of the oldest record that the copy lacks, by the source's clock; -1 unknown.", copies, static s => s.LagMs);
+        OfPartitions("federation_mirror_lag_records", "Records committed at the source and not durable in the mirror; -1 unknown.", copies, static s => s.LagRecords);
+        OfPartitions("federation_mirror_lag_milliseconds", "Age of the oldest record that the mirror lacks, by the source's clock; -1 unknown.", copies, static s => s.LagMs);
         OfPartitions("federation_mirror_state", "0 connecting, 1 catching up, 2 following, 3 failed.", copies, static s => (int)s.State);
-        metrics.Begin("federation_mirror_bytes_total", "counter", "Bytes of batches made durable in copies.");
+        metrics.Begin("federation_mirror_bytes_total", "counter", "Bytes of batches made durable in mirrors.");
         foreach (var (source, (bytes, _)) in mirrored)
         {
             metrics.Sample(bytes, ("source", source.Name));

@@ -19,7 +19,7 @@ internal sealed class FetchPartitionList<TPartition>
 
     public void Append(TPartition partition)
     {
-        Ensure.That(!partition.IsListed, "a partition stands in one list");
+        Ensure.That(!partition.IsListed, "a partition is in one list");
         partition.IsListed = true;
         partition.Previous = Last;
         partition.Next = null;

@@ -46,7 +46,7 @@ public sealed partial class ClusterLedger
 
         if (topic.Name != open.Name || topic.Mirror is not { } present)
         {
-            return Refused(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' has this id and is not a copy of '{open.Name}'.");
+            return Refused(ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' has this id and is not a mirror of '{open.Name}'.");
         }
 
         if (open.FencingEpoch < present.FencingEpoch)

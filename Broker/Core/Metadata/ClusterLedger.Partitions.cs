@@ -64,7 +64,7 @@ public sealed partial class ClusterLedger
         // another partition than before.
         if (topic.Mirror is { } mirror)
         {
-            return Refused(ErrorCode.PolicyViolation, $"Topic {topic.Name} is a copy; its home is region {mirror.Region}.");
+            return Refused(ErrorCode.PolicyViolation, $"Topic {topic.Name} is a mirror; its home is region {mirror.Region}.");
         }
 
         var more = wanted.Count - topic.PartitionCount;

@@ -231,7 +231,7 @@ public sealed partial class Partition
             replica?.Replace(log.End());
         }
 
-        _services.Options.Logger.LogInformation("{Partition} was truncated from {Before} to {Offset}: the log it copies differs there", Name, before, log.NextOffset);
+        _services.Options.Logger.LogInformation("{Partition} was truncated from {Before} to {Offset}: the log that it follows differs there", Name, before, log.NextOffset);
 
         // The disk accepts writes again.
         _isRefused = false;

@@ -212,11 +212,11 @@ public sealed partial class Partition
 
         if (Topic.Mirror is not { } mirror)
         {
-            return AppendOutcome.Refused(ErrorCode.InvalidTopicException, $"Topic {Topic.Name} is not a copy of another region's.");
+            return AppendOutcome.Refused(ErrorCode.InvalidTopicException, $"Topic {Topic.Name} is not a mirror.");
         }
 
         return fencingEpoch < mirror.FencingEpoch
-            ? AppendOutcome.Refused(ErrorCode.FencedLeaderEpoch, $"The copy is fenced at epoch {mirror.FencingEpoch}; the append has {fencingEpoch}.")
+            ? AppendOutcome.Refused(ErrorCode.FencedLeaderEpoch, $"The mirror is fenced at epoch {mirror.FencingEpoch}; the append has {fencingEpoch}.")
             : null;
     }
 
@@ -368,7 +368,7 @@ public sealed partial class Partition
             if (header.BaseOffset > next && (completeFrom < 0 || completeFrom > next))
             {
                 return AppendOutcome.Refused(
-                    ErrorCode.OffsetOutOfRange, $"The copy ends at {next}, the batch begins at {header.BaseOffset}.") with
+                    ErrorCode.OffsetOutOfRange, $"The mirror ends at {next}, the batch begins at {header.BaseOffset}.") with
                 {
                     LogStartOffset = _logStartOffset,
                 };
@@ -381,7 +381,7 @@ public sealed partial class Partition
             }
             else if (header.NextOffset > _logStartOffset && !HasSameBatch(log, walk.Current, settings))
             {
-                return AppendOutcome.Refused(ErrorCode.CorruptMessage, $"The copy has other records at offset {header.BaseOffset}.");
+                return AppendOutcome.Refused(ErrorCode.CorruptMessage, $"The mirror has other records at offset {header.BaseOffset}.");
             }
         }
 

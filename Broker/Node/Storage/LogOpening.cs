@@ -63,7 +63,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         if (start > log.NextOffset)
         {
             logger.LogWarning(
-                "{Folder} ends at {End}, before its log start {Start}: it begins anew there", folder, log.NextOffset, start);
+                "{Folder} ends at {End}, before its log start {Start}: it starts again there", folder, log.NextOffset, start);
             log.RestartAt(start, nowMs);
         }
 

@@ -132,7 +132,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {
-            throw new RpcException(new(StatusCode.Unavailable, $"the cluster of {region.Region} is out of reach: {e.Message}"));
+            throw new RpcException(new(StatusCode.Unavailable, $"the cluster of {region.Region} is unreachable: {e.Message}"));
         }
     }
 

@@ -155,7 +155,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     private static string WayOut(FederatedTopic topic, string what) =>
         !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` {what}"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup" +
-            (topic.Mirrors.IsEmpty ? "" : $"; the copies in {string.Join(", ", topic.Mirrors)} have the schemas meanwhile");
+            (topic.Mirrors.IsEmpty ? "" : $"; the mirrors in {string.Join(", ", topic.Mirrors)} have the schemas meanwhile");
 
     /// <summary>Returns null, or the reason why the ledger could not be written. That is not fatal: the next round tries again.</summary>
     private async Task<string?> TryWriteAsync(FederationCommand command, CancellationToken cancel)
@@ -224,7 +224,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or WireFormatException)
         {
-            var reason = $"the cluster of {_region} is out of reach: {e.Message}";
+            var reason = $"the cluster of {_region} is unreachable: {e.Message}";
             return (reason, reason);
         }
     }

@@ -96,7 +96,7 @@ internal static class TopicStates
 
             if (mirrors.Count < topic.Partitions || mirrors.Exists(m => m.CopyLogEnd < 0))
             {
-                return ("creating", report is { SilentSinceMs: null } ? $"{region} is opening its copy" : $"{region} does not answer");
+                return ("creating", report is { SilentSinceMs: null } ? $"{region} is creating its mirror" : $"{region} does not answer");
             }
         }
 

@@ -313,7 +313,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         {
             if (!char.IsAsciiLetterOrDigit(c) && c is not ('.' or '_' or '-'))
             {
-                return $"'{c}' may not stand in a topic's name: ASCII letters and digits, '.', '_' and '-' may";
+                return $"'{c}' is not allowed in a topic's name: use ASCII letters and digits, '.', '_' and '-'";
             }
         }
 

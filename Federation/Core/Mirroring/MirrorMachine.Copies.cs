@@ -102,7 +102,7 @@ public sealed partial class MirrorMachine
 
         if (topic.IsStandstillTold)
         {
-            outbox.Add(new MirrorEffect.Log($"the copy of {topic.Name} from {source} goes on", IsTrouble: false));
+            outbox.Add(new MirrorEffect.Log($"the mirror of {topic.Name} from {source} has resumed", IsTrouble: false));
         }
 
         if (opened.Text != topic.SettingsRemark)

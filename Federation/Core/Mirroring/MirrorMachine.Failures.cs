@@ -14,7 +14,7 @@ public sealed partial class MirrorMachine
             case ErrorCode.CorruptMessage:
                 FailPartition(
                     partition,
-                    $"the source's bytes behind offset {Math.Max(0, done.LogEnd < 0 ? partition.CopyEnd - 1 : done.LogEnd - 1)} are not those of the copy, or are damaged{text}",
+                    $"the home's records after offset {Math.Max(0, done.LogEnd < 0 ? partition.CopyEnd - 1 : done.LogEnd - 1)} differ from those of the mirror, or are damaged{text}",
                     isFinal: true, now, outbox);
                 break;
             case ErrorCode.FencedLeaderEpoch or ErrorCode.InvalidTopicException or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition:
@@ -69,7 +69,7 @@ public sealed partial class MirrorMachine
         topic.IsFailed = !isFromSource && error is ErrorCode.TopicAlreadyExists or ErrorCode.FencedLeaderEpoch or ErrorCode.InvalidTopicException or ErrorCode.InvalidConfig
             or ErrorCode.InvalidPartitions or ErrorCode.UnsupportedVersion;
         topic.Error = error == ErrorCode.TopicAlreadyExists && !isFromSource
-            ? $"a topic {topic.Name} stands on the cluster of {region} that is not the copy of this one of {source} (deleted there and made again?); it is not touched{(text is null ? "" : $": {text}")}"
+            ? $"the cluster of {region} has a topic {topic.Name} that is not a mirror of the topic in {source} (was it deleted and created again?); it is left unchanged{(text is null ? "" : $": {text}")}"
             : text ?? error.ToString();
         topic.RetryAt = now.Monotonic + RetryAfter(++topic.Failures, topic.IsFailed);
         WakeAt(topic.RetryAt);
@@ -78,7 +78,7 @@ public sealed partial class MirrorMachine
         if (!topic.IsStandstillTold && !isNew)
         {
             topic.IsStandstillTold = true;
-            outbox.Add(new MirrorEffect.Log($"the copy of {topic.Name} from {source} stands still: {topic.Error}", IsTrouble: true));
+            outbox.Add(new MirrorEffect.Log($"the mirror of {topic.Name} from {source} is paused: {topic.Error}", IsTrouble: true));
         }
     }
 
@@ -106,7 +106,7 @@ public sealed partial class MirrorMachine
     {
         if (partition.Error is null)
         {
-            outbox.Add(new MirrorEffect.Log($"the copy of {partition.Topic.Name}-{partition.Index} from {source} stands still: {text}", IsTrouble: true));
+            outbox.Add(new MirrorEffect.Log($"the mirror of {partition.Topic.Name}-{partition.Index} from {source} is paused: {text}", IsTrouble: true));
         }
 
         partition.Error = text;
@@ -120,7 +120,7 @@ public sealed partial class MirrorMachine
         }
 
         partition.Error = null;
-        outbox.Add(new MirrorEffect.Log($"the copy of {partition.Topic.Name}-{partition.Index} from {source} goes on", IsTrouble: false));
+        outbox.Add(new MirrorEffect.Log($"the mirror of {partition.Topic.Name}-{partition.Index} from {source} has resumed", IsTrouble: false));
     }
 
     private TimeSpan RetryAfter(int failures, bool isFinal) =>

@@ -28,6 +28,6 @@ public sealed record PartitionMirrorStatus(
     /// <summary>Milliseconds since the source last said where its logs end; -1 if it has not yet.</summary>
     public long SilentMs { get; init; } = -1;
 
-    /// <summary>Committed at the source and not durable in the copy; -1 unknown.</summary>
+    /// <summary>Committed at the source and not durable in the mirror; -1 unknown.</summary>
     public long LagRecords => SourceLogEnd < 0 || CopyLogEnd < 0 ? -1 : Math.Max(0, SourceLogEnd - CopyLogEnd);
 }

@@ -65,7 +65,7 @@ public sealed partial class SourceMachine
         {
             Stop(
                 partition, ErrorCode.NotLeaderOrFollower,
-                $"the leader of {partition.Topic.Name}-{partition.Index} in {region} is another or was out of reach: the copy's end has to be compared",
+                $"the leader of {partition.Topic.Name}-{partition.Index} in {region} has changed or was unreachable: the mirror's end has to be compared",
                 outbox);
         }
     }

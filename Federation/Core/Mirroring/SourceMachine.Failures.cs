@@ -59,7 +59,7 @@ public sealed partial class SourceMachine
             partition.AheadSince = null;
             Stop(
                 partition, ErrorCode.OffsetOutOfRange,
-                $"the copy goes beyond {partition.Position}, but the log of {topic.Name}-{partition.Index} in {region} ends at {found.LogEnd}: the source has lost records", outbox);
+                $"the mirror has records beyond offset {partition.Position}, but the log of {topic.Name}-{partition.Index} in {region} ends at {found.LogEnd}: the source has lost records", outbox);
             return;
         }
 

@@ -51,7 +51,7 @@ internal sealed class FrontDoorMetrics
             metrics.Sample(Interlocked.Read(ref _registry[i]), ("route", RegionRoutes.Registry), ("status", $"{i}xx"));
         }
 
-        metrics.Begin("federation_frontdoor_unavailable_total", "counter", "Requests that nothing behind the door could take.");
+        metrics.Begin("federation_frontdoor_unavailable_total", "counter", "Requests for which no service behind the HTTP endpoint was available.");
         metrics.Sample(Interlocked.Read(ref _controlUnavailable), ("route", RegionRoutes.Control));
         metrics.Sample(Interlocked.Read(ref _registryUnavailable), ("route", RegionRoutes.Registry));
         metrics.Write("federation_frontdoor_failovers_total", "counter", "Requests that another region's schema registry answered.", Interlocked.Read(ref _stoodIn));

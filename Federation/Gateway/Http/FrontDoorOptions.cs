@@ -74,5 +74,5 @@ public sealed record FrontDoorOptions
     /// <summary>Where its log lines go.</summary>
     public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
 
-    internal ILogger CreateLogger() => Loggers.CreateLogger($"{Region}.door");
+    internal ILogger CreateLogger() => Loggers.CreateLogger($"{Region}.http");
 }

@@ -163,7 +163,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
 
     private void Fail(Exception e)
     {
-        _options.Logger.LogError(e, "the link from {Source} to {Region} failed and is made anew", Source, _options.Region);
+        _options.Logger.LogError(e, "the link from {Source} to {Region} failed and is restarted", Source, _options.Region);
         _failed(this);
     }
 }

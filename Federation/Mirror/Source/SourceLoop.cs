@@ -244,7 +244,7 @@ internal sealed class SourceLoop : IAsyncDisposable
 
     private void Fail(Exception e)
     {
-        _options.Logger.LogError(e, "the source side of the link from {Region} to {Destination} failed; the stream is ended and will be made anew", _options.Region, Destination);
+        _options.Logger.LogError(e, "the source side of the link from {Region} to {Destination} failed; the stream is closed and will be opened again", _options.Region, Destination);
         _ = StopAsync();
     }
 }

@@ -21,7 +21,7 @@ internal static partial class TransportLog
     [LoggerMessage(5, LogLevel.Error, "Connection {Remote} refused: its handler could not be made")]
     public static partial void AcceptFailed(ILogger log, IPEndPoint remote, Exception failure);
 
-    [LoggerMessage(6, LogLevel.Error, "{EndPoint} accepts nobody for a while: the process is out of descriptors or memory")]
+    [LoggerMessage(6, LogLevel.Error, "{EndPoint} accepts no connections for a while: the process is out of descriptors or memory")]
     public static partial void OutOfDescriptors(ILogger log, IPEndPoint endPoint);
 
     [LoggerMessage(7, LogLevel.Information, "Connection {Remote} closed: the TLS handshake failed: {Problem}")]

@@ -8,7 +8,7 @@ internal static partial class WriteLog
     [LoggerMessage(1, LogLevel.Warning, "Tenant {Tenant}: a write failed, it may have happened all the same")]
     public static partial void Failed(ILogger logger, string tenant, Exception failure);
 
-    [LoggerMessage(2, LogLevel.Error, "Tenant {Tenant}: the schema log was cut or made anew; it is read from its beginning")]
+    [LoggerMessage(2, LogLevel.Error, "Tenant {Tenant}: the schema log was truncated or created again; it is read from its beginning")]
     public static partial void Lost(ILogger logger, string tenant, Exception failure);
 
     [LoggerMessage(3, LogLevel.Warning, "Tenant {Tenant}: the schema log cannot be read now: {Reason}")]

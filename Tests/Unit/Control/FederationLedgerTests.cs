@@ -35,7 +35,7 @@ public class FederationLedgerTests
     [InlineData("orders", "eu", "moon", 1, "'moon' is not a region here")]
     [InlineData("orders", "eu", "us", 0, "partitions")]
     [InlineData("orders", "eu", "us", 10_001, "partitions")]
-    [InlineData("or ders", "eu", "us", 1, "' ' may not stand")]
+    [InlineData("or ders", "eu", "us", 1, "' ' is not allowed")]
     [InlineData("", "eu", "us", 1, "not a topic's name")]
     [InlineData("..", "eu", "us", 1, "not a topic's name")]
     [InlineData("_schemas", "eu", "us", 3, "exactly one partition")]

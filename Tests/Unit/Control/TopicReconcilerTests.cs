@@ -167,7 +167,7 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         await using var again = Reconciler();
         var (_, reason) = await HomeAsync(again);
         Assert.DoesNotContain("delete _schemas", reason, StringComparison.Ordinal);
-        Assert.EndsWith("It is the log of the schema registry: the data of the region's broker have to come back from a backup; the copies in us have the schemas meanwhile",
+        Assert.EndsWith("It is the log of the schema registry: the data of the region's broker have to come back from a backup; the mirrors in us have the schemas meanwhile",
             reason, StringComparison.Ordinal);
     }
 

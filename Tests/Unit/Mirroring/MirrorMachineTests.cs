@@ -234,7 +234,7 @@ public class MirrorMachineTests
     {
         _mirror.Declare().Step(new MirrorInput.StreamOpened(_mirror.Stream)).Describe().Opened(error: ErrorCode.TopicAlreadyExists);
         Assert.Equal(MirrorState.Failed, _mirror.Status().State);
-        Assert.Contains("not touched", _mirror.Status().Error, StringComparison.Ordinal);
+        Assert.Contains("left unchanged", _mirror.Status().Error, StringComparison.Ordinal);
         Assert.DoesNotContain(_mirror.Effects, e => e is MirrorEffect.Append or MirrorEffect.SendResume);
     }
 
@@ -278,7 +278,7 @@ public class MirrorMachineTests
 
         Assert.InRange(Assert.Single(told), 5, 10);
         missing.Wait(missing.Settings.MaxBackoff - TimeSpan.FromSeconds(1)).Describe().Opened();
-        Assert.Contains("goes on", Assert.Single(missing.Take<MirrorEffect.Log>()).Text, StringComparison.Ordinal);
+        Assert.Contains("has resumed", Assert.Single(missing.Take<MirrorEffect.Log>()).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public class SourceLossTests
         await UntilAsync(s => s.State == MirrorState.Failed || s.CopyLogEnd > 10);
         var status = us.Mirror.Status().Single(s => s.Region == "us");
         Assert.Equal((MirrorState.Failed, 10), (status.State, status.CopyLogEnd));
-        Assert.Contains("are not those of the copy", status.Error, StringComparison.Ordinal);
+        Assert.Contains("differ from those of the mirror", status.Error, StringComparison.Ordinal);
 
         async Task ProduceAsync(int seed, int batches)
         {

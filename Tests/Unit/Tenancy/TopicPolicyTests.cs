@@ -40,7 +40,7 @@ public sealed class TopicPolicyTests
     [InlineData("", null, "orders-*,", "are not names of topics")]
     [InlineData("", null, "[a-z]+", "are not names of topics")]
     [InlineData("orders", null, "orders-*", "leave out the topic")]
-    [InlineData("a/b", 5L, null, "'/' may not stand in a topic's name")]
+    [InlineData("a/b", 5L, null, "'/' is not allowed in a topic's name")]
     public void Impossible_rules_are_refused_with_the_reason(string topic, long? maxBatch, string? names, string reason)
     {
         var reply = _ledger.Decide(new FederationCommand.SetPolicy("demo", topic, new(MaxBatchBytes: maxBatch, Names: names), []), new Now(default, 0)).Reply;

@@ -107,27 +107,30 @@ public sealed partial class BrokerNode : IAsyncDisposable
     public Task<string> StoppedItself => _stoppedItself.Task;
 
     /// <summary>Readable descriptions of the broker's current problems; empty if there are none.</summary>
-    public IReadOnlyList<string> Troubles()
+    public IReadOnlyList<string> Troubles() => [.. Problems().Select(static problem => problem.Text)];
+
+    /// <summary>The broker's current problems; empty if there are none.</summary>
+    public IReadOnlyList<BrokerProblem> Problems()
     {
         if (StoppedItself.IsCompletedSuccessfully)
         {
-            return [$"broker {Options.NodeId} has stopped: {StoppedItself.Result}"];
+            return [new(BrokerProblemKind.Stopped, $"broker {Options.NodeId} has stopped: {StoppedItself.Result}")];
         }
 
-        var troubles = new List<string>();
+        var troubles = new List<BrokerProblem>();
         if (Partitions.RefusalReason is { } reason)
         {
-            troubles.Add($"the broker's disk refuses appends: {reason}");
+            troubles.Add(new(BrokerProblemKind.Disk, $"the broker's disk refuses appends: {reason}"));
         }
 
         if (Metadata.Trouble is { } trouble)
         {
-            troubles.Add($"the broker's metadata log: {trouble}");
+            troubles.Add(new(BrokerProblemKind.Metadata, $"the broker's metadata log: {trouble}"));
         }
 
         if (Volatile.Read(ref _failedLogs) is > 0 and var failed)
         {
-            troubles.Add($"{failed} of the broker's logs failed and acknowledge nothing until it is started again");
+            troubles.Add(new(BrokerProblemKind.Disk, $"{failed} of the broker's logs failed and acknowledge nothing until it is started again"));
         }
 
         troubles.AddRange(RpoTroubles());
@@ -256,9 +259,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
     /// <summary>The topics whose producers wait longer than usual for other regions, with the reasons.</summary>
-    private IEnumerable<string> RpoTroubles() => Partitions.Topics.Where(static topic => topic.Settings.Rpo is not null)
+    private IEnumerable<BrokerProblem> RpoTroubles() => Partitions.Topics.Where(static topic => topic.Settings.Rpo is not null)
         .Select(static topic => (topic.Name, Why: topic.Partitions.Select(static partition => partition.RpoTrouble).FirstOrDefault(static why => why is not null)))
-        .Where(static topic => topic.Why is not null).Select(static topic => $"producers to {topic.Name} wait: {topic.Why}");
+        .Where(static topic => topic.Why is not null).Select(static topic => new BrokerProblem(BrokerProblemKind.Rpo, $"producers to {topic.Name} wait: {topic.Why}", topic.Name));
 
     private static string LogDirectoryOf(BrokerOptions options) => Path.Combine(options.DataDirectory, "logs");
 

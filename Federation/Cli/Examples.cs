@@ -63,6 +63,7 @@ internal static class Examples
         "fed cert --out certs eu-west.example us-east.example",
         "fed operator alice --role admin --file operators",
         "fed status --ready",
+        "fed status --check",
         "fed completion bash > ~/.local/share/bash-completion/completions/fed",
     ];
 

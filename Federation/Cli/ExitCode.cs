@@ -15,7 +15,10 @@ internal static class ExitCode
     /// <summary>Done here, not yet in all regions.</summary>
     public const int Partial = 8;
 
-    public const string Help = "Exit codes: 0 done, 1 error, 2 usage or invalid input, 3 not found, 4 denied, 5 conflict or incompatible, 6 throttled, 7 unreachable or timed out, 8 not yet in all regions.";
+    /// <summary>A check has found a problem in the federation.</summary>
+    public const int Unhealthy = 9;
+
+    public const string Help = "Exit codes: 0 done, 1 error, 2 usage or invalid input, 3 not found, 4 denied, 5 conflict or incompatible, 6 throttled, 7 unreachable or timed out, 8 not yet in all regions, 9 a check has found a problem.";
 
     /// <summary>The exit code for an HTTP status.</summary>
     public static int Of(int status) => status switch

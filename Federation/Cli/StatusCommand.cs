@@ -11,16 +11,31 @@ internal static class StatusCommand
         Description = "Print nothing, and end with 0 if the region at --url can serve clients, or with 7 if it cannot. Needs no token",
     };
 
+    private static readonly Option<bool> Check = new("--check")
+    {
+        Description = "End with 9 if there is a warning or a critical finding, for monitoring and scripts",
+    };
+
     public static Command Build() =>
-        new Command("status", "What runs in each region, which node leads control, what is unreachable, and what to do about it") { Ready }.Does(async (client, parsed, format, cancel) =>
+        new Command("status", "What runs in each region, which node leads control, what is stuck or damaged, and how to repair it") { Ready, Check }.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(Ready))
             {
+                if (parsed.GetValue(Check))
+                {
+                    throw new CliException("--ready asks one region whether it serves clients, and --check examines the whole federation: use one of them", ExitCode.Usage);
+                }
+
                 await client.CheckReadyAsync(cancel).ConfigureAwait(false);
                 return ExitCode.Ok;
             }
 
             var (status, code) = await client.GetAsync("/v1/status", StatusJson.Default.StatusResource, cancel).ConfigureAwait(false);
+            if (parsed.GetValue(Check) && (status.Advice.Count > 0 || status.Regions.Any(static region => region.State != "ready")))
+            {
+                code = ExitCode.Unhealthy;
+            }
+
             Output.Print(status, StatusJson.Default.StatusResource, format,
                 ["REGION", "STATE", "RUNS", "KAFKA", "HTTP"],
                 status.Regions.Select(static r => new[]
@@ -39,20 +54,49 @@ internal static class StatusCommand
                     : $"control: {control.Leader} leads since {control.Since:yyyy-MM-dd HH:mm:ss} UTC, {control.Nodes.Count(static n => n.Role != "observer")} control nodes");
             }
 
-            foreach (var region in status.Regions)
+            if (status.Findings is { } findings)
             {
-                foreach (var reason in region.Reasons)
-                {
-                    Console.Out.WriteLine($"{region.Name}: {reason}");
-                }
+                Print(findings);
             }
-
-            Console.Out.WriteLine(status.Advice.Count == 0 ? "Nothing needs to be done." : "What to do:");
-            foreach (var advice in status.Advice)
+            else
             {
-                Console.Out.WriteLine($"- {advice}");
+                PrintOlder(status);
             }
 
             return code;
         });
+
+    /// <summary>Findings that follow each other and have the same remedy share one line for it.</summary>
+    private static void Print(IReadOnlyList<FindingResource> findings)
+    {
+        foreach (var (at, finding) in findings.Index())
+        {
+            var (region, more) = (finding.Region is null ? "" : $"{finding.Region}: ", finding.More == 0 ? "" : $" (and {finding.More} more of this kind)");
+            Output.Line(Console.Out, $"{finding.Severity} [{finding.Code}] {region}{finding.Evidence}{more}", finding.Severity switch { "critical" => "red", "warning" => "yellow", _ => null });
+            if (findings.ElementAtOrDefault(at + 1)?.Remedy != finding.Remedy)
+            {
+                Console.Out.WriteLine($"  What to do: {finding.Remedy}");
+            }
+        }
+
+        if (findings.Count == 0)
+        {
+            Console.Out.WriteLine("Nothing needs to be done.");
+        }
+    }
+
+    /// <summary>Older versions answer with sentences, and have no advice for most of them.</summary>
+    private static void PrintOlder(StatusResource status)
+    {
+        var reasons = status.Regions.SelectMany(static region => region.Reasons.Select(reason => $"{region.Name}: {reason}")).ToList();
+        reasons.ForEach(Console.Out.WriteLine);
+        if (status.Advice.Count > 0)
+        {
+            Console.Out.WriteLine($"What to do:\n- {string.Join("\n- ", status.Advice)}");
+        }
+        else if (reasons.Count == 0)
+        {
+            Console.Out.WriteLine("Nothing needs to be done.");
+        }
+    }
 }

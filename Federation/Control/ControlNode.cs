@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Control.Peers;
@@ -72,24 +73,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     public ValueTask<FederationReply> ForgetNodeAsync(string region, string node, CancellationToken cancel) =>
         ledger.ExecuteAsync(new FederationCommand.RemoveNode(region, node), cancel);
 
-    /// <summary>The state of all regions and of the control quorum, with advice for the operator.</summary>
+    /// <summary>The state of all regions and of the control quorum, with the findings of all health checks.</summary>
     /// <param name="control">The control quorum; null where one node keeps the ledger.</param>
     public async Task<StatusResource> StatusAsync(RegionId seenFrom, QuorumResource? control, CancellationToken cancel)
     {
         var regions = options.Regions();
-        var reports = await Task.WhenAll(regions.Select(region => ReportAsync(region.Region, cancel))).ConfigureAwait(false);
-        IReadOnlyList<RegionStatus> states =
-        [
-            .. regions.Zip(reports, static (region, report) => new RegionStatus(
-                region.Region.Name,
-                report.SilentSinceMs is not null ? "unreachable" : report.Troubles.Count == 0 ? "ready" : "degraded",
-                report.SilentSinceMs is { } since ? DateTimeOffset.FromUnixTimeMilliseconds(since) : null,
-                region.Roles,
-                region.Kafka,
-                region.Http?.OriginalString,
-                report.Troubles)),
-        ];
-        return new(seenFrom.Name, states, control, FederationStatus.Advise(states, control, ledger.Image, (ledger as LedgerFollower)?.SilentNode));
+        var reports = await Task.WhenAll(regions.Select(region => ExamineAsync(region.Region, cancel))).ConfigureAwait(false);
+        return FederationStatus.Describe(seenFrom.Name, [.. regions.Zip(reports)], control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs);
     }
 
     /// <summary>What a tenant stores in each region; null if it has no quota for storage.</summary>
@@ -361,6 +351,22 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         var regions = topics.SelectMany(static topic => topic.Mirrors.Add(topic.Home)).Distinct().Where(region => options.PeerOf(region) is not null).ToList();
         var reports = await Task.WhenAll(regions.Select(region => ReportAsync(region, cancel))).ConfigureAwait(false);
         return regions.Zip(reports).ToDictionary(static pair => pair.First, static pair => pair.Second);
+    }
+
+    /// <summary>A region's report, with the findings about its cluster and its other processes.</summary>
+    private async Task<RegionReport> ExamineAsync(RegionId region, CancellationToken cancel)
+    {
+        var report = await ReportAsync(region, cancel).ConfigureAwait(false);
+        try
+        {
+            return report.SilentSinceMs is null && options.PeerOf(region) is { } peer
+                ? report with { Findings = [.. report.Findings, .. await peer.ExamineAsync(cancel).ConfigureAwait(false)] }
+                : report;
+        }
+        catch (IOException e)
+        {
+            return report with { Findings = [.. report.Findings, .. RegionReport.Unreachable($"its cluster cannot be examined: {e.Message}").Findings] };
+        }
     }
 
     private async Task<RegionReport> ReportAsync(RegionId region, CancellationToken cancel) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Federation.Core.Health;
 using Hosting;
 using Protocol.Contracts.Control;
 using Protocol.Transport.Clusters;
@@ -22,6 +23,25 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     private const short MetadataVersion = 12;
     private const short ClusterVersion = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
+    internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
+
+    /// <summary>The cluster's findings. If no broker answers, that is the finding.</summary>
+    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(ExamineLimit, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            return await AskAsync(ExamineAsync, Limit, both.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
+        {
+            var why = late.IsCancellationRequested ? $"No broker of the cluster answers within {ExamineLimit.TotalSeconds:0} s." : e.Message;
+            return [FindingKind.ClusterUnreachable.About(FindingSubject.OwnRegion, why)];
+        }
+    }
 
     /// <summary>Throws <see cref="IOException"/> when no broker answers in time.</summary>
     public Task<ClusterResource> DescribeAsync(CancellationToken cancel) => AskAsync(DescribeAsync, Limit, cancel);
@@ -88,13 +108,11 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     {
         var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
         var topics = await TopicsAsync(calls, null, cancel).ConfigureAwait(false);
-        var missing = topics.Where(t => t.Partitions.Exists(p => p.IsrNodes.Count < p.ReplicaNodes.Count)).ToList();
-        var minimum = missing.Count == 0 ? [] : await MinimaAsync(calls, missing, cancel).ConfigureAwait(false);
-        var partitions = topics.SelectMany(t => t.Partitions.Select(p => (Topic: t, Partition: p))).ToList();
+        var partitions = await FactsAsync(calls, topics, cancel).ConfigureAwait(false);
 
-        PartitionNames Names(Func<Topic, Topic.MetadataResponsePartition, bool> which)
+        PartitionNames Names(Func<PartitionFacts, bool> which)
         {
-            var found = partitions.Where(p => which(p.Topic, p.Partition)).Select(p => $"{p.Topic.Name}-{p.Partition.PartitionIndex}").ToList();
+            var found = partitions.Where(which).Select(p => $"{p.Topic}-{p.Index}").ToList();
             return new PartitionNames(found.Count, [.. found.Take(MaxNames)]);
         }
 
@@ -107,14 +125,42 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
                 $"{b.Host}:{b.Port}",
                 b.Rack,
                 b.IsFenced ? "fenced" : "running",
-                partitions.Count(p => p.Partition.LeaderId == b.BrokerId),
-                partitions.Count(p => p.Partition.ReplicaNodes.Contains(b.BrokerId))))],
+                partitions.Count(p => p.Leader == b.BrokerId),
+                partitions.Count(p => p.Replicas.Contains(b.BrokerId))))],
             topics.Count,
             partitions.Count,
-            Names((_, p) => p.LeaderId < 0),
-            Names((t, p) => p.IsrNodes.Count < Math.Min(minimum.GetValueOrDefault(t.Name!, 1), p.ReplicaNodes.Count)),
-            Names((_, p) => p.IsrNodes.Count < p.ReplicaNodes.Count),
+            Names(p => p.IsOffline),
+            Names(p => p.IsUnderMinIsr),
+            Names(p => p.IsUnderReplicated),
             moves.Length == 0 ? null : moves);
+    }
+
+    private static async Task<IReadOnlyList<Finding>> ExamineAsync(ClusterCalls calls, CancellationToken cancel)
+    {
+        var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
+        if (described.ErrorCode != 0)
+        {
+            throw new IOException($"it does not describe the cluster: {(ErrorCode)described.ErrorCode}");
+        }
+
+        var partitions = await FactsAsync(calls, await TopicsAsync(calls, null, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        var moves = (partitions.Exists(p => p.IsUnderReplicated) ? await ReplicaMoves.ListAsync(calls, cancel).ConfigureAwait(false) : [])
+            .ToDictionary(move => (move.Topic, move.Partition), move => move.Adding);
+        return FindingSummary.Of(ClusterChecks.Of(
+            [.. described.Brokers.Select(b => new BrokerFacts(b.BrokerId, $"{b.Host}:{b.Port}", b.IsFenced))],
+            partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p)));
+    }
+
+    /// <summary>Reads min.insync.replicas only for topics with a replica that is not in sync: for the others, it decides nothing.</summary>
+    private static async Task<List<PartitionFacts>> FactsAsync(ClusterCalls calls, List<Topic> topics, CancellationToken cancel)
+    {
+        var missing = topics.Where(t => t.Partitions.Exists(p => p.IsrNodes.Count < p.ReplicaNodes.Count)).ToList();
+        var minimum = missing.Count == 0 ? [] : await MinimaAsync(calls, missing, cancel).ConfigureAwait(false);
+        return
+        [
+            .. topics.SelectMany(t => t.Partitions.Select(p =>
+                new PartitionFacts(t.Name!, p.PartitionIndex, p.LeaderId, p.ReplicaNodes, p.IsrNodes, minimum.GetValueOrDefault(t.Name!, 1)))),
+        ];
     }
 
     /// <summary>min.insync.replicas by topic.</summary>

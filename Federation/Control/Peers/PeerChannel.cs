@@ -15,13 +15,16 @@ internal sealed class PeerChannel : IDisposable
 
     // With the default of 64 KiB, a longer part of the ledger needs several round trips, and between distant regions more time than the quorum allows.
     private const int StreamWindowBytes = 1024 * 1024;
+
+    // Older versions report a sentence for each partition of a mirror that has a problem.
+    private const int MaxReplyBytes = 64 * 1024 * 1024;
     private readonly GrpcChannel _channel;
 
     public PeerChannel(Uri address, Action<SocketsHttpHandler>? secure = null)
     {
         Address = address;
         _channel = ServiceChannel.Open(address, secure, static handler =>
-            (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout, handler.InitialHttp2StreamWindowSize) = (PingDelay, PingTimeout, StreamWindowBytes));
+            (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout, handler.InitialHttp2StreamWindowSize) = (PingDelay, PingTimeout, StreamWindowBytes), MaxReplyBytes);
         Client = new ControlPeer.ControlPeerClient(_channel);
         Quorum = new ControlQuorum.ControlQuorumClient(_channel);
     }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
@@ -51,9 +52,10 @@ internal static class PeerCodec
     public static GroupList ReadGroups(ReadOnlySpan<byte> json) =>
         JsonSerializer.Deserialize<GroupList>(json, LedgerJson.Options) ?? throw new InvalidDataException("an empty list of groups");
 
-    public static ReportReply Write(RegionReport report)
+    /// <param name="omitsRepeats">Leave out names and errors that the previous mirror has too. Older versions cannot read that.</param>
+    public static ReportReply Write(RegionReport report, bool omitsRepeats = false)
     {
-        var reply = new ReportReply();
+        var reply = new ReportReply { Findings = FindingCodec.Write(report.Findings) };
         reply.Troubles.AddRange(report.Troubles);
         reply.Stored.Add(report.Stored.ToDictionary());
         reply.Clients.Add(report.Clients.Select(Write));
@@ -84,12 +86,17 @@ internal static class PeerCodec
             reply.Mirrors.Add(status);
         }
 
+        if (omitsRepeats)
+        {
+            RepeatedTexts.Omit(reply.Mirrors);
+        }
+
         return reply;
     }
 
     public static RegionReport Read(ReportReply reply, string region) => new(
         [
-            .. reply.Mirrors.Select(m => new PartitionMirrorStatus(
+            .. RepeatedTexts.Restore(reply.Mirrors).Select(m => new PartitionMirrorStatus(
                 m.Topic, m.Partition, m.Source, region, (MirrorState)m.State, m.SourceEnd, m.CopyEnd, m.LagMs, m.HasError ? m.Error : null)
                 {
                     // Older versions send only the lag, which is at least as long.
@@ -97,7 +104,7 @@ internal static class PeerCodec
                 }),
         ],
         reply.Unready.GroupBy(static t => t.Name).ToDictionary(static t => t.Key, static t => t.First().HasReason ? t.First().Reason : null),
-        [.. reply.Troubles])
+        FindingCodec.Read(reply))
     {
         Stored = reply.Stored.ToDictionary(),
         Clients = [.. reply.Clients.Select(Read)],

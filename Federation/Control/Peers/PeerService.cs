@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
@@ -105,9 +106,18 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
 
     public override async Task<ReportReply> Report(ReportRequest request, ServerCallContext context)
     {
-        var reply = PeerCodec.Write(await RegionOf(request.Region).ReportAsync(context.CancellationToken).ConfigureAwait(false));
+        var reply = PeerCodec.Write(await RegionOf(request.Region).ReportAsync(context.CancellationToken).ConfigureAwait(false), request.OmitRepeats);
         reply.NowMs = options.Clock.WallMs;
         return reply;
+    }
+
+    public override async Task<FindingList> Examine(ReportRequest request, ServerCallContext context) =>
+        FindingCodec.Write(await RegionOf(request.Region).ExamineAsync(context.CancellationToken).ConfigureAwait(false));
+
+    public override async Task<ClientsNoted> NoteFindings(FindingsNote request, ServerCallContext context)
+    {
+        await RegionOf(request.Region).NoteFindingsAsync(request.Node, FindingCodec.Read(request.Findings ?? new FindingList()), context.CancellationToken).ConfigureAwait(false);
+        return new();
     }
 
     public override async Task<TopicReply> TryTopic(TopicRequest request, ServerCallContext context)

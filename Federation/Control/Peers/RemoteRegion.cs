@@ -1,5 +1,7 @@
+using Federation.Control.Health;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
@@ -27,6 +29,9 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
 
     // A little longer than the region waits for its quota service.
     private static readonly TimeSpan UsageLimit = TimeSpan.FromSeconds(6);
+
+    // A little longer than the region waits for its cluster.
+    private static readonly TimeSpan ExamineLimit = Clusters.ClusterInspector.ExamineLimit + ReportLimit;
 
     // Less than the minute that `fed` waits.
     private static readonly TimeSpan GroupsLimit = TimeSpan.FromSeconds(40);
@@ -72,6 +77,38 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         }
 
         return await asking.WaitAsync(cancel).ConfigureAwait(false);
+    }
+
+    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
+    {
+        try
+        {
+            return FindingCodec.Read(await channel.Client.ExamineAsync(new() { Region = region.Name }, deadline: Deadline(ExamineLimit), cancellationToken: cancel).ConfigureAwait(false));
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // The report of an older version has all that it knows.
+            return [];
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(channel.Explain(e), e);
+        }
+    }
+
+    public async Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel)
+    {
+        try
+        {
+            var note = new FindingsNote { Region = region.Name, Node = node, Findings = FindingCodec.Write(findings) };
+            await channel.Client.NoteFindingsAsync(note, deadline: Deadline(ReportLimit), cancellationToken: cancel).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(channel.Explain(e), e);
+        }
     }
 
     public async Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
@@ -260,11 +297,11 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         try
         {
             var askedMs = clock.WallMs;
-            var reply = await channel.Client.ReportAsync(new() { Region = region.Name }, deadline: Deadline(ReportLimit)).ConfigureAwait(false);
+            var reply = await channel.Client.ReportAsync(new() { Region = region.Name, OmitRepeats = true }, deadline: Deadline(ReportLimit)).ConfigureAwait(false);
             report = PeerCodec.Read(reply, region.Name);
             if (WhyClocksDiffer(reply.NowMs, askedMs, clock.WallMs) is { } difference)
             {
-                report = report with { Troubles = [.. report.Troubles, difference] };
+                report = report with { Findings = [.. report.Findings, FindingKind.ClockSkew.About(FindingSubject.OwnRegion, difference)] };
             }
         }
         catch (Exception e)
@@ -290,7 +327,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     {
         var aheadMs = Math.Max(0, theirsMs - answeredMs) + Math.Min(0, theirsMs - askedMs);
         return theirsMs == 0 || Math.Abs(aheadMs) < MaxClockDifferenceMs ? null
-            : $"its clock is {Math.Abs(aheadMs) / 1000} s {(aheadMs > 0 ? "ahead of" : "behind")} the clock of the region that reports this: correct the wrong one, for example with NTP";
+            : $"its clock is {Math.Abs(aheadMs) / 1000} s {(aheadMs > 0 ? "ahead of" : "behind")} the clock of the region that reports this";
     }
 
     private DateTime Deadline(TimeSpan limit) => clock.Provider.GetUtcNow().UtcDateTime + limit;

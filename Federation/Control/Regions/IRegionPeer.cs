@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
@@ -15,9 +16,12 @@ namespace Federation.Control.Regions;
 /// Topics, by their names on the clusters, that the region as their home still has to create, or still has to remove. The value is the problem, or null if
 /// there is none.
 /// </param>
-/// <param name="Troubles">Problems for the operator, as messages; empty when there are none.</param>
-public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<string> Troubles)
+/// <param name="Findings">The problems that the control node's process knows without asking; empty when there are none.</param>
+public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<Finding> Findings)
 {
+    /// <summary>The findings that need an operator, as sentences.</summary>
+    public IReadOnlyList<string> Troubles => [.. Findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)];
+
     /// <summary>Since when the region has not answered, in milliseconds since the Unix epoch; null when it does.</summary>
     public long? SilentSinceMs { get; init; }
 
@@ -31,7 +35,7 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
     public GatewayReport? Gateways { get; init; }
 
     /// <summary>The report on a region that cannot be reached.</summary>
-    public static RegionReport Unreachable(string why) => new([], new Dictionary<string, string?>(), [why]);
+    public static RegionReport Unreachable(string why) => new([], new Dictionary<string, string?>(), [FindingKind.RegionUnreachable.About(FindingSubject.OwnRegion, why)]);
 }
 
 /// <summary>A cluster's answer to whether it would create a topic. UNSUPPORTED_VERSION: it cannot have mirrors.</summary>
@@ -43,11 +47,21 @@ public interface IRegionPeer
 {
     RegionId Region { get; }
 
-    /// <summary>The region's present state. Does not throw: if the region does not answer, the report has that as a trouble.</summary>
+    /// <summary>The region's present state. Does not throw: if the region does not answer, the report has that as a finding.</summary>
     ValueTask<RegionReport> ReportAsync(CancellationToken cancel);
 
     /// <summary>The last known report, without waiting. For a region in this process, it is the present state.</summary>
     RegionReport Latest { get; }
+
+    /// <summary>
+    /// The findings that the report lacks: those about the region's cluster, which is asked now, and about its other processes. Throws <see cref="IOException"/> when the
+    /// region does not answer.
+    /// </summary>
+    Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel) => Task.FromResult<IReadOnlyList<Finding>>([]);
+
+    /// <summary>Tells the region the findings of another of its processes. Throws <see cref="IOException"/> when the region does not answer.</summary>
+    /// <param name="node">The name of the process in the ledger.</param>
+    Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel) => Task.CompletedTask;
 
     /// <summary>
     /// Asks the region's cluster whether it would create a topic or, if the topic's home is another region, whether it can have a mirror. Throws

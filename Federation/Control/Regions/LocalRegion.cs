@@ -1,9 +1,11 @@
+using System.Collections.Immutable;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Control.Quotas;
 using Federation.Control.Topics;
 using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
@@ -45,8 +47,8 @@ public interface IRegionLink
     /// <summary>What homes in other regions have acknowledged to the gateways in this process.</summary>
     IReadOnlyList<AcknowledgedEnd> Acknowledged();
 
-    /// <summary>Problems of the region's parts, as messages; empty when there are none.</summary>
-    IReadOnlyList<string> Troubles();
+    /// <summary>Problems of the region's parts, summarized; empty when there are none.</summary>
+    IReadOnlyList<Finding> Findings();
 }
 
 /// <summary>A region that runs in this process: its reconcilers, the admin client of its cluster, and its link. Owns all but the link.</summary>
@@ -59,6 +61,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private readonly HomeSettings _settings;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly ReportedEnds _ends = new(Clock.System);
+    private ProcessReports _processes = new(Clock.System.Monotonic);
 
     /// <param name="cluster">The region's cluster; disposed with this.</param>
     public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link, ILogger logger)
@@ -79,6 +82,18 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public RegionReport Latest => Report();
 
     public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(Report());
+
+    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel) => FindingSummary.Of(
+    [
+        .. await _cluster.Inspector.ExamineAsync(cancel).ConfigureAwait(false),
+        .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
+    ]);
+
+    public Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel)
+    {
+        NoteProcess(node, findings);
+        return Task.CompletedTask;
+    }
 
     public async Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
     {
@@ -137,6 +152,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     {
         if (_ledger.Image.Nodes.ContainsKey(RegionNode.KeyOf(Region.Name, node)))
         {
+            NoteProcess(node, findings: null);
             _reported.Note(node, clients);
             if (acknowledged is not null)
             {
@@ -156,6 +172,14 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
 
+    private void NoteProcess(string node, IReadOnlyList<Finding>? findings)
+    {
+        if (_ledger.Image.Nodes.ContainsKey(RegionNode.KeyOf(Region.Name, node)))
+        {
+            ImmutableInterlocked.Update(ref _processes, processes => processes.With(node, findings, Clock.System.Monotonic));
+        }
+    }
+
     private RegionReport Report()
     {
         var unready = new Dictionary<string, string?>(StringComparer.Ordinal);
@@ -172,7 +196,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             unready.Add(topic.ClusterName, _reconciler.RemovalOf(topic));
         }
 
-        return new(_link.Mirrors(), unready, _link.Troubles())
+        return new(_link.Mirrors(), unready, _link.Findings())
         {
             Stored = _link.Stored(),
             Clients = _reported.With(_link.Clients()),

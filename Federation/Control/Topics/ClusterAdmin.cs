@@ -34,6 +34,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, hasFixedVersions: true, clock.Provider);
     private bool _canHaveMirrors;
 
+    /// <summary>Describes the same cluster.</summary>
+    internal ClusterInspector Inspector { get; } = new(brokers, clock);
+
     /// <summary>
     /// Creates a topic, or only checks whether the cluster would create it. Throws <see cref="IOException"/> when the cluster is out of reach.
     /// </summary>

@@ -43,12 +43,21 @@ public sealed partial class MirrorMachine
 
                 all.Add(new(
                     topic.Name, i, source.Name, region.Name, StateOf(topic, partition, lagMs), partition?.SourceEnd ?? -1, partition?.EffectiveEnd ?? -1, lagMs,
-                    topic.Error ?? partition?.Error ?? (_link == LinkPhase.Open ? null : _linkError)) { SilentMs = partition?.SourceEnd >= 0 ? silentMs : -1 });
+                    topic.Error ?? partition?.Error ?? (_link == LinkPhase.Open ? null : _linkError))
+                {
+                    SilentMs = partition?.SourceEnd >= 0 ? silentMs : -1, Fault = FaultOf(topic, partition),
+                });
             }
         }
 
         return all;
     }
+
+    private MirrorFault FaultOf(MirroredTopic topic, MirroredPartition? partition) =>
+        topic.Error is not null ? topic.Fault
+        : partition?.Error is not null ? (partition.IsProofDue ? MirrorFault.Diverged : MirrorFault.Temporary)
+        : _link != LinkPhase.Open && _linkError is not null ? MirrorFault.Link
+        : MirrorFault.None;
 
     private MirrorState StateOf(MirroredTopic topic, MirroredPartition? partition, long lagMs) =>
         topic.IsFailed || partition?.Phase == CopyPhase.Failed ? MirrorState.Failed

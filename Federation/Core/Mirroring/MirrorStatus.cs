@@ -16,6 +16,28 @@ public enum MirrorState
     Failed,
 }
 
+/// <summary>Why a mirror gets no records. Only the mirror's own region knows it.</summary>
+public enum MirrorFault
+{
+    /// <summary>Nothing is wrong, or the cause is not known.</summary>
+    None,
+
+    /// <summary>The link to the source is down.</summary>
+    Link,
+
+    /// <summary>A cluster cannot serve the partition at the moment. The link tries again.</summary>
+    Temporary,
+
+    /// <summary>The mirror has records that the source lacks, or the source's are damaged.</summary>
+    Diverged,
+
+    /// <summary>The mirror's cluster has another topic with this name.</summary>
+    NameTaken,
+
+    /// <summary>The mirror's cluster refuses the topic for another reason that does not pass by itself.</summary>
+    Refused,
+}
+
 /// <summary>One mirrored partition as one side of the link sees it.</summary>
 /// <param name="Topic">The topic's name on the clusters.</param>
 /// <param name="SourceLogEnd">End of what is committed at the source, exclusive; -1 before the first heartbeat.</param>
@@ -25,6 +47,9 @@ public enum MirrorState
 public sealed record PartitionMirrorStatus(
     string Topic, int Partition, string SourceRegion, string Region, MirrorState State, long SourceLogEnd, long CopyLogEnd, long LagMs, string? Error)
 {
+    /// <summary>The kind of <see cref="Error"/>.</summary>
+    public MirrorFault Fault { get; init; }
+
     /// <summary>Milliseconds since the source last said where its logs end; -1 if it has not yet.</summary>
     public long SilentMs { get; init; } = -1;
 

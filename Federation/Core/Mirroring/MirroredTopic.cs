@@ -38,6 +38,9 @@ internal sealed class MirroredTopic(FederatedTopic target)
     /// <summary>For people; null when nothing is wrong with the topic as a whole.</summary>
     public string? Error { get; set; }
 
+    /// <summary>The kind of <see cref="Error"/>, while there is one.</summary>
+    public MirrorFault Fault { get; set; }
+
     /// <summary>When the first of the <see cref="Failures"/> was; null when there is none.</summary>
     public Instant? FailingSince { get; set; }
 

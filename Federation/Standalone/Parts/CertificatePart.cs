@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Federation.Control.Peers;
+using Federation.Core.Health;
 using Federation.Standalone.Regions;
 using Hosting;
 using Protocol.Transport;
@@ -32,15 +33,15 @@ internal sealed class CertificatePart : IRegionPart
         .. new[] { machine is null ? null : new TlsCertificateFiles(machine.Certificate, machine.Key), region.Access?.Certificate }.OfType<TlsCertificateFiles>(),
     ];
 
-    public IReadOnlyList<string> Troubles()
+    public IReadOnlyList<Finding> Findings()
     {
         var now = _clock.Provider.GetUtcNow();
         return
         [
             .. _certificates.Select(static certificate => (certificate.File, Validity: certificate.Validity.Newest)).Where(certificate => now >= certificate.Validity.WarnFrom)
-                .Select(certificate => string.Create(
+                .Select(certificate => (now < certificate.Validity.Until ? FindingKind.CertificateExpiring : FindingKind.CertificateExpired).About(FindingSubject.Certificate(certificate.File), string.Create(
                     CultureInfo.InvariantCulture,
-                    $"the certificate {certificate.File} {(now < certificate.Validity.Until ? "expires" : "expired")} on {certificate.Validity.Until:yyyy-MM-dd HH:mm} UTC: renew it")),
+                    $"the certificate {certificate.File} {(now < certificate.Validity.Until ? "expires" : "expired")} on {certificate.Validity.Until:yyyy-MM-dd HH:mm} UTC"))),
         ];
     }
 

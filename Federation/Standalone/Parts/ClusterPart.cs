@@ -3,6 +3,7 @@ using Broker.Core.Configs;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
+using Federation.Core.Health;
 using Federation.Standalone.Regions;
 using Hosting.Durability;
 
@@ -37,7 +38,7 @@ internal sealed class ClusterPart : IRegionPart
     /// <summary>Completes when one of the brokers has stopped by itself, with a readable description. Only a new process starts it again.</summary>
     public Task<string> UntilBrokerStopsAsync() => UntilOneStopsAsync(_brokers);
 
-    public IReadOnlyList<string> Troubles() => [.. _brokers.SelectMany(static broker => broker.Troubles())];
+    public IReadOnlyList<Finding> Findings() => [.. _brokers.SelectMany(static broker => broker.Problems().Select(problem => FindingOf(broker.Options.NodeId, problem)))];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -57,6 +58,14 @@ internal sealed class ClusterPart : IRegionPart
         // A stopped broker has no other trouble.
         return brokers.First(static broker => broker.StoppedItself.IsCompletedSuccessfully).Troubles()[0];
     }
+
+    private static Finding FindingOf(int broker, BrokerProblem problem) => problem.Kind switch
+    {
+        BrokerProblemKind.Stopped => FindingKind.BrokerStopped.About(FindingSubject.Broker(broker), problem.Text),
+        BrokerProblemKind.Rpo => FindingKind.RpoWaiting.About(FindingSubject.Topic(problem.Topic!), problem.Text),
+        BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
+        _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
+    };
 
     /// <summary>The cluster id, stored in a file so that all brokers have the same id at every start.</summary>
     private static string ClusterIdOf(string folder)

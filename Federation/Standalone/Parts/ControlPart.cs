@@ -8,6 +8,7 @@ using Federation.Control.Quotas;
 using Federation.Control.Regions;
 using Federation.Control.Tenants.Removal;
 using Federation.Control.Topics;
+using Federation.Core.Health;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Standalone.Regions;
 using Hosting;
@@ -62,7 +63,7 @@ internal sealed class ControlPart : IRegionPart
         }
     }
 
-    public IReadOnlyList<string> Troubles() => Trouble is { } trouble ? [trouble] : [];
+    public IReadOnlyList<Finding> Findings() => Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : [];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Routing;
@@ -110,7 +111,8 @@ internal sealed class GatewayPart : IRegionPart
             gateway.Listeners.ToImmutableSortedDictionary(static l => l.Name, static l => l.Address, StringComparer.Ordinal)).Entries;
     }
 
-    public IReadOnlyList<string> Troubles() => _gateway.IsReady ? [] : [_gateway.NotReadyReason ?? "the gateway does not reach its cluster"];
+    public IReadOnlyList<Finding> Findings() =>
+        _gateway.IsReady ? [] : [FindingKind.GatewayWithoutCluster.About(FindingSubject.OwnRegion, _gateway.NotReadyReason ?? "the gateway does not reach its cluster")];
 
     /// <inheritdoc cref="GatewayNode.Clients"/>
     public IReadOnlyList<ConnectedClients> Clients() => _gateway.Clients();

@@ -1,14 +1,15 @@
+using Federation.Core.Health;
 using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
 
 /// <summary>
 /// Tells the region's control node, which runs in another process, which clients are connected to this process's gateways, and what homes in other regions have
-/// acknowledged to them. `fed failover plan` shows the clients. The loss report of a failover uses the acknowledgements.
+/// acknowledged to them. `fed failover plan` shows the clients. The loss report of a failover uses the acknowledgements. Also passes on the findings of this
+/// process, with or without gateways: `fed status` shows them, and shows the process as silent if they do not arrive.
 /// </summary>
 internal sealed class GatewayReporter : IRegionPart
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
     private readonly RegionContext _context;
     private readonly string _node;
     private readonly RegionHost _host;
@@ -39,6 +40,7 @@ internal sealed class GatewayReporter : IRegionPart
                 if (_context.Federation.Peers.Find(_context.Region) is { } control)
                 {
                     await control.NoteGatewaysAsync(_node, _host.Clients(), _host.Acknowledged(), _stop.Token).ConfigureAwait(false);
+                    await control.NoteFindingsAsync(_node, _host.Findings(), _stop.Token).ConfigureAwait(false);
                 }
             }
             catch (Exception)
@@ -46,7 +48,7 @@ internal sealed class GatewayReporter : IRegionPart
                 // The control node is down, or has an older version. The next report replaces this one.
             }
 
-            await Task.Delay(Interval, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(ProcessReports.Interval, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

@@ -1,5 +1,6 @@
 using Federation.Control.Moves;
 using Federation.Control.Quorum;
+using Federation.Core.Health;
 using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
@@ -30,12 +31,14 @@ internal sealed class HomesPart : IRegionPart
         }
     }
 
-    public IReadOnlyList<string> Troubles() =>
+    public IReadOnlyList<Finding> Findings() =>
     [
-        .. _reconciler.Troubles.Select(static trouble => $"home of {trouble.Key}: {trouble.Value}"),
-        .. _forks.Trouble is { } fork ? [fork] : Array.Empty<string>(),
-        .. _lease.Trouble is { } reason ? [$"no writes are accepted for topics with automatic failover: {reason}"] : Array.Empty<string>(),
-        .. _failover?.Troubles ?? [],
+        .. _reconciler.Troubles.Select(static topic => FindingKind.HomeChangeStuck.About(FindingSubject.Topic(topic.Key), $"home of {topic.Key}: {topic.Value}")),
+        .. _forks.Trouble is { } fork ? [FindingKind.ForkStuck.About(FindingSubject.OwnRegion, fork)] : Array.Empty<Finding>(),
+        .. _lease.Trouble is { } reason
+            ? [FindingKind.LeaseEnded.About(FindingSubject.OwnRegion, $"no writes are accepted for topics with automatic failover: {reason}")]
+            : Array.Empty<Finding>(),
+        .. (_failover?.Troubles ?? []).Select(static refusal => FindingKind.FailoverRefused.About(FindingSubject.Control, refusal)),
     ];
 
     public async ValueTask DisposeAsync()

@@ -1,3 +1,5 @@
+using Federation.Core.Health;
+using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Mirror;
 using Federation.Standalone.Regions;
@@ -9,11 +11,13 @@ internal sealed class LinkPart : IRegionPart
 {
     private readonly MirrorNode _mirror;
     private readonly string _region;
+    private readonly IFederationView _ledger;
 
-    private LinkPart(MirrorNode mirror, string region)
+    private LinkPart(MirrorNode mirror, string region, IFederationView ledger)
     {
         _mirror = mirror;
         _region = region;
+        _ledger = ledger;
     }
 
     public static async Task<LinkPart> StartAsync(RegionContext context, LinkRole role, CancellationToken cancel) => new(
@@ -32,7 +36,8 @@ internal sealed class LinkPart : IRegionPart
                 Clock = context.Clock,
             },
             cancel).ConfigureAwait(false),
-        context.Region.Name);
+        context.Region.Name,
+        context.Ledger);
 
     /// <summary>The region's mirrors of other regions' topics.</summary>
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => [.. _mirror.Status().Where(status => status.Region == _region)];
@@ -40,8 +45,7 @@ internal sealed class LinkPart : IRegionPart
     /// <summary>Returns when the region has opened its mirror of the topic.</summary>
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) => _mirror.WaitUntilMirroredAsync(clusterName, cancel);
 
-    public IReadOnlyList<string> Troubles() =>
-        [.. Mirrors().Where(static mirror => mirror.Error is not null).Select(static mirror => $"mirror of {mirror.Topic}-{mirror.Partition} from {mirror.SourceRegion}: {mirror.Error}")];
+    public IReadOnlyList<Finding> Findings() => [.. MirrorChecks.Of(Mirrors(), _ledger.Image)];
 
     public void WriteMetrics(TextWriter writer, string labels) => _mirror.WriteMetrics(writer, labels);
 

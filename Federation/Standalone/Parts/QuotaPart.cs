@@ -3,6 +3,7 @@ using System.Collections.ObjectModel;
 using System.Security.Cryptography;
 using System.Text;
 using Federation.Control.Quotas;
+using Federation.Core.Health;
 using Federation.Core.Routing;
 using Federation.Gateway.Quotas;
 using Federation.Standalone.Regions;
@@ -84,8 +85,10 @@ internal sealed class QuotaPart : IRegionPart
         return quotas;
     }
 
-    public IReadOnlyList<string> Troubles() =>
-        _trouble is { } trouble ? [trouble] : _node is { IsReady: false } ? ["the quota store does not answer; gateways use their shares of the quotas"] : [];
+    public IReadOnlyList<Finding> Findings() =>
+        _trouble is { } problem ? [FindingKind.QuotaServiceDown.About(FindingSubject.OwnRegion, problem)]
+        : _node is { IsReady: false } ? [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "the quota store does not answer; gateways use their shares of the quotas")]
+        : [];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {

@@ -1,3 +1,5 @@
+using Federation.Core.Health;
+
 namespace Federation.Standalone.Regions;
 
 /// <summary>
@@ -9,8 +11,8 @@ public interface IRegionPart : IAsyncDisposable
     /// <summary>Whether the part can serve requests.</summary>
     bool IsReady => true;
 
-    /// <summary>Current problems, as messages for operators; empty if there are none.</summary>
-    IReadOnlyList<string> Troubles() => [];
+    /// <summary>Current problems, which `fed status` shows; empty if there are none. Must not block. See <see cref="FindingKind"/>.</summary>
+    IReadOnlyList<Finding> Findings() => [];
 
     /// <summary>Writes the part's metrics in Prometheus' text format.</summary>
     /// <param name="labels">Labels for every metric, for example `region="eu"`.</param>

@@ -1,6 +1,7 @@
 using System.Collections.ObjectModel;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Standalone.Parts;
@@ -58,7 +59,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, cancel).ConfigureAwait(false));
             }
 
-            if (options.Gateways.Count > 0 && options.Control is null && context.Federation.Node is { } node)
+            if (options.Control is null && context.Federation.Node is { } node)
             {
                 host.Add(new GatewayReporter(context, node, host));
             }
@@ -125,7 +126,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public IReadOnlyList<AcknowledgedEnd> Acknowledged() => [.. Parts.OfType<GatewayPart>().SelectMany(static gateway => gateway.Acknowledged())];
 
-    public IReadOnlyList<string> Troubles() => [.. Parts.SelectMany(static part => part.Troubles())];
+    public IReadOnlyList<Finding> Findings() => FindingSummary.Of(Parts.SelectMany(static part => part.Findings()));
 
     /// <summary>Writes the metrics of all parts.</summary>
     public void WriteMetrics(TextWriter writer)

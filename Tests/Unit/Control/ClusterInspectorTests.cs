@@ -29,6 +29,8 @@ public class ClusterInspectorTests
         var well = await inspector.DescribeAsync(CancellationToken.None);
         Assert.Equal((3, 2, 0, 0, 0), (well.Brokers.Length, well.Partitions, well.Offline.Count, well.UnderMinIsr.Count, well.UnderReplicated.Count));
 
+        Assert.Empty(await inspector.ExamineAsync(CancellationToken.None));
+
         await cluster.StopAsync(1);
         await Wait.UntilAsync(() => !cluster.Nodes[2].Metadata.Image.IsActive(1) && cluster.Nodes[2].Metadata.Image.Brokers[1].IsFenced, "broker 1 is not fenced");
         var after = await inspector.DescribeAsync(CancellationToken.None);
@@ -37,6 +39,9 @@ public class ClusterInspectorTests
         Assert.Equal(["all-0", "one-0"], after.UnderMinIsr.First);
         Assert.Equal(["all-0", "one-0"], after.UnderReplicated.First);
         Assert.NotEqual(1, after.Controller);
+        Assert.Equal(
+            ["broker-down 1", "partitions-offline one", "partitions-under-min-isr all"],
+            (await inspector.ExamineAsync(CancellationToken.None)).Select(finding => $"{finding.Code} {finding.Subject.Name}").Order());
 
         // The metrics of all brokers together count each partition and broker once.
         string[] ones =

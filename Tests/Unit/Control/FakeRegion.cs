@@ -27,7 +27,8 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     public RegionId Region => new(name);
 
     public RegionReport Latest => new(
-        Failure is null ? [] : [new("demo.t", 0, "eu", name, MirrorState.Failed, -1, -1, -1, Failure)], new Dictionary<string, string?>(), Trouble is null ? [] : [Trouble])
+        Failure is null ? [] : [new("demo.t", 0, "eu", name, MirrorState.Failed, -1, -1, -1, Failure)], new Dictionary<string, string?>(),
+        Trouble is null ? [] : RegionReport.Unreachable(Trouble).Findings)
     {
         Gateways = Gateways,
     };

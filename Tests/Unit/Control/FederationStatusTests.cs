@@ -1,7 +1,10 @@
 using Consensus;
+using Federation.Control.Health;
 using Federation.Control.Quorum;
 using Federation.Control.Regions;
+using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Hosting.Ledgers;
 using Protocol.Contracts.Control;
 
@@ -10,20 +13,20 @@ namespace Tests.Unit.Control;
 /// <summary>What `fed status` advises.</summary>
 public sealed class FederationStatusTests
 {
-    private static readonly RegionStatus Ready = new("eu", "ready", null, [], null, null, []);
+    private static readonly (RegionAddresses, RegionReport) Ready = (new(new("eu")), new([], new Dictionary<string, string?>(), []));
 
     [Fact]
-    public void Nothing_is_advised_when_all_is_well() => Assert.Empty(FederationStatus.Advise([Ready], Quorum("eu", 10, 10), FederationImage.Empty));
+    public void Nothing_is_advised_when_all_is_well() => Assert.Empty(Advise([Ready], Quorum("eu", 10, 10), FederationImage.Empty));
 
     [Fact]
     public void A_silent_control_node_is_to_be_started_before_another_one_fails() =>
-        Assert.Equal(["Start the control node us: if another one fails, nothing can be changed."], FederationStatus.Advise([Ready], Quorum("eu", 60_000, 10), FederationImage.Empty));
+        Assert.Equal(["Start the control node us: if another one fails, nothing can be changed."], Advise([Ready], Quorum("eu", 60_000, 10), FederationImage.Empty));
 
     [Fact]
     public void A_region_that_does_not_lead_the_quorum_gives_the_same_advice() =>
         Assert.Contains(
             "Start the control node us: if another one fails, nothing can be changed.",
-            FederationStatus.Advise([Ready, Ready with { Name = "us", State = "unreachable" }], Quorum("eu", null, null), FederationImage.Empty));
+            Advise([Ready, Lost("us")], Quorum("eu", null, null), FederationImage.Empty));
 
     /// <summary>Its successor has never heard from it.</summary>
     [Fact]
@@ -38,7 +41,7 @@ public sealed class FederationStatusTests
 
     [Fact]
     public void Without_a_leader_the_majority_is_to_be_started() =>
-        Assert.StartsWith("Nothing can be changed until 2 of the control nodes eu, us, ap are connected", Assert.Single(FederationStatus.Advise([Ready], Quorum(null, null, null), FederationImage.Empty)), StringComparison.Ordinal);
+        Assert.StartsWith("Nothing can be changed until 2 of the control nodes eu, us, ap are connected", Assert.Single(Advise([Ready], Quorum(null, null, null), FederationImage.Empty)), StringComparison.Ordinal);
 
     [Fact]
     public void A_lost_region_with_homes_can_be_failed_over()
@@ -46,12 +49,12 @@ public sealed class FederationStatusTests
         var ledger = new FederationLedger();
         ledger.Apply(new FederationRecord.RegionJoined("eu", 0));
         ledger.Apply(new FederationRecord.TopicCreated("demo", "a", 3, "eu", ["us"], 1, new Dictionary<string, string>()));
-        var advice = Assert.Single(FederationStatus.Advise([Ready with { State = "unreachable" }], null, ledger.Image));
+        var advice = Assert.Single(Advise([Lost("eu")], null, ledger.Image));
         Assert.Contains("1 topic has its home there", advice, StringComparison.Ordinal);
         Assert.EndsWith("`fed failover --region eu` gives another home to the topic.", advice, StringComparison.Ordinal);
 
         ledger.Apply(new FederationRecord.TopicCreated("demo", "b", 3, "eu", [], 2, new Dictionary<string, string>()));
-        advice = Assert.Single(FederationStatus.Advise([Ready with { State = "unreachable" }], null, ledger.Image));
+        advice = Assert.Single(Advise([Lost("eu")], null, ledger.Image));
         Assert.EndsWith("`fed failover --region eu` gives another home to the topic that has a mirror.", advice, StringComparison.Ordinal);
     }
 
@@ -64,16 +67,16 @@ public sealed class FederationStatusTests
         Assert.Equal(
             [
                 "Start eu or repair its network: it then catches up by itself.",
-                "Until then, 1 tenant cannot register schemas, because eu is the home of these schemas. `fed failover --region eu` gives them another home.",
+                "If eu will not return soon, `fed failover --region eu` gives the schemas another home.",
             ],
-            FederationStatus.Advise([Ready with { State = "unreachable" }], null, ledger.Image));
+            Advise([Lost("eu")], null, ledger.Image));
     }
 
     [Fact]
     public void If_the_only_control_node_is_lost_another_region_can_keep_the_ledger() =>
         Assert.Contains(
             "name another region first in the `control-nodes`",
-            Assert.Single(FederationStatus.Advise([Ready], null, FederationImage.Empty, silentNode: "eu:18082")),
+            Assert.Single(Advise([Ready], null, FederationImage.Empty, silentNode: "eu:18082")),
             StringComparison.Ordinal);
 
     [Fact]
@@ -83,10 +86,30 @@ public sealed class FederationStatusTests
         ledger.Apply(new FederationRecord.TopicCreated("demo", "a", 1, "eu", ["us"], 1, new Dictionary<string, string>()));
         ledger.Apply(new FederationRecord.HomeMoved("demo", "a", "us", 2, 0, IsFailover: true, Cause: "eu had not renewed its lease for 6.2 s"));
         ledger.Apply(new FederationRecord.MoveEnded("demo", "a", [5], 100));
-        Assert.Contains("because eu had not renewed its lease", Assert.Single(FederationStatus.Advise([Ready], null, ledger.Image)), StringComparison.Ordinal);
+        Assert.Contains("because eu had not renewed its lease", Assert.Single(Status([Ready], null, ledger.Image).Findings!).Evidence, StringComparison.Ordinal);
         ledger.Apply(new FederationRecord.ReplicaRejoined("demo", "a", "eu", 2));
-        Assert.Empty(FederationStatus.Advise([Ready], null, ledger.Image));
+        Assert.Empty(Advise([Ready], null, ledger.Image));
     }
+
+    [Fact]
+    public void A_region_with_a_warning_is_degraded_and_has_advice_but_one_with_a_notice_is_ready()
+    {
+        var finding = FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer");
+        var status = Status(
+            [(new(new("eu")), Ready.Item2 with { Findings = [finding with { Severity = Severity.Notice }] }), (new(new("us")), Ready.Item2 with { Findings = [finding] })], null, FederationImage.Empty);
+        Assert.Equal(["ready", "degraded"], status.Regions.Select(region => region.State));
+        Assert.Equal(["no answer"], status.Regions.SelectMany(region => region.Reasons));
+        Assert.Equal([finding.Remedy], status.Advice);
+        Assert.Equal(new FindingResource("quota-store-down", "warning", "us", new("region", "us"), "no answer", finding.Remedy, 0, 0), status.Findings![0]);
+    }
+
+    private static (RegionAddresses, RegionReport) Lost(string region) => (new(new(region)), RegionReport.Unreachable("unreachable") with { SilentSinceMs = 1 });
+
+    private static StatusResource Status(IReadOnlyList<(RegionAddresses, RegionReport)> regions, QuorumResource? control, FederationImage image, string? silentNode = null) =>
+        FederationStatus.Describe("eu", regions, control, silentNode, image, nowMs: 0);
+
+    private static IReadOnlyList<string> Advise(IReadOnlyList<(RegionAddresses, RegionReport)> regions, QuorumResource? control, FederationImage image, string? silentNode = null) =>
+        Status(regions, control, image, silentNode).Advice;
 
     private static QuorumResource Quorum(string? leader, long? us, long? ap) =>
         new("eu", leader, 1, default, 1, [new("eu", "leader", null, null), new("us", "voter", 0, us), new("ap", "voter", 0, ap)], null);

@@ -22,11 +22,11 @@ public sealed class CertificatePartTests : IDisposable
         var until = authority.Issue(Path.Combine(_folder, "eu"), "eu.example", TimeSpan.FromDays(30));
         var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
         await using var part = new CertificatePart([files, files], new Clock(time));
-        Assert.Empty(part.Troubles());
+        Assert.Empty(part.Findings());
         time.Advance(TimeSpan.FromDays(25));
-        Assert.StartsWith($"the certificate {file} expires on ", Assert.Single(part.Troubles()), StringComparison.Ordinal);
+        Assert.StartsWith($"the certificate {file} expires on ", Assert.Single(part.Findings()).Evidence, StringComparison.Ordinal);
         time.Advance(TimeSpan.FromDays(6));
-        Assert.StartsWith($"the certificate {file} expired on ", Assert.Single(part.Troubles()), StringComparison.Ordinal);
+        Assert.StartsWith($"the certificate {file} expired on ", Assert.Single(part.Findings()).Evidence, StringComparison.Ordinal);
         using var metrics = new StringWriter();
         part.WriteMetrics(metrics, "region=\"eu\"");
         Assert.Contains($"{{region=\"eu\",file=\"{file}\"}} {until.ToUnixTimeSeconds()}\n", metrics.ToString(), StringComparison.Ordinal);
@@ -37,7 +37,7 @@ public sealed class CertificatePartTests : IDisposable
         {
             File.Copy(Path.Combine(_folder, "new", name), Path.Combine(_folder, "eu", name), overwrite: true);
             time.Advance(TimeSpan.FromSeconds(2));
-            Assert.Equal(troubles, part.Troubles().Count);
+            Assert.Equal(troubles, part.Findings().Count);
         }
     }
 }

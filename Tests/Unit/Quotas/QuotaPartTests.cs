@@ -40,7 +40,7 @@ public sealed class QuotaPartTests : IDisposable, ILoggerProvider, ILogger
         using var metrics = new StringWriter();
         part.WriteMetrics(metrics, "region=\"eu\"");
         Assert.Contains("fed_quota_service_up{region=\"eu\"} 1\n", metrics.ToString(), StringComparison.Ordinal);
-        Assert.DoesNotContain(part.Troubles(), trouble => trouble.Contains("cannot start", StringComparison.Ordinal));
+        Assert.DoesNotContain(part.Findings(), finding => finding.Code == "quota-service-down");
     }
 
     /// <summary>A federation with one region, eu, as far as its quota service needs it.</summary>

@@ -1,0 +1,22 @@
+namespace Broker.Node;
+
+/// <summary>Which part of a broker has a problem.</summary>
+public enum BrokerProblemKind
+{
+    /// <summary>The broker has stopped by itself.</summary>
+    Stopped,
+
+    /// <summary>Its disk or some of its logs refuse appends.</summary>
+    Disk,
+
+    /// <summary>Its replica of the cluster's metadata.</summary>
+    Metadata,
+
+    /// <summary>Producers wait for other regions, because of a topic's rpo.max.</summary>
+    Rpo,
+}
+
+/// <summary>A current problem of a broker.</summary>
+/// <param name="Text">A readable description.</param>
+/// <param name="Topic">The topic that has the problem; null if the whole broker has it.</param>
+public sealed record BrokerProblem(BrokerProblemKind Kind, string Text, string? Topic = null);

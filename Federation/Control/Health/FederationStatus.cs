@@ -1,0 +1,57 @@
+using Federation.Control.Regions;
+using Federation.Core.Health;
+using Federation.Core.Homes;
+using Federation.Core.Regions;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Health;
+
+/// <summary>Passes the state of a federation to the health checks, and describes their findings for the API. Pure.</summary>
+internal static class FederationStatus
+{
+    /// <param name="control">The control quorum; null if a single control node keeps the ledger.</param>
+    /// <param name="silentNode">The address of the single control node if it does not answer; else null.</param>
+    /// <param name="nowMs">Milliseconds since the Unix epoch.</param>
+    public static StatusResource Describe(
+        string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs)
+    {
+        var unreachable = regions.Where(static region => region.Report.SilentSinceMs is not null).Select(static region => region.Addresses.Region.Name).ToList();
+        var findings = FindingSummary.Of(
+        [
+            .. control is not null
+                ? ControlChecks.OfQuorum(control.Leader, [.. control.Nodes.Where(static node => node.Role != "observer").Select(static node => new VoterFacts(node.Name, node.SilentMs))], unreachable)
+                : silentNode is null ? [] : [ControlChecks.OfSilentNode(silentNode)],
+            .. regions.SelectMany(region => region.Report.SilentSinceMs is not null
+                ? TopicChecks.OfUnreachable(region.Addresses.Region, region.Report.Findings[0].Evidence, image)
+                : region.Report.Findings.Concat(TopicChecks.OfUnready(region.Report.Unready, image)).Select(finding => finding.In(region.Addresses.Region))),
+            .. TopicChecks.Of(image, nowMs),
+        ]);
+        return new(
+            seenFrom,
+            [.. regions.Select(region => Describe(region.Addresses, region.Report.SilentSinceMs, [.. findings.Where(finding => finding.Region == region.Addresses.Region.Name)]))],
+            control,
+            [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Remedy).Distinct()])
+        {
+            Findings = [.. findings.Select(Describe)],
+        };
+    }
+
+    private static RegionStatus Describe(RegionAddresses region, long? silentSinceMs, List<Finding> findings) => new(
+        region.Region.Name,
+        silentSinceMs is not null ? "unreachable" : FindingSummary.NeedsAction(findings) ? "degraded" : "ready",
+        silentSinceMs is { } since ? DateTimeOffset.FromUnixTimeMilliseconds(since) : null,
+        region.Roles,
+        region.Kafka,
+        region.Http?.OriginalString,
+        [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)]);
+
+    private static FindingResource Describe(Finding finding) => new(
+        finding.Code,
+        finding.Severity switch { Severity.Notice => "notice", Severity.Warning => "warning", _ => "critical" },
+        finding.Region,
+        new(finding.Subject.Kind, finding.Subject.Name),
+        finding.Evidence,
+        finding.Remedy,
+        finding.Partitions,
+        finding.More);
+}

@@ -1,0 +1,75 @@
+namespace Federation.Core.Health;
+
+/// <summary>
+/// All kinds of findings. To report another problem, add a kind here and a row to docs/findings.md (a test compares the two), and return
+/// <c>FindingKind.X.About(subject, evidence)</c> from a check in this folder or from the Findings method of a region's part.
+/// </summary>
+/// <param name="Remedy">The usual remedy. A check that knows the names for a command gives a more exact one.</param>
+public sealed record FindingKind(string Code, Severity Severity, string Remedy)
+{
+    // Regions and their processes.
+    public static readonly FindingKind RegionUnreachable = new("region-unreachable", Severity.Critical, "Start the region or repair its network.");
+    public static readonly FindingKind SchemaHomeUnreachable = new("schema-home-unreachable", Severity.Warning, "Start the region, or give its topics another home with `fed failover`.");
+    public static readonly FindingKind ProcessSilent = new("process-silent", Severity.Warning, "Start the process. If it will not return, remove its addresses with `fed region forget`.");
+    public static readonly FindingKind ClockSkew = new("clock-skew", Severity.Warning, "Correct the wrong clock, for example with NTP.");
+    public static readonly FindingKind CertificateExpiring = new("certificate-expiring", Severity.Warning, "Replace the certificate and its key. The process reads them without a restart.");
+    public static readonly FindingKind CertificateExpired = CertificateExpiring with { Code = "certificate-expired", Severity = Severity.Critical };
+    public static readonly FindingKind OlderRegionProblem = new(
+        "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
+
+    // The control ledger.
+    public static readonly FindingKind ControlUnavailable = new("control-unavailable", Severity.Critical, "Start the control nodes or repair their network.");
+    public static readonly FindingKind ControlNodeSilent = new("control-node-silent", Severity.Warning, "Start the control node or repair its network.");
+    public static readonly FindingKind LedgerNotFollowed = new(
+        "ledger-not-followed", Severity.Warning, "Check that the control nodes run, that this region reaches them, and that its disk is writable. It serves clients meanwhile.");
+
+    // Clusters.
+    public static readonly FindingKind ClusterUnreachable = new("cluster-unreachable", Severity.Critical, "Start the region's brokers with their data folders, or repair their network.");
+    public static readonly FindingKind GatewayWithoutCluster = ClusterUnreachable with { Code = "gateway-without-cluster" };
+    public static readonly FindingKind BrokerDown = new("broker-down", Severity.Warning, "Start the broker with its data folder.");
+    public static readonly FindingKind BrokerStopped = new("broker-stopped", Severity.Critical, "Remove the cause, and start the broker's process again with its data folder.");
+    public static readonly FindingKind BrokerDisk = new(
+        "broker-disk", Severity.Critical, "Free space on the broker's disk, enlarge it or repair it, without deleting files in the data folder. Restart the broker if the finding stays.");
+    public static readonly FindingKind BrokerMetadata = new(
+        "broker-metadata", Severity.Critical, "Check that a majority of the cluster's controllers runs, that the broker reaches them, and that its disk is writable.");
+    public static readonly FindingKind PartitionsOffline = new("partitions-offline", Severity.Critical, "Start the brokers that have the replicas, with their data folders.");
+    public static readonly FindingKind PartitionsUnderMinIsr = new("partitions-under-min-isr", Severity.Critical, "Start the brokers that are down, and wait until their replicas have caught up.");
+    public static readonly FindingKind ReplicasOutOfSync = new(
+        "replicas-out-of-sync", Severity.Warning, "Wait until the replicas have caught up, and stop no other broker meanwhile. If they do not, the log of their broker has the reason.");
+
+    // Mirrors.
+    public static readonly FindingKind LinkDown = new("link-down", Severity.Warning, "Start the other region's link or repair the network to it. The mirrors then catch up by themselves.");
+    public static readonly FindingKind MirrorPaused = new("mirror-paused", Severity.Warning, "Repair the brokers that the finding names. The mirror then continues by itself.");
+    public static readonly FindingKind MirrorLagging = new(
+        "mirror-lagging", Severity.Warning, "Watch `fed mirror status`. If the lag does not shrink, give the link more bandwidth or the mirror's brokers faster disks, or lower the producers' quota.");
+    public static readonly FindingKind MirrorDiverged = new("mirror-diverged", Severity.Critical, "Save the records that only the mirror has, and then let it start again.");
+    public static readonly FindingKind MirrorNameTaken = new("mirror-name-taken", Severity.Critical, "Save the records of the other topic, and then delete it on this cluster only.");
+    public static readonly FindingKind MirrorRefused = new(
+        "mirror-refused", Severity.Critical, "Remove the reason for which the mirror's cluster refuses, and delete nothing. The mirror then continues by itself.");
+    public static readonly FindingKind MirrorDiffers = MirrorDiverged with { Code = "mirror-differs" };
+    public static readonly FindingKind RpoWaiting = new(
+        "rpo-waiting", Severity.Critical, "Repair the topic's mirrors. To accept writes without them, raise or remove the topic's rpo.max: a failover can then lose records.");
+
+    // Homes, moves and failovers.
+    public static readonly FindingKind TopicUnavailable = new("topic-unavailable", Severity.Critical, "Repair the home's cluster. Do not delete the topic: its mirrors may have the only copy.");
+    public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
+    public static readonly FindingKind HomeChangeStuck = new(
+        "home-change-stuck", Severity.Critical, "Start all brokers of the region that have a replica of the topic, and the topic's home. The region then continues by itself.");
+    public static readonly FindingKind MoveStuck = new("move-stuck", Severity.Critical, "See in `fed moves` what the move waits for.");
+    public static readonly FindingKind LeaseEnded = new(
+        "lease-ended", Severity.Critical, "Start a majority of the control nodes, or repair the network to them and to the region's brokers. The region then renews its lease.");
+    public static readonly FindingKind FailoverRefused = new(
+        "failover-refused", Severity.Critical, "Start the lost region. If it will not return soon, `fed failover plan` shows what a failover would lose.");
+    public static readonly FindingKind AutomaticFailover = new("automatic-failover", Severity.Warning, "See in `fed moves` which records may be missing.");
+    public static readonly FindingKind ForkWaiting = new("fork-waiting", Severity.Warning, "Append the records to the topic with `fed moves reconcile`.");
+    public static readonly FindingKind ForkStuck = new(
+        "fork-stuck", Severity.Warning, "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself.");
+
+    // Quotas.
+    public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
+    public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");
+
+    /// <summary>A finding of this kind.</summary>
+    /// <param name="remedy">Replaces the usual remedy.</param>
+    public Finding About(FindingSubject subject, string evidence, string? remedy = null) => new(Code, Severity, subject, evidence, remedy ?? Remedy);
+}

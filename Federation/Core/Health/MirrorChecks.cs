@@ -1,0 +1,65 @@
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using static Federation.Core.Health.Phrases;
+
+namespace Federation.Core.Health;
+
+/// <summary>Judges the mirrors of one region: one finding for each link that is down, and one for each topic and kind of problem.</summary>
+public static class MirrorChecks
+{
+    /// <summary>A mirror whose oldest missing record is older than this is lagging.</summary>
+    public const long MaxLagMs = 5 * 60 * 1000;
+
+    public static IEnumerable<Finding> Of(IReadOnlyList<PartitionMirrorStatus> mirrors, FederationImage image) =>
+    [
+        .. mirrors.Where(static mirror => mirror.Fault == MirrorFault.Link).GroupBy(static mirror => mirror.SourceRegion).Select(static link => LinkDown([.. link])),
+        .. mirrors.Where(static mirror => mirror.Fault != MirrorFault.Link && (mirror.Error is not null || mirror.LagMs > MaxLagMs))
+            .GroupBy(static mirror => (mirror.Topic, mirror.Fault))
+            .Select(same => OfTopic([.. same], image.Topics.GetValueOrDefault(same.Key.Topic)) with { Partitions = same.Count() }),
+    ];
+
+    /// <summary>The finding for the partitions of a mirror in which a comparison has found other records than the home has.</summary>
+    /// <param name="partition">The first of these partitions.</param>
+    /// <param name="difference">How this partition differs.</param>
+    public static Finding Differs(FederatedTopic topic, string region, int partitions, int partition, string difference) =>
+        FindingKind.MirrorDiffers.About(
+            FindingSubject.Topic(topic.ClusterName),
+            $"mirror of {topic.ClusterName}-{partition} from {topic.Home}{Others(partitions)}: {difference}",
+            Rebuild(topic.ClusterName, region, topic)) with { Partitions = partitions };
+
+    private static Finding LinkDown(List<PartitionMirrorStatus> mirrors)
+    {
+        var (source, region) = (mirrors[0].SourceRegion, mirrors[0].Region);
+        return FindingKind.LinkDown.About(
+            FindingSubject.Region(source),
+            $"no records arrive from {source} for {Count(mirrors.DistinctBy(static mirror => mirror.Topic).Count(), "topic")} with {Count(mirrors.Count, "partition")}: {mirrors[0].Error}",
+            $"Start the link of {source}, or repair the network from {region} to it. The mirrors then catch up by themselves.") with { Partitions = mirrors.Count };
+    }
+
+    private static Finding OfTopic(List<PartitionMirrorStatus> mirrors, FederatedTopic? topic)
+    {
+        var first = mirrors[0].Error is null ? mirrors.MaxBy(static mirror => mirror.LagMs)! : mirrors[0];
+        var subject = FindingSubject.Topic(first.Topic);
+        var evidence = $"mirror of {first.Topic}-{first.Partition} from {first.SourceRegion}{Others(mirrors.Count)}: "
+            + (first.Error ?? $"{first.LagMs / 1000} s and {Count(first.LagRecords, "record")} behind");
+        return first.Fault switch
+        {
+            MirrorFault.Diverged => FindingKind.MirrorDiverged.About(subject, evidence, Rebuild(first.Topic, first.Region, topic)),
+            MirrorFault.NameTaken => FindingKind.MirrorNameTaken.About(
+                subject, evidence, $"No other region has the records of {first.Topic} in {first.Region}. First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
+            MirrorFault.Refused => FindingKind.MirrorRefused.About(subject, evidence),
+            _ when first.Error is null => FindingKind.MirrorLagging.About(subject, evidence),
+            _ => FindingKind.MirrorPaused.About(
+                subject, evidence, $"Check that the brokers of {first.SourceRegion} and {first.Region} run and have the topic. The mirror then continues by itself."),
+        };
+    }
+
+    private static string Others(int partitions) => partitions == 1 ? "" : $" and {Count(partitions - 1, "other partition")}";
+
+    private static string Rebuild(string clusterName, string region, FederatedTopic? topic) =>
+        $"Do not use `fed topic delete`: {region} may have the only copy of some records. `fed mirror verify {(topic is null ? "TOPIC" : Arguments(topic))}` shows from which offsets on. "
+        + $"First save these records with a consumer in {region}. {DeleteLocally(clusterName, region)}";
+
+    private static string DeleteLocally(string clusterName, string region) =>
+        $"Then run `kafka-topics.sh --delete --topic {clusterName}` against a broker of {region}, and the link copies the topic from its home again.";
+}

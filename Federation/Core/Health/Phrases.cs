@@ -1,0 +1,15 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+
+namespace Federation.Core.Health;
+
+/// <summary>Parts of the findings' sentences.</summary>
+internal static class Phrases
+{
+    /// <summary>"1 topic" or "2 topics".</summary>
+    public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
+
+    /// <summary>The arguments with which `fed` finds a topic, or one of its forks.</summary>
+    public static string Arguments(FederatedTopic topic, string? name = null) =>
+        topic.Tenant == TenantId.Development ? name ?? topic.Name : $"{name ?? topic.Name} --tenant {topic.Tenant.Name}";
+}

@@ -1,0 +1,75 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+using static Federation.Core.Health.Phrases;
+
+namespace Federation.Core.Health;
+
+/// <summary>Judges the topics in the control ledger: their homes, moves and forks.</summary>
+public static class TopicChecks
+{
+    /// <summary>A move usually takes less than a second, and producers wait meanwhile.</summary>
+    public const long MaxMoveMs = 60_000;
+
+    /// <summary>What the ledger alone shows.</summary>
+    /// <param name="nowMs">Milliseconds since the Unix epoch.</param>
+    public static IEnumerable<Finding> Of(FederationImage image, long nowMs) =>
+    [
+        .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs).Select(topic => MoveStuck(topic, topic.Move!, nowMs)),
+        .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork is { State: ForkState.Kept, Ranges.Count: > 0 }).Select(fork => ForkWaiting(topic, fork))),
+        .. AutomaticFailovers(image),
+    ];
+
+    /// <summary>What it means for the topics that a region does not answer.</summary>
+    public static IEnumerable<Finding> OfUnreachable(RegionId region, string evidence, FederationImage image)
+    {
+        var all = image.Topics.Values.Where(topic => topic.Home == region && !topic.IsLeased).ToList();
+        var homes = all.FindAll(static topic => !topic.IsSchemaLog);
+        var remedy = $"Start {region} or repair its network: {(homes.Count == 0 ? "it then catches up by itself." : OfHomes(region, homes))}";
+        yield return FindingKind.RegionUnreachable.About(FindingSubject.OwnRegion, evidence, remedy).In(region);
+
+        // Operators do not create these topics, so they would not know what a failover of them is for.
+        if (all.Count(static topic => topic.IsSchemaLog && !topic.Mirrors.IsEmpty) is > 0 and var schemas)
+        {
+            yield return FindingKind.SchemaHomeUnreachable.About(
+                FindingSubject.Region(region.Name),
+                $"{Count(schemas, "tenant")} cannot register schemas, because {region} is the home of these schemas",
+                $"If {region} will not return soon, `fed failover --region {region}` gives the schemas another home.");
+        }
+    }
+
+    /// <summary>The topics that a region cannot create as their home, or cannot remove.</summary>
+    /// <param name="unready">The problem by the topic's name on the clusters; null while there is none.</param>
+    public static IEnumerable<Finding> OfUnready(IReadOnlyDictionary<string, string?> unready, FederationImage image) =>
+        unready.Where(static topic => topic.Value is not null).Select(topic =>
+            (image.Topics.ContainsKey(topic.Key) ? FindingKind.TopicUnavailable : FindingKind.TopicRemovalStuck).About(FindingSubject.Topic(topic.Key), $"topic {topic.Key}: {topic.Value}"));
+
+    private static string OfHomes(RegionId region, List<FederatedTopic> homes)
+    {
+        var mirrored = homes.Count(static topic => !topic.Mirrors.IsEmpty);
+        var saved = mirrored == homes.Count ? (mirrored == 1 ? "the topic" : "the topics")
+            : mirrored == 1 ? "the topic that has a mirror" : $"the {mirrored} topics that have a mirror";
+        return $"{Count(homes.Count, "topic")} {(homes.Count == 1 ? "has its" : "have their")} home there, and other regions cannot write to {(homes.Count == 1 ? "it" : "them")}. "
+            + (mirrored == 0 ? "No other region has a mirror." : $"If the region is lost, `fed failover --region {region}` gives another home to {saved}.");
+    }
+
+    private static Finding MoveStuck(FederatedTopic topic, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
+        FindingSubject.Topic(topic.ClusterName),
+        $"the move of {topic.ClusterName} from {move.From} to {move.To} began {(nowMs - move.StartedMs) / 1000} s ago, and producers wait for its end",
+        move.Phase == MovePhase.Promoting
+            ? $"Start {move.To} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
+            : $"See in `fed moves` what the move waits for. After `fed topic move {Arguments(topic)} --cancel`, {move.From} accepts writes again.");
+
+    private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
+        FindingSubject.Topic(topic.ClusterName),
+        $"a failover left {Count(fork.Ranges.Sum(static range => range.To - range.From), "record")} out of {topic.ClusterName}, and only the fork {fork.Topic} in {fork.Region} has them",
+        $"Append them to the topic with `fed moves reconcile {Arguments(topic, fork.Topic)}`.") with { Partitions = fork.Ranges.Count };
+
+    /// <summary>Automatic failovers from regions that have not returned yet.</summary>
+    private static IEnumerable<Finding> AutomaticFailovers(FederationImage image) => image.Topics.Values
+        .Where(static topic => topic.LastMove is { Cause: not null } last && topic.Cuts.Any(cut => cut.Region == last.From))
+        .GroupBy(static topic => (topic.LastMove!.From, topic.LastMove.Cause))
+        .Select(static moved => FindingKind.AutomaticFailover.About(
+            FindingSubject.Region(moved.Key.From.Name),
+            $"{Count(moved.Count(), "topic")} got another home automatically, because {moved.Key.Cause}",
+            $"Start {moved.Key.From} with its disks. Until it returns, `fed moves` shows which records may be missing."));
+}

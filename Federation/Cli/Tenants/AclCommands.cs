@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -8,7 +9,11 @@ internal static class AclCommands
 {
     private static readonly Option<string> Tenant = new("--tenant") { Description = "The tenant that owns the ACLs", Required = true };
     private static readonly Option<string> Principal = new("--principal") { Description = "The principal, as `fed tenant show` prints it, with or without 'User:'; * is every principal of the tenant", Required = true };
-    private static readonly Option<string> Operation = new("--operation") { Description = "read, write, create, delete, alter, describe, describeConfigs, alterConfigs or all", Required = true };
+    private static readonly Option<string[]> Operation = new("--operation")
+    {
+        Description = "read, write, create, delete, alter, describe, describeConfigs, alterConfigs or all. Several, repeated or separated by commas, are one ACL each",
+        Required = true,
+    };
     private static readonly Option<string?> Topic = new("--topic") { Description = "A topic; * is every topic of the tenant" };
     private static readonly Option<string?> Group = new("--group") { Description = "A consumer group" };
     private static readonly Option<string?> TransactionalId = new("--transactional-id") { Description = "A transactional id" };
@@ -33,6 +38,9 @@ internal static class AclCommands
         return acl;
     }
 
+    /// <summary>Several operations for the control API. Spaces separate them: an older control node refuses that, but would store another operation for a list with commas.</summary>
+    public static string OperationsOf(IEnumerable<string> texts) => string.Join(' ', texts.SelectMany(Choice.Split));
+
     private static Command Change(string verb, string description, string path) =>
         new Command(verb, description) { Tenant, Principal, Operation, Topic, Group, TransactionalId, Cluster, Prefixed, Deny, Host }.Does(async (client, parsed, format, cancel) =>
         {
@@ -53,7 +61,7 @@ internal static class AclCommands
                 PatternType = parsed.GetValue(Prefixed) ? "prefixed" : null,
                 Principal = parsed.GetValue(Principal),
                 Host = parsed.GetValue(Host),
-                Operation = parsed.GetValue(Operation),
+                Operation = OperationsOf(parsed.GetValue(Operation)!),
                 Permission = parsed.GetValue(Deny) ? "deny" : null,
             }
             : throw new CliException("name the ACL's resource with one of --topic, --group, --transactional-id and --cluster", ExitCode.Usage);

@@ -225,7 +225,7 @@ internal sealed class TenantFile
             Dictionary<string, Action<YamlNode>> keys = new()
             {
                 ["principal"] = value => acl = acl with { Principal = Text(value, "a principal") },
-                ["operation"] = value => acl = acl with { Operation = Text(value, "an operation, as read") },
+                ["operation"] = value => acl = acl with { Operation = AclCommands.OperationsOf(List(value, $"{path}/operation")) },
                 ["prefixed"] = value => acl = acl with { PatternType = IsTrue(value) ? "prefixed" : null },
                 ["deny"] = value => acl = acl with { Permission = IsTrue(value) ? "deny" : null },
                 ["host"] = value => acl = acl with { Host = Text(value, "an address") },
@@ -239,6 +239,11 @@ internal sealed class TenantFile
                         Mistake(value, $"an ACL is about one of {string.Join(", ", Resources)}");
                     }
 
+                    if (resource == "cluster" && Choice.Find((value as YamlScalarNode)?.Value, "false", "no", "off") is not null)
+                    {
+                        Mistake(value, "write `cluster: true` for an ACL of the cluster, and leave it out for other ACLs");
+                    }
+
                     acl = acl with
                     {
                         ResourceType = resource == "transactional-id" ? "transactionalId" : resource,
@@ -247,6 +252,10 @@ internal sealed class TenantFile
                 };
             }
 
+            // Between braces, YAML reads `operation: read, write` as `operation: read` and a key `write` without a value.
+            var further = (child as YamlMappingNode)?.Children.SkipWhile(static entry => $"{entry.Key}" != "operation").Skip(1)
+                .TakeWhile(entry => entry.Value is YamlScalarNode { Value: null or "" } && !keys.ContainsKey($"{entry.Key}")).Select(static entry => $"{entry.Key}").ToList();
+            further?.ForEach(operation => keys[operation] = _ => acl = acl with { Operation = $"{acl.Operation} {operation}" });
             Each(child, path + "/", keys);
             if (acl.ResourceType is null)
             {
@@ -324,8 +333,8 @@ internal sealed class TenantFile
 
     private bool IsTrue(YamlNode node)
     {
-        var text = (node as YamlScalarNode)?.Value;
-        if (text is not ("true" or "false"))
+        var text = Choice.Find((node as YamlScalarNode)?.Value, "true", "false");
+        if (text is null)
         {
             Mistake(node, "write true or false");
         }

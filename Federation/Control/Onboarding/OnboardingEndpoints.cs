@@ -91,12 +91,12 @@ internal static class OnboardingEndpoints
         var acls = new List<Acl>();
         foreach (var wanted in body.Acls ?? [])
         {
-            if (AclEndpoints.Read(wanted ?? new(), out var problem) is not { } acl)
+            if (AclEndpoints.Read(wanted ?? new(), out var problem) is not { } read)
             {
                 return (null, problem);
             }
 
-            acls.Add(acl);
+            acls.AddRange(read);
         }
 
         return (new FederationCommand.StartOnboarding(body.Name, regions, body.Plan, [.. limits.Values.Where(l => l.Rate is not null)], topics, "") { Acls = acls }, null);

@@ -3,6 +3,7 @@ using Federation.Control.Ledger;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Kernel;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -24,31 +25,33 @@ internal static class AclEndpoints
 
     private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)
     {
-        if (Read(body, out var problem) is not { } acl)
+        if (Read(body, out var problem) is not { } acls)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, problem);
         }
 
-        if (!isAdded && ledger.Image.Tenants.Find(tenant)?.Acls.All.Contains(acl) == false)
+        if (!isAdded && ledger.Image.Tenants.Find(tenant)?.Acls.All is { } present && acls.Find(acl => !present.Contains(acl)) is { } missing)
         {
-            return Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant} has no such ACL; `fed acl list --tenant {tenant}` shows those that it has");
+            return Problems.Result(
+                StatusCodes.Status404NotFound, $"tenant {tenant} has no such ACL for the operation {missing.Operation}; `fed acl list --tenant {tenant}` shows those that it has");
         }
 
-        var reply = await ledger.ExecuteAsync(new FederationCommand.ChangeAcls(tenant, isAdded ? [acl] : [], isAdded ? [] : [acl]), cancel).ConfigureAwait(false);
+        var reply = await ledger.ExecuteAsync(new FederationCommand.ChangeAcls(tenant, isAdded ? acls : [], isAdded ? [] : acls), cancel).ConfigureAwait(false);
         return reply.Error == FederationError.None
             ? Results.Json(ledger.Image.Tenants.Find(tenant) is { } account ? ListOf(account) : new AclList([]), TenantJson.Default.AclList)
             : Problems.Result(reply.Error, reply.Message);
     }
 
-    /// <summary>Parses an ACL. Returns null and the reason if a value is unknown.</summary>
-    internal static Acl? Read(AclBody body, out string? problem)
+    /// <summary>Parses a body into one ACL for each of its operations. Returns null and the reason if a value is unknown.</summary>
+    internal static List<Acl>? Read(AclBody body, out string? problem)
     {
-        var resource = Word<AclResource>(body.ResourceType);
-        var operation = Word<AclOperation>(body.Operation);
-        var pattern = Word<AclPattern>(body.PatternType ?? nameof(AclPattern.Literal));
-        var permission = Word<AclPermission>(body.Permission ?? nameof(AclPermission.Allow));
+        var resource = Choice.Find<AclResource>(body.ResourceType);
+        var operations = Choice.Split(body.Operation) is { Length: > 0 } words ? words : [""];
+        var pattern = Choice.Find<AclPattern>(body.PatternType ?? nameof(AclPattern.Literal));
+        var permission = Choice.Find<AclPermission>(body.Permission ?? nameof(AclPermission.Allow));
         problem = resource is null ? $"'{body.ResourceType}' is not a resource type: {Names<AclResource>()}"
-            : operation is null ? $"'{body.Operation}' is not an operation: {Names<AclOperation>()}"
+            : Array.Find(operations, static word => Choice.Find<AclOperation>(word) is null or <= AclOperation.Any) is { } unknown
+                ? $"'{unknown}' is not an operation: {Names<AclOperation>()}"
             : pattern is null ? $"'{body.PatternType}' is not a pattern type: Literal, Prefixed"
             : permission is null ? $"'{body.Permission}' is not a permission: {Names<AclPermission>()}"
             : string.IsNullOrEmpty(body.Principal) ? "an ACL needs a principal"
@@ -60,13 +63,11 @@ internal static class AclEndpoints
 
         var principal = body.Principal!.StartsWith(Acl.UserPrefix, StringComparison.Ordinal) ? body.Principal : Acl.UserPrefix + body.Principal;
         var name = body.Name ?? (resource == AclResource.Cluster ? Acl.ClusterName : "");
-        var acl = new Acl(resource!.Value, name, pattern!.Value, principal, body.Host ?? Acl.Wildcard, operation!.Value, permission!.Value);
-        problem = acl.WhyInvalid();
-        return problem is null ? acl : null;
+        var acls = operations.Select(static word => Choice.Find<AclOperation>(word)!.Value).Distinct()
+            .Select(operation => new Acl(resource!.Value, name, pattern!.Value, principal, body.Host ?? Acl.Wildcard, operation, permission!.Value)).ToList();
+        problem = acls[0].WhyInvalid();
+        return problem is null ? acls : null;
     }
-
-    private static T? Word<T>(string? text)
-        where T : struct, Enum => text?.Any(char.IsAsciiDigit) == false && Enum.TryParse<T>(text, ignoreCase: true, out var value) ? value : null;
 
     private static string Names<T>()
         where T : struct, Enum => string.Join(", ", Enum.GetNames<T>().Skip(2));

@@ -157,6 +157,8 @@ public sealed record AclBody
 
     /// <summary>The client's address. Absent: any.</summary>
     public string? Host { get; init; }
+
+    /// <summary>The operation. A request may have several, separated by commas or spaces: it means one ACL for each of them.</summary>
     public string? Operation { get; init; }
 
     /// <summary>allow or deny. Absent: allow.</summary>

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf.Collections;
 using Google.Protobuf.Reflection;
+using Kernel;
 using FieldKind = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Type;
 using Label = Google.Protobuf.Reflection.FieldDescriptorProto.Types.Label;
 
@@ -115,7 +116,7 @@ internal sealed class DescriptorFieldWriter(ProtobufSchema schema, ExtensionOpti
         var result = new FieldDescriptorProto { Name = name, Number = tag };
         if (ProtoScopes.IsScalar(type))
         {
-            result.Type = Enum.Parse<FieldKind>(type, ignoreCase: true);
+            result.Type = Choice.Find<FieldKind>(type)!.Value;
         }
         else if (Find(type, scope) is { } found)
         {

@@ -255,9 +255,9 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             var wanted = new List<Acl>();
             for (var i = 0; i < wish.Acls.Length; i++)
             {
-                if (AclEndpoints.Read(wish.Acls[i] ?? new(), out var why) is { } acl)
+                if (AclEndpoints.Read(wish.Acls[i] ?? new(), out var why) is { } acls)
                 {
-                    wanted.Add(acl);
+                    wanted.AddRange(acls);
                 }
                 else
                 {

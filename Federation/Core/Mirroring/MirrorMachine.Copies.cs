@@ -218,7 +218,8 @@ public sealed partial class MirrorMachine
         }
 
         // Not beyond what is appended: where a copy begins anew is said by a batch.
-        var logStart = Math.Min(partition.SourceStart, Math.Max(partition.AppendingTo, partition.CopyEnd));
+        var logStart = payloads.Count == 0 && partition.IsSourceEmpty ? partition.SourceStart
+            : Math.Min(partition.SourceStart, Math.Max(partition.AppendingTo, partition.CopyEnd));
         if (payloads.Count == 0)
         {
             partition.TrimmedTo = logStart;

@@ -98,11 +98,15 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     private long _newestTimestamp = -1;
 
     /// <summary>
-    /// The copy's log start lags behind the source's, and nothing is on its way that would bring it along. Not beyond the copy's end: where a
-    /// copy begins anew is said by a batch, because a log start may lie within one.
+    /// The copy's log start lags behind the source's, and nothing is on its way that would bring it along. Beyond the mirror's end only if the source's
+    /// log is empty. Otherwise its first batch says where the mirror begins again, because a log start may lie within a batch.
     /// </summary>
     public bool IsTrimDue =>
-        Phase == CopyPhase.Following && AppendAttempt == 0 && Waiting.Count == 0 && SourceStart > CopyStart && SourceStart > TrimmedTo && SourceStart <= CopyEnd;
+        Phase == CopyPhase.Following && AppendAttempt == 0 && Waiting.Count == 0 && SourceStart > CopyStart && SourceStart > TrimmedTo
+        && (SourceStart <= CopyEnd || IsSourceEmpty);
+
+    /// <summary>Retention or a client has deleted all records of the source, so no batch will come that shows where its log continues.</summary>
+    public bool IsSourceEmpty => SourceStart == SourceEnd;
 
     /// <summary>End of what the copy has of what the source still has: records below the source's log start are wanted by nobody. -1 unknown.</summary>
     public long EffectiveEnd => CopyEnd < 0 ? -1 : Math.Max(CopyEnd, SourceStart);

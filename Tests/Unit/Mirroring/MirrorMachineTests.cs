@@ -390,6 +390,18 @@ public class MirrorMachineTests
         Assert.Empty(_mirror.Beat(90, logStart: 80).Take<MirrorEffect.Append>());
     }
 
+    /// <summary>No batch will come. If the mirror stayed at offset 0, a move to it would wait for ever for offset 30.</summary>
+    [Fact]
+    public void A_mirror_of_a_partition_that_retention_has_emptied_continues_at_its_end()
+    {
+        _mirror.Follow(copyEnd: 0).Effects.Clear();
+        var trim = Assert.Single(_mirror.Beat(30, logStart: 30).Take<MirrorEffect.Append>());
+        Assert.Equal((30, 0), (trim.SourceLogStart, trim.Payloads.Length));
+        _mirror.Appended(30, logStart: 30);
+        Assert.Empty(_mirror.Beat(30, logStart: 30).Take<MirrorEffect.Append>());
+        Assert.Single(Assert.Single(_mirror.Push(30, 35).Take<MirrorEffect.Append>()).Payloads);
+    }
+
     /// <summary>An operator has deleted the topic on the home's cluster, created it again, and deleted the mirror.</summary>
     [Fact]
     public void The_log_start_of_an_earlier_topic_does_not_count_for_a_new_one_of_the_same_name()

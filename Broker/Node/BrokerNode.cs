@@ -54,6 +54,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
                 Groups!.OnAssigned(partition);
             },
             OnIsrChange = Replication.OnIsrChange,
+            HoldsWrites = options.HoldsWrites,
             ReplicaMaxLag = Settings.Milliseconds("replica.lag.time.max.ms"),
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),
         });

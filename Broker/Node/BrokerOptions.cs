@@ -55,6 +55,12 @@ public sealed record BrokerOptions
     /// </summary>
     public Func<ReadOnlyMemory<byte>>? FederationSecret { get; init; }
 
+    /// <summary>
+    /// Returns whether producers must wait for the topic with this id, because the broker's disk may be older than the topic's mirrors. They get a retriable error. Called
+    /// for each write.
+    /// </summary>
+    public Func<Guid, bool>? HoldsWrites { get; init; }
+
     /// <summary>The listeners. The line that the broker prints when it is ready has the first one.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }
 

@@ -117,6 +117,9 @@ public enum ApiKey : short
     /// <summary>Private: tells a broker how far another region has the records of some partitions. See <see cref="Messages.NoteCopiesRequest"/>.</summary>
     NoteCopies = 20006,
 
+    /// <summary>Private: the homes and log end offsets of federated topics. See <see cref="Messages.DescribeHomesRequest"/>.</summary>
+    DescribeHomes = 20007,
+
     /// <summary>Private: a message of the cluster's metadata quorum. See <see cref="Messages.ClusterPeerRequest"/>.</summary>
     ClusterPeer = 20010,
 

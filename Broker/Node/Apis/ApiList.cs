@@ -65,5 +65,6 @@ public static class ApiList
         new ImportOffsetsApi(node.Groups, node.Partitions, node.Cluster),
         new GrantLeaseApi(node.Partitions),
         new NoteCopiesApi(node.Partitions),
+        new DescribeHomesApi(node.Metadata, node.Partitions),
     ];
 }

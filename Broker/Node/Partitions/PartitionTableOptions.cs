@@ -31,6 +31,9 @@ public sealed record PartitionTableOptions(
     /// </summary>
     public Action<Partition, IsrChange>? OnIsrChange { get; init; }
 
+    /// <inheritdoc cref="BrokerOptions.HoldsWrites"/>
+    public Func<Guid, bool>? HoldsWrites { get; init; }
+
     /// <summary>Time between two searches for segments that retention takes (log.retention.check.interval.ms).</summary>
     public TimeSpan RetentionCheckInterval { get; init; } = TimeSpan.FromMinutes(5);
 

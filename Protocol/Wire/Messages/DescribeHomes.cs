@@ -1,0 +1,38 @@
+using Protocol.Wire.Codec;
+
+namespace Protocol.Wire.Messages;
+
+/// <summary>Private API of our broker: which region this cluster takes for the home of some federated topics, and where their logs end. Changes nothing.</summary>
+[KafkaMessage(ApiKey.DescribeHomes, MessageKind.Request, Versions = "0", Flexible = "0+")]
+public sealed partial class DescribeHomesRequest
+{
+    [Field("0+", Meaning = Meaning.TopicId)]
+    public List<Guid> Topics { get; set; } = [];
+}
+
+/// <summary>The answer to <see cref="DescribeHomesRequest"/>, without the topics that the cluster does not have.</summary>
+[KafkaMessage(ApiKey.DescribeHomes, MessageKind.Response, Versions = "0", Flexible = "0+")]
+public sealed partial class DescribeHomesResponse
+{
+    [Field("0+")]
+    public List<TopicHome> Topics { get; set; } = [];
+
+    [KafkaStruct]
+    public sealed partial class TopicHome
+    {
+        [Field("0+", Meaning = Meaning.TopicId)]
+        public Guid TopicId { get; set; }
+
+        /// <summary>The region of which the topic is a mirror; null if this cluster accepts writes.</summary>
+        [Field("0+", Nullable = "0+", Meaning = Meaning.Opaque)]
+        public string? HomeRegion { get; set; }
+
+        /// <summary>0 for a home that has never moved.</summary>
+        [Field("0+")]
+        public long FencingEpoch { get; set; }
+
+        /// <summary>The log end offset of each partition, by number; -1 if this broker does not lead it, or cannot open its log.</summary>
+        [Field("0+")]
+        public List<long> LogEndOffsets { get; set; } = [];
+    }
+}

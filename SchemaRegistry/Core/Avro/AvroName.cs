@@ -1,6 +1,20 @@
+using System.Text;
 using Kernel;
 
 namespace SchemaRegistry.Core.Avro;
+
+/// <summary>Which characters a name may have.</summary>
+internal enum AvroNameRule
+{
+    /// <summary>All characters.</summary>
+    Any,
+
+    /// <summary>Letters and digits of any script, and underscores. The first character is no digit.</summary>
+    AnyScript,
+
+    /// <summary>The same, but only in ASCII, as the Avro specification requires.</summary>
+    Ascii,
+}
 
 /// <summary>A name of a record, enum or fixed with its namespace. Equal by the full name.</summary>
 /// <param name="Space">The namespace; null for none, never empty.</param>
@@ -35,34 +49,32 @@ internal readonly record struct AvroName(string? Space, string Name)
 
     /// <summary>Throws for a name (a part of one, without dots) that a schema may not have.</summary>
     /// <param name="name">Of a type, field or symbol.</param>
-    /// <param name="strict">Only what every language can write is allowed.</param>
-    public static void Check(string name, bool strict)
+    /// <param name="rule">Which characters are allowed.</param>
+    public static void Check(string name, AvroNameRule rule)
     {
         if (name.Length is 0 or > Limits.MaxSchemaAvroNameChars)
         {
             throw new AvroFault(name.Length == 0 ? "Empty name" : $"A name is longer than {Limits.MaxSchemaAvroNameChars} characters");
         }
 
-        if (strict && !IsStrict(name))
+        if (rule != AvroNameRule.Any && !(IsIdentifier(name) && (rule == AvroNameRule.AnyScript || Ascii.IsValid(name))))
         {
             throw new AvroFault($"Illegal character or first letter in name: {AvroPlace.Excerpt(name)}");
         }
     }
 
-    /// <summary>Letters, digits and underscores of ASCII, no digit first.</summary>
-    private static bool IsStrict(string name)
+    /// <summary>Letters, digits and underscores, and no digit first.</summary>
+    private static bool IsIdentifier(string name)
     {
-        if (name.Length == 0 || char.IsAsciiDigit(name[0]))
+        var isFirst = true;
+        foreach (var c in name.EnumerateRunes())
         {
-            return false;
-        }
-
-        foreach (var c in name)
-        {
-            if (!char.IsAsciiLetterOrDigit(c) && c != '_')
+            if (!Rune.IsLetter(c) && c.Value != '_' && (isFirst || !Rune.IsDigit(c)))
             {
                 return false;
             }
+
+            isFirst = false;
         }
 
         return true;

@@ -24,20 +24,28 @@ internal sealed class AvroParser
     private readonly AvroNames _names = new();
     private readonly AvroPlace _place = new();
     private int _values = Limits.MaxSchemaAvroNodes;
-    private bool _strict;
-    private bool _strictSpaces;
+    private bool _isNew;
+    private AvroNameRule _nameRule;
+
+    // For namespaces and aliases.
+    private AvroNameRule _spaceRule;
 
     /// <summary>Full names of all definitions so far.</summary>
     public IReadOnlyCollection<string> DefinedNames => _names.Defined;
 
     /// <summary>Parses one schema; what it defines is known to the following ones.</summary>
     /// <param name="text">JSON.</param>
-    /// <param name="rules">For a new schema, names are checked strictly. If new schemas are validated, namespaces, aliases and defaults are checked too.</param>
+    /// <param name="rules">For a new schema, names are checked. If new schemas are validated, they must be ASCII, and namespaces, aliases and defaults are checked too.</param>
     public AvroType Parse(string text, ParseRules rules)
     {
         var tree = JsonTreeReader.Read(text, ref _values);
-        _strict = rules.IsNew;
-        _strictSpaces = rules.IsNew && rules.ValidateNew;
+        _isNew = rules.IsNew;
+        (_nameRule, _spaceRule) = rules switch
+        {
+            { IsNew: false } => (AvroNameRule.Any, AvroNameRule.Any),
+            { ValidateNew: false } => (AvroNameRule.AnyScript, AvroNameRule.Any),
+            _ => (AvroNameRule.Ascii, AvroNameRule.Ascii),
+        };
         try
         {
             var type = Type(tree, null);
@@ -208,7 +216,7 @@ internal sealed class AvroParser
         }
 
         var @default = tree.FindText("default");
-        if (_strict && @default is not null && !seen.Contains(@default))
+        if (_isNew && @default is not null && !seen.Contains(@default))
         {
             throw new AvroFault($"The Enum Default: {Excerpt(@default)} is not in the enum symbol set");
         }
@@ -250,7 +258,7 @@ internal sealed class AvroParser
         var text = tree.FindText("name") ?? throw new AvroFault($"No name in schema: {Excerpt(tree)}");
         var name = AvroName.Of(text, tree.FindText("namespace") ?? space);
         CheckName(name.Name);
-        if (_strictSpaces && name.Space is not null)
+        if (_spaceRule != AvroNameRule.Any && name.Space is not null)
         {
             foreach (var part in name.Space.Split('.'))
             {
@@ -273,7 +281,7 @@ internal sealed class AvroParser
         foreach (var text in AliasTexts(tree))
         {
             var alias = AvroName.Of(text, name.Space);
-            AvroName.Check(alias.Name, _strictSpaces);
+            AvroName.Check(alias.Name, _spaceRule);
             _names.Charge(alias.Full);
             if (seen.Add(alias))
             {
@@ -299,7 +307,7 @@ internal sealed class AvroParser
         return [.. given.Items.Select(item => item.Text).Distinct(StringComparer.Ordinal)];
     }
 
-    private void CheckName(string name) => AvroName.Check(name, _strict);
+    private void CheckName(string name) => AvroName.Check(name, _nameRule);
 
     private static IReadOnlyList<JsonMember> Rest(JsonTree tree, HashSet<string> words)
     {

@@ -41,10 +41,10 @@ public sealed record ResolvedReference(string Name, string Subject, int Version,
 
 /// <summary>How strict parsing is.</summary>
 /// <param name="IsNew">
-/// Whether the schema is to be registered. Then names are checked strictly, and all types that it uses must exist. False for look-ups and stored schemas.
+/// Whether the schema is to be registered. Then names are checked, and all types that it uses must exist. False for look-ups and stored schemas.
 /// </param>
 /// <param name="ValidateNew">
-/// Whether to check that defaults and keyword values of a new schema have the right types, and that namespaces and aliases have only legal characters
+/// Whether to check that defaults and keyword values of a new schema have the right types, and that names, namespaces and aliases are ASCII identifiers
 /// (validateNewSchemas).
 /// </param>
 public readonly record struct ParseRules(bool IsNew, bool ValidateNew)

@@ -25,6 +25,37 @@ public class ParserTests
         Assert.Equal(lenient.NormalizedText, Schemas.Parse(lenient.NormalizedText, ParseRules.Lookup).NormalizedText);
     }
 
+    [Theory]
+    [InlineData("Straße", true)]
+    [InlineData("_größe2", true)]
+    [InlineData("名前", true)]
+    [InlineData("my-field", false)]
+    [InlineData("a b", false)]
+    [InlineData("٣a", false)]
+    [InlineData("€", false)]
+    public void Without_validation_names_may_have_letters_of_any_script(string name, bool isAccepted)
+    {
+        var rules = new ParseRules(IsNew: true, ValidateNew: false);
+        string[] texts =
+        [
+            $$"""{"type":"record","name":"{{name}}","fields":[]}""",
+            $$"""{"type":"record","name":"R","fields":[{"name":"{{name}}","type":"int"}]}""",
+            $$"""{"type":"enum","name":"E","symbols":["{{name}}"]}""",
+        ];
+        foreach (var text in texts)
+        {
+            Schemas.Error(text, ParseRules.Register);
+            if (isAccepted)
+            {
+                Assert.Equal(text, Schemas.Parse(text, rules).CanonicalText);
+            }
+            else
+            {
+                Schemas.Error(text, rules);
+            }
+        }
+    }
+
     /// <summary>Many schemas are older than Avro 1.12, which refuses such namespaces.</summary>
     [Fact]
     public void Without_validation_namespaces_and_aliases_may_have_any_characters()

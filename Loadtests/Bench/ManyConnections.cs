@@ -27,8 +27,9 @@ internal static class ManyConnections
             await Parallel.ForAsync(0, clients.Length, new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = late.Token }, async (i, cancel) =>
             {
                 clients[i] = await ClientSettings.ConnectAsync(listeners[i], cancel).ConfigureAwait(false);
+                var version = await clients[i].NegotiateAsync<MetadataRequest>(maxVersion: MetadataVersion, cancel: cancel).ConfigureAwait(false);
                 using var answer = await clients[i].CallAsync<MetadataRequest, MetadataResponse>(
-                    new() { Topics = [], AllowAutoTopicCreation = false }, MetadataVersion, cancel).ConfigureAwait(false);
+                    new() { Topics = [], AllowAutoTopicCreation = false }, version, cancel).ConfigureAwait(false);
             }).ConfigureAwait(false);
             return clients;
         }

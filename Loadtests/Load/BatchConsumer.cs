@@ -44,7 +44,8 @@ internal sealed class BatchConsumer(FrameClient client, string topic, long[] off
             })] }],
             RackId = "",
         };
-        using var reply = await client.CallAsync<FetchRequest, FetchResponse>(request, Version).ConfigureAwait(false);
+        var version = await client.NegotiateAsync<FetchRequest>(maxVersion: Version).ConfigureAwait(false);
+        using var reply = await client.CallAsync<FetchRequest, FetchResponse>(request, version).ConfigureAwait(false);
         foreach (var partition in reply.Message.Responses.SelectMany(t => t.Partitions))
         {
             if (partition.ErrorCode != 0)

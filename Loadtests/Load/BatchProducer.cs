@@ -53,8 +53,9 @@ internal sealed class BatchProducer : IAsyncDisposable
         Listener listener, string topic, int partitions, int valueBytes, OpenLoopSchedule schedule, Action<long, int, bool> answered)
     {
         var client = await ClientSettings.ConnectAsync(listener).ConfigureAwait(false);
+        var initVersion = await client.NegotiateAsync<InitProducerIdRequest>(maxVersion: InitVersion).ConfigureAwait(false);
         using var identity = await client.CallAsync<InitProducerIdRequest, InitProducerIdResponse>(
-            new() { TransactionalId = null, TransactionTimeoutMs = TimeoutMs, ProducerId = -1, ProducerEpoch = -1 }, InitVersion).ConfigureAwait(false);
+            new() { TransactionalId = null, TransactionTimeoutMs = TimeoutMs, ProducerId = -1, ProducerEpoch = -1 }, initVersion).ConfigureAwait(false);
         if (identity.Message.ErrorCode != 0)
         {
             await client.DisposeAsync().ConfigureAwait(false);
@@ -115,7 +116,10 @@ internal sealed class BatchProducer : IAsyncDisposable
                 TimeoutMs = TimeoutMs,
                 TopicData = [new() { Name = _topic, PartitionData = [new() { Index = partition, Records = new WireRecords(builder.BuildInPlace()) }] }],
             };
-            using var reply = await _client.CallAsync<ProduceRequest, ProduceResponse>(request, Version).ConfigureAwait(false);
+
+            // The versions are known since connecting, so this does not wait, and the batches stay in order.
+            var version = await _client.NegotiateAsync<ProduceRequest>(maxVersion: Version).ConfigureAwait(false);
+            using var reply = await _client.CallAsync<ProduceRequest, ProduceResponse>(request, version).ConfigureAwait(false);
             isAcknowledged = reply.Message.Responses is [{ PartitionResponses: [{ ErrorCode: 0 }] }];
         }
         catch (Exception e) when (e is IOException or WireFormatException)

@@ -18,10 +18,11 @@ internal static class MetadataLoad
     /// <param name="expected">The number of topics in each answer.</param>
     public static async Task<LatencyRecorder> RunAsync(IReadOnlyList<FrameClient> clients, Func<int, IEnumerable<string>?> topicsOf, int expected, TimeSpan measured)
     {
+        var version = await clients[0].NegotiateAsync<MetadataRequest>(maxVersion: Version).ConfigureAwait(false);
         var since = Stopwatch.GetTimestamp();
         for (var i = 0; Stopwatch.GetElapsedTime(since) < WarmUp; i = (i + 1) % clients.Count)
         {
-            using var reply = await clients[i].CallAsync<MetadataRequest, MetadataResponse>(Request(topicsOf(i)), Version).ConfigureAwait(false);
+            using var reply = await clients[i].CallAsync<MetadataRequest, MetadataResponse>(Request(topicsOf(i)), version).ConfigureAwait(false);
             var present = reply.Message.Topics.Count(static topic => topic.ErrorCode == 0);
             if (present != expected)
             {
@@ -35,7 +36,7 @@ internal static class MetadataLoad
         for (var i = 0; Stopwatch.GetElapsedTime(since) < measured; i = (i + 1) % clients.Count)
         {
             var correlationId = clients[i].NextCorrelationId();
-            var frame = FrameClient.WriteRequest(Request(topicsOf(i)), ApiKey.Metadata, Version, correlationId, clients[i].ClientId);
+            var frame = FrameClient.WriteRequest(Request(topicsOf(i)), ApiKey.Metadata, version, correlationId, clients[i].ClientId);
             var sent = Stopwatch.GetTimestamp();
             using var answer = await clients[i].SendAsync(frame, correlationId).ConfigureAwait(false);
             latency.Record(Stopwatch.GetElapsedTime(sent));

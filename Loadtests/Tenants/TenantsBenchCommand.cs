@@ -93,7 +93,8 @@ internal static class TenantsBenchCommand
         using var late = new CancellationTokenSource(CreateTopicsLimit);
         try
         {
-            using var answer = await client.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, late.Token).ConfigureAwait(false);
+            var version = await client.NegotiateAsync<CreateTopicsRequest>(maxVersion: CreateTopicsVersion, cancel: late.Token).ConfigureAwait(false);
+            using var answer = await client.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, version, late.Token).ConfigureAwait(false);
             if (answer.Message.Topics.Find(static topic => topic.ErrorCode != 0) is { } refused)
             {
                 throw new LoadException($"topic {refused.Name} cannot be created: {(ErrorCode)refused.ErrorCode} {refused.ErrorMessage}");

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using Protocol.Transport.Clusters;
 using Protocol.Transport.Connections;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
@@ -30,10 +31,12 @@ public sealed class FrameClient : IAsyncDisposable
 
     private int _lastCorrelationId;
     private long _throttledUntilMs;
+    private readonly Lazy<Task<List<ApiVersionsResponse.ApiVersion>>> _versions;
 
     private FrameClient(ClientConnection connection, string clientId)
     {
         _connection = connection;
+        _versions = new(() => BrokerVersions.AskAsync(this, CancellationToken.None));
         ClientId = clientId;
     }
 
@@ -88,6 +91,15 @@ public sealed class FrameClient : IAsyncDisposable
             return (opened, connecting.LocalPort);
         }
     }
+
+    /// <summary>The API versions that the server serves. It is asked once for each connection. Throws like <see cref="CallAsync"/>.</summary>
+    public Task<List<ApiVersionsResponse.ApiVersion>> VersionsAsync(CancellationToken cancel) => _versions.Value.WaitAsync(cancel);
+
+    /// <summary>The version for a request on this connection, see <see cref="BrokerVersions.Choose"/>. Throws like <see cref="CallAsync"/>.</summary>
+    public async ValueTask<short> NegotiateAsync<TRequest>(short minVersion = 0, short maxVersion = short.MaxValue, CancellationToken cancel = default)
+        where TRequest : IWireMessage<TRequest>, new() => BrokerVersions.AreListed(TRequest.Key!.Value)
+        ? BrokerVersions.Choose<TRequest>(await VersionsAsync(cancel).ConfigureAwait(false), minVersion, maxVersion)
+        : Math.Min(TRequest.Versions.Max, maxVersion);
 
     /// <summary>A correlation id that no request under way has.</summary>
     public int NextCorrelationId() => Interlocked.Increment(ref _lastCorrelationId) & int.MaxValue;

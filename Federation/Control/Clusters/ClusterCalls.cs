@@ -41,28 +41,30 @@ internal sealed class ClusterCalls(DnsEndPoint bootstrap, Clock clock, TimeSpan?
     }
 
     /// <summary>Sends a request to the bootstrap broker. Do not use it for answers with byte fields: their memory is released before this returns.</summary>
+    /// <param name="maxVersion">The highest version that the caller understands. An older broker gets an older one, see <see cref="BrokerVersions"/>.</param>
     /// <param name="within">The time limit of this call; null: that of all calls.</param>
-    public async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request, short version, CancellationToken cancel, TimeSpan? within = null)
+    public async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request, short maxVersion, CancellationToken cancel, TimeSpan? within = null)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
-        using var reply = await CallAsync<TRequest, TResponse>(bootstrap, request, version, cancel, within).ConfigureAwait(false);
+        using var reply = await CallAsync<TRequest, TResponse>(bootstrap, request, maxVersion, cancel, within).ConfigureAwait(false);
         return reply.Message;
     }
 
     /// <summary>Sends a request to a broker. Do not use slices of the answer after the reply is disposed.</summary>
+    /// <param name="maxVersion">The highest version that the caller understands. An older broker gets an older one, see <see cref="BrokerVersions"/>.</param>
     /// <param name="within">The time limit of this call; null: that of all calls.</param>
     public Task<FrameReply<TResponse>> CallAsync<TRequest, TResponse>(
-        DnsEndPoint broker, TRequest request, short version, CancellationToken cancel, TimeSpan? within = null)
+        DnsEndPoint broker, TRequest request, short maxVersion, CancellationToken cancel, TimeSpan? within = null)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
         if (!_connections.TryGetValue(broker, out var connection))
         {
-            _connections.Add(broker, connection = new(broker.Host, broker.Port, ClientId, hasFixedVersions: true, limit ?? Limit, clock.Provider));
+            _connections.Add(broker, connection = new(broker.Host, broker.Port, ClientId, answerLimit: limit ?? Limit, time: clock.Provider));
         }
 
-        return connection.CallAsync<TRequest, TResponse>(request, version, version, within, cancel).AsTask();
+        return connection.CallAsync<TRequest, TResponse>(request, maxVersion: maxVersion, within: within, cancel: cancel).AsTask();
     }
 
     public async ValueTask DisposeAsync()

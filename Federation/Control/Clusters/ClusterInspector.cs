@@ -79,7 +79,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
         throw new IOException($"No broker of the cluster answers ({why}).");
     }
 
-    /// <summary>The cluster's brokers, fenced ones included.</summary>
+    /// <summary>The cluster's brokers. Apache Kafka includes the fenced ones from version 4.0 on.</summary>
     internal static Task<DescribeClusterResponse> BrokersAsync(ClusterCalls calls, CancellationToken cancel) =>
         calls.AskAsync<DescribeClusterRequest, DescribeClusterResponse>(new() { IncludeFencedBrokers = true }, ClusterVersion, cancel);
 

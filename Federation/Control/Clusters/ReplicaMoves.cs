@@ -55,7 +55,7 @@ internal static class ReplicaMoves
             : null;
     }
 
-    /// <summary>The sizes of the moving partitions on one broker; null if it does not answer.</summary>
+    /// <summary>The sizes of the moving partitions on one broker; null if it does not answer, or denies the request.</summary>
     private static async Task<Dictionary<(string Topic, int Partition), long>?> SizesAsync(
         ClusterCalls calls, Broker broker, List<ReplicaMove> moves, CancellationToken cancel)
     {
@@ -73,7 +73,7 @@ internal static class ReplicaMoves
         {
             using var reply = await calls.CallAsync<DescribeLogDirsRequest, DescribeLogDirsResponse>(
                 new DnsEndPoint(broker.Host, broker.Port), request, LogDirsVersion, late.Token).ConfigureAwait(false);
-            return reply.Message.Results.SelectMany(static directory => directory.Topics)
+            return reply.Message.Results.Count == 0 ? null : reply.Message.Results.SelectMany(static directory => directory.Topics)
                 .SelectMany(static topic => topic.Partitions.Where(static p => !p.IsFutureKey).Select(p => (Name: (topic.Name, p.PartitionIndex), p.PartitionSize)))
                 .ToDictionary(static p => p.Name, static p => p.PartitionSize);
         }

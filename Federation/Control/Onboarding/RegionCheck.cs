@@ -157,10 +157,29 @@ internal static class RegionCheck
 
         var partition = fetched.Responses[0].Partitions[0];
         Check("read a record", partition.ErrorCode, null, ErrorCode.None);
-        if (partition.Records.Memory.Span.IndexOf(value) < 0)
+        if (!HasRecord(partition.Records.Memory.Span, value))
         {
             throw new IOException("the record that was written cannot be read yet");
         }
+    }
+
+    /// <summary>The records are decoded, because a broker with compression.type set stores them in its own codec.</summary>
+    private static bool HasRecord(ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> value)
+    {
+        var batches = new RecordBatchReader(bytes);
+        while (batches.MoveNext())
+        {
+            using var records = new RecordReader(batches.Current);
+            while (records.MoveNext())
+            {
+                if (records.Value.Span.SequenceEqual(value))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
     }
 
     private static void Check(string what, short code, string? message, ErrorCode expected)

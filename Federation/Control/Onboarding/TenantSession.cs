@@ -5,7 +5,9 @@ using System.Security.Cryptography.X509Certificates;
 using Federation.Core.Regions;
 using Protocol.Contracts.Control;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
 
 namespace Federation.Control.Onboarding;
 
@@ -18,6 +20,7 @@ internal sealed class TenantSession : IAsyncDisposable
     private readonly TcpClient _client;
     private readonly Stream _stream;
     private readonly FrameStream _calls;
+    private List<ApiVersionsResponse.ApiVersion>? _versions;
 
     private TenantSession(TcpClient client, Stream stream)
     {
@@ -68,9 +71,14 @@ internal sealed class TenantSession : IAsyncDisposable
     }
 
     /// <summary>Sends a request and reads its answer, whose bytes stay valid.</summary>
-    public Task<TResponse> CallAsync<TRequest, TResponse>(TRequest request, short version, CancellationToken cancel)
+    /// <param name="maxVersion">The highest version that has the fields of the request. A gateway serves only the versions of its cluster.</param>
+    public async Task<TResponse> CallAsync<TRequest, TResponse>(TRequest request, short maxVersion, CancellationToken cancel)
         where TRequest : IWireMessage<TRequest>, new()
-        where TResponse : IWireMessage<TResponse>, new() => _calls.CallAsync<TRequest, TResponse>(request, version, cancel);
+        where TResponse : IWireMessage<TResponse>, new()
+    {
+        _versions ??= (await _calls.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0, cancel).ConfigureAwait(false)).ApiKeys;
+        return await _calls.CallAsync<TRequest, TResponse>(request, BrokerVersions.Choose<TRequest>(_versions, maxVersion: maxVersion), cancel).ConfigureAwait(false);
+    }
 
     public async ValueTask DisposeAsync()
     {

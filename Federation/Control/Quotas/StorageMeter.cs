@@ -3,6 +3,7 @@ using Federation.Control.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using Hosting;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -21,7 +22,9 @@ public sealed class StorageMeter : IAsyncDisposable
     /// <summary>The pause is longer by this many times the duration of the measurement, so that large clusters are measured less often.</summary>
     private const int PausesPerMeasurement = 10;
 
-    // Kafka 4.0 supports it, and so does every cluster that a region may use.
+    /// <summary>A broker that restarts or fails is no problem of the quotas, unless measurements fail for this long.</summary>
+    private static readonly TimeSpan Tolerated = TimeSpan.FromMinutes(1);
+
     private const short DescribeVersion = 4;
 
     private readonly IReadOnlyList<DnsEndPoint> _brokers;
@@ -34,7 +37,8 @@ public sealed class StorageMeter : IAsyncDisposable
     private volatile Dictionary<string, long> _stored = [];
     private volatile Dictionary<string, long> _partitions = [];
     private volatile Dictionary<string, long> _topics = [];
-    private bool _hasFailed;
+    private volatile string? _problem;
+    private Instant? _failingSince;
 
     /// <summary>Starts to measure. Disposing it stops that.</summary>
     /// <param name="brokers">Some of the cluster's brokers.</param>
@@ -57,6 +61,9 @@ public sealed class StorageMeter : IAsyncDisposable
 
     /// <summary>The topics by tenant, as their quota counts them. A tenant is missing if it has no such quota, or was not measured yet.</summary>
     public IReadOnlyDictionary<string, long> Topics => _topics;
+
+    /// <summary>Why the quotas for storage have no effect: the cluster denies the measurements, or they keep failing. Null if they work, or if there are no such quotas.</summary>
+    public string? Problem => TenantsWith(QuotaDimension.Storage).Count > 0 ? _problem : null;
 
     public async ValueTask DisposeAsync()
     {
@@ -137,16 +144,21 @@ public sealed class StorageMeter : IAsyncDisposable
                 _stored = Sum(answers, storage);
                 _partitions = Count(answers, partitions, _view.Image);
                 _topics = Count(answers, topics, _view.Image, countsTopics: true);
-                _hasFailed = false;
+                (_problem, _failingSince) = (null, null);
                 await Task.Delay(Pause + ((_clock.Monotonic - since) * PausesPerMeasurement), _clock.Provider, _stop.Token).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (!_stop.IsCancellationRequested)
         {
-            if (!_hasFailed)
+            if (_failingSince is null)
             {
-                _hasFailed = true;
+                _failingSince = _clock.Monotonic;
                 _log.LogWarning("the storage and partitions of tenants cannot be measured, so the last values are used: {Problem}", e.Message);
+            }
+
+            if (e is UnauthorizedAccessException || _clock.Monotonic - _failingSince.Value >= Tolerated)
+            {
+                _problem = e.Message;
             }
 
             await Task.Delay(Pause, _clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -169,7 +181,15 @@ public sealed class StorageMeter : IAsyncDisposable
         foreach (var broker in (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
         {
             using var reply = await calls.CallAsync<DescribeLogDirsRequest, DescribeLogDirsResponse>(broker, new() { Topics = null }, DescribeVersion, cancel).ConfigureAwait(false);
-            answers.Add(reply.Message.ErrorCode == 0 ? reply.Message : throw new IOException($"{broker.Host}:{broker.Port} answered {(ErrorCode)reply.Message.ErrorCode}"));
+            answers.Add((ErrorCode)reply.Message.ErrorCode switch
+            {
+                ErrorCode.None when reply.Message.Results.Count > 0 => reply.Message,
+
+                // Before version 3, the answer has no error code, and a broker denies the request by naming no log directory.
+                ErrorCode.None or ErrorCode.ClusterAuthorizationFailed => throw new UnauthorizedAccessException(
+                    $"{broker.Host}:{broker.Port} denies DescribeLogDirs, which needs the permission Describe on the cluster"),
+                var error => throw new IOException($"{broker.Host}:{broker.Port} answered DescribeLogDirs with {error}"),
+            });
         }
 
         return answers;

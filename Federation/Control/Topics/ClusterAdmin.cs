@@ -31,7 +31,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
     private readonly SemaphoreSlim _one = new(1, 1);
-    private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, hasFixedVersions: true, clock.Provider);
+    private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, time: clock.Provider);
     private bool _canHaveMirrors;
 
     /// <summary>Describes the same cluster.</summary>
@@ -155,7 +155,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
         _one.Dispose();
     }
 
-    // The versions of Kafka 4.0. Every cluster that a region may use supports them.
+    // The highest versions that this class understands.
     private const short CreateTopicsVersion = 7;
     private const short CreatePartitionsVersion = 3;
     private const short DeleteTopicsVersion = 6;
@@ -168,7 +168,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
 
     /// <param name="within">The time limit; null: that for requests that a broker answers from memory.</param>
     private async Task<FrameReply<TResponse>> CallAsync<TRequest, TResponse>(
-        TRequest request, short version, CancellationToken cancel, TimeSpan? within = null)
+        TRequest request, short maxVersion, CancellationToken cancel, TimeSpan? within = null)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
@@ -176,7 +176,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
         var broker = _brokers.Current;
         try
         {
-            return await broker.CallAsync<TRequest, TResponse>(request, version, version, within, cancel).ConfigureAwait(false);
+            return await broker.CallAsync<TRequest, TResponse>(request, maxVersion: maxVersion, within: within, cancel: cancel).ConfigureAwait(false);
         }
         catch (IOException)
         {

@@ -18,6 +18,9 @@ public sealed partial class SchemaLogs(
     RegionId region, ControlNode control, IControlLedger ledger, Func<IReadOnlyList<RegionAddresses>> regions, Func<RegionId, IRegionPeer?> peerOf,
     IReadOnlyDictionary<string, string> settings, TimeSpan patience, ILogger logger)
 {
+    /// <summary>The topic settings to try, in this order, if the home's cluster refuses the first ones.</summary>
+    public IReadOnlyList<IReadOnlyDictionary<string, string>> FallbackSettings { get; init; } = [];
+
     /// <summary>The name of a tenant's log on the clusters.</summary>
     public static string ClusterTopicOf(string tenant) => $"{tenant}.{FederatedTopic.SchemaLogName}";
 
@@ -96,6 +99,13 @@ public sealed partial class SchemaLogs(
                     tenant, FederatedTopic.SchemaLogName, Partitions: 1, region.Name, [.. all.Skip(1).Select(static r => r.Name)], settings);
                 create = await control.WithPossibleMirrorsAsync(create, cancel).ConfigureAwait(false);
                 var outcome = await control.CreateTopicAsync(create, adopt: true, cancel).ConfigureAwait(false);
+                foreach (var fallback in FallbackSettings)
+                {
+                    if (outcome is { Topic: null, Error: FederationError.Invalid })
+                    {
+                        outcome = await control.CreateTopicAsync(create with { Configs = fallback }, adopt: true, cancel).ConfigureAwait(false);
+                    }
+                }
 
                 // Another region may have created it meanwhile.
                 if (outcome.Topic is null && !ledger.Image.Topics.ContainsKey(name))

@@ -43,7 +43,10 @@ internal sealed class RegistryPart : IRegionPart
     {
         var federation = context.Federation;
         var logs = new SchemaLogs(
-            context.Region, federation.Control, context.Ledger, federation.Regions, federation.Peers.Find, KafkaSchemaLogOptions.TopicSettings, Patience, context.Logger("registry"));
+            context.Region, federation.Control, context.Ledger, federation.Regions, federation.Peers.Find, KafkaSchemaLogOptions.TopicSettings, Patience, context.Logger("registry"))
+        {
+            FallbackSettings = KafkaSchemaLogOptions.FallbackSettings,
+        };
         var part = new RegistryPart(context, logs);
         try
         {

@@ -1,7 +1,5 @@
 using System.Net.Sockets;
-using Protocol.Wire;
 using Protocol.Wire.Codec;
-using Protocol.Wire.Messages;
 
 namespace Protocol.Transport.Clusters;
 
@@ -9,7 +7,10 @@ namespace Protocol.Transport.Clusters;
 /// A connection to one broker. The first call opens it, and so does the first call after it has ended. Thread-safe. A call that ends without an answer closes the
 /// connection: a broker answers in order, so later requests would wait for the same answer.
 /// </summary>
-/// <param name="hasFixedVersions">Sends each request in the highest version that the caller allows. Otherwise, asks the broker first which versions it serves.</param>
+/// <param name="hasFixedVersions">
+/// The connection is meant for Federation's private requests, whose versions brokers do not list. It asks the broker for its versions only when another request needs
+/// them. Otherwise, that is part of connecting.
+/// </param>
 /// <param name="answerLimit">Time limit of a request; null: <see cref="AppendLimit"/>. If it is shorter than <see cref="QueryLimit"/>, it also limits connecting.</param>
 /// <param name="time">The clock for time limits; null: the system's.</param>
 public sealed class ClusterConnection(
@@ -26,10 +27,8 @@ public sealed class ClusterConnection(
     private readonly TimeProvider _time = time ?? TimeProvider.System;
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
-    private Task<Open>? _open;
+    private Task<FrameClient>? _open;
     private bool _isClosed;
-
-    private sealed record Open(FrameClient Client, Dictionary<short, VersionRange> Versions);
 
     /// <summary>The broker's address.</summary>
     public (string Host, int Port) Address => (host, port);
@@ -41,7 +40,7 @@ public sealed class ClusterConnection(
         {
             lock (_gate)
             {
-                return _open is { IsCompletedSuccessfully: true } open && !open.Result.Client.IsOpen;
+                return _open is { IsCompletedSuccessfully: true } open && !open.Result.IsOpen;
             }
         }
     }
@@ -54,7 +53,7 @@ public sealed class ClusterConnection(
     /// Sends a request in the highest version that both sides know, and waits for the answer. Requests are sent in the order of the calls. Throws
     /// <see cref="IOException"/> when the broker cannot be reached, does not answer in time, sends an answer that cannot be read, or serves no version that fits.
     /// </summary>
-    /// <param name="minVersion">The lowest version that has the fields of this request.</param>
+    /// <param name="minVersion">See <see cref="BrokerVersions.Choose"/>.</param>
     /// <param name="maxVersion">The highest version that has the fields of this request.</param>
     /// <param name="within">Time limit of this request; null: that of the connection.</param>
     public async ValueTask<FrameReply<TResponse>> CallAsync<TRequest, TResponse>(
@@ -62,24 +61,24 @@ public sealed class ClusterConnection(
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
-        var open = await ConnectAsync().WaitAsync(cancel).ConfigureAwait(false);
-        var version = VersionFor<TRequest>(open, minVersion, maxVersion);
+        var client = await ConnectAsync().WaitAsync(cancel).ConfigureAwait(false);
         var limit = within ?? _answerLimit;
-        using var end = new CancellationTokenSource(limit + open.Client.ThrottledFor, _time);
+        using var end = new CancellationTokenSource(limit + client.ThrottledFor, _time);
         using var cancelled = cancel.UnsafeRegister(static source => ((CancellationTokenSource)source!).Cancel(), end);
         try
         {
-            return await open.Client.CallAsync<TRequest, TResponse>(request, version, end.Token).ConfigureAwait(false);
+            var version = await client.NegotiateAsync<TRequest>(minVersion, maxVersion, end.Token).ConfigureAwait(false);
+            return await client.CallAsync<TRequest, TResponse>(request, version, end.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
-            await open.Client.DisposeAsync().ConfigureAwait(false);
+            await client.DisposeAsync().ConfigureAwait(false);
             cancel.ThrowIfCancellationRequested();
             throw new IOException($"{host}:{port} did not answer within {limit.TotalSeconds:0.#} s ({TRequest.Key})", e);
         }
         catch (WireFormatException e)
         {
-            await open.Client.DisposeAsync().ConfigureAwait(false);
+            await client.DisposeAsync().ConfigureAwait(false);
             throw new IOException($"{host}:{port} answered {TRequest.Key} with something that cannot be read: {e.Message}", e);
         }
     }
@@ -87,7 +86,7 @@ public sealed class ClusterConnection(
     /// <summary>Closes the connection for good. Requests that wait for an answer fail.</summary>
     public async ValueTask DisposeAsync()
     {
-        Task<Open>? open;
+        Task<FrameClient>? open;
         lock (_gate)
         {
             _isClosed = true;
@@ -100,45 +99,26 @@ public sealed class ClusterConnection(
             await ((Task)open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (open.IsCompletedSuccessfully)
             {
-                await open.Result.Client.DisposeAsync().ConfigureAwait(false);
+                await open.Result.DisposeAsync().ConfigureAwait(false);
             }
         }
     }
 
-    private short VersionFor<TRequest>(Open open, short minVersion, short maxVersion)
-        where TRequest : IWireMessage<TRequest>, new()
-    {
-        var newest = Math.Min(TRequest.Versions.Max, maxVersion);
-        if (hasFixedVersions)
-        {
-            return newest;
-        }
-
-        var key = TRequest.Key!.Value;
-        if (!open.Versions.TryGetValue((short)key, out var served) || Math.Min(served.Max, newest) is var version
-            && (version < served.Min || version < TRequest.Versions.Min || version < minVersion))
-        {
-            throw new IOException($"{host}:{port} does not serve {key} in version {Math.Max(minVersion, TRequest.Versions.Min)} or above");
-        }
-
-        return version;
-    }
-
-    private Task<Open> ConnectAsync()
+    private Task<FrameClient> ConnectAsync()
     {
         lock (_gate)
         {
             if (_isClosed)
             {
-                return Task.FromException<Open>(new IOException($"the connection to {host}:{port} is closed"));
+                return Task.FromException<FrameClient>(new IOException($"the connection to {host}:{port} is closed"));
             }
 
-            var isUsable = _open is { } open && (!open.IsCompleted || (open.IsCompletedSuccessfully && open.Result.Client.IsOpen));
+            var isUsable = _open is { } open && (!open.IsCompleted || (open.IsCompletedSuccessfully && open.Result.IsOpen));
             return isUsable ? _open! : _open = MakeAsync();
         }
     }
 
-    private async Task<Open> MakeAsync()
+    private async Task<FrameClient> MakeAsync()
     {
         using var late = new CancellationTokenSource(_connectLimit, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _closing.Token);
@@ -146,18 +126,12 @@ public sealed class ClusterConnection(
         try
         {
             client = await FrameClient.ConnectAsync(host, port, clientId, end.Token).ConfigureAwait(false);
-            var versions = new Dictionary<short, VersionRange>();
             if (!hasFixedVersions)
             {
-                var request = new ApiVersionsRequest { ClientSoftwareName = "federation", ClientSoftwareVersion = "1" };
-                using var reply = await client.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(request, 3, end.Token).ConfigureAwait(false);
-                foreach (var api in reply.Message.ApiKeys)
-                {
-                    versions[api.ApiKey] = new(api.MinVersion, api.MaxVersion);
-                }
+                await client.VersionsAsync(end.Token).ConfigureAwait(false);
             }
 
-            return new(client, versions);
+            return client;
         }
         catch (Exception e)
         {

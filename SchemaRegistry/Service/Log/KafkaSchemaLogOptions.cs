@@ -3,6 +3,8 @@ namespace SchemaRegistry.Service.Log;
 /// <summary>Where a tenant's log is.</summary>
 public sealed record KafkaSchemaLogOptions
 {
+    private const string BatchLimit = "max.message.bytes";
+
     /// <summary>
     /// Kafka's settings of a topic that is made, by whoever makes it. A record has the longest schema with its escapes and what is said about it. A
     /// record without effect replaces the one before it only when the log is compacted, and whoever wrote it puts that right at once: so compaction
@@ -10,8 +12,15 @@ public sealed record KafkaSchemaLogOptions
     /// </summary>
     public static IReadOnlyDictionary<string, string> TopicSettings { get; } = new Dictionary<string, string>
     {
-        ["cleanup.policy"] = "compact", ["max.message.bytes"] = "16777216", ["min.compaction.lag.ms"] = "3600000",
+        ["cleanup.policy"] = "compact", [BatchLimit] = "16777216", ["min.compaction.lag.ms"] = "3600000",
     };
+
+    /// <summary>
+    /// The settings to try, in this order, if a cluster refuses <see cref="TopicSettings"/>. Hosted clusters limit max.message.bytes, and the protocol cannot tell
+    /// to what. The last entry leaves it to the cluster. A schema that does not fit is refused as too large.
+    /// </summary>
+    public static IReadOnlyList<IReadOnlyDictionary<string, string>> FallbackSettings { get; } =
+        [WithBatchLimit("8388608"), WithBatchLimit("4194304"), WithBatchLimit("2097152"), WithBatchLimit(null)];
 
     /// <summary>Brokers to ask first, as host:port.</summary>
     public required IReadOnlyList<string> Bootstrap { get; init; }
@@ -38,4 +47,15 @@ public sealed record KafkaSchemaLogOptions
     /// reduces requests for idle logs, but a dead connection is detected later.
     /// </summary>
     public int MaxPollMs { get; init; } = 30_000;
+
+    private static Dictionary<string, string> WithBatchLimit(string? bytes)
+    {
+        var settings = TopicSettings.Where(static setting => setting.Key != BatchLimit).ToDictionary();
+        if (bytes is not null)
+        {
+            settings[BatchLimit] = bytes;
+        }
+
+        return settings;
+    }
 }

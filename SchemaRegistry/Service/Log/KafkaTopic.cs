@@ -5,10 +5,7 @@ using Protocol.Wire.Messages;
 
 namespace SchemaRegistry.Service.Log;
 
-/// <summary>
-/// Finds a topic of one partition, or makes it where it may, and connects to its leader. Versions are fixed: those that brokers speak from 2.8 on, which is
-/// where topic ids begin.
-/// </summary>
+/// <summary>Finds a topic of one partition, or makes it where it may, and connects to its leader.</summary>
 internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
 {
     private const short MetadataVersion = 12;
@@ -74,6 +71,23 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
 
     private async Task CreateAsync(ClusterConnection broker, CancellationToken cancel)
     {
+        var (error, message) = await TryCreateAsync(broker, KafkaSchemaLogOptions.TopicSettings, cancel);
+        foreach (var settings in KafkaSchemaLogOptions.FallbackSettings)
+        {
+            if (error is ErrorCode.PolicyViolation or ErrorCode.InvalidConfig or ErrorCode.InvalidRequest)
+            {
+                (error, message) = await TryCreateAsync(broker, settings, cancel);
+            }
+        }
+
+        if (error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
+        {
+            throw new IOException($"topic {options.Topic} was not made: {error} {message}");
+        }
+    }
+
+    private async Task<(ErrorCode Error, string? Message)> TryCreateAsync(ClusterConnection broker, IReadOnlyDictionary<string, string> settings, CancellationToken cancel)
+    {
         var request = new CreateTopicsRequest
         {
             TimeoutMs = options.TimeoutMs,
@@ -84,7 +98,7 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
                     Name = options.Topic,
                     NumPartitions = 1,
                     ReplicationFactor = options.ReplicationFactor,
-                    Configs = [.. KafkaSchemaLogOptions.TopicSettings.Select(setting => new CreateTopicsRequest.CreatableTopic.CreatableTopicConfig
+                    Configs = [.. settings.Select(setting => new CreateTopicsRequest.CreatableTopic.CreatableTopicConfig
                     {
                         Name = setting.Key, Value = setting.Value,
                     })],
@@ -93,10 +107,7 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
         };
         using var reply = await broker.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, maxVersion: CreateTopicsVersion, cancel: cancel);
         var result = reply.Message.Topics.FirstOrDefault();
-        if (result is null || (ErrorCode)result.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists))
-        {
-            throw new IOException($"topic {options.Topic} was not made: {(ErrorCode)(result?.ErrorCode ?? -1)} {result?.ErrorMessage}");
-        }
+        return ((ErrorCode)(result?.ErrorCode ?? -1), result?.ErrorMessage);
     }
 
     private ClusterConnection Connect(string address)
@@ -108,5 +119,5 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
     }
 
     private ClusterConnection Connect(string host, int port) =>
-        new(host, port, options.ClientId, hasFixedVersions: true, TimeSpan.FromMilliseconds(options.TimeoutMs));
+        new(host, port, options.ClientId, answerLimit: TimeSpan.FromMilliseconds(options.TimeoutMs));
 }

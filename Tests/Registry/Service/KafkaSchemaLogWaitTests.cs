@@ -23,7 +23,7 @@ public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
     [Fact]
     public async Task A_hung_broker_is_passed_over_for_the_next()
     {
-        await using var hung = new FakeBroker { Awake = new TaskCompletionSource().Task };
+        await using var hung = new FakeBroker { Answer = _ => new(new TaskCompletionSource<IWireMessage?>().Task) };
         await using var log = new KafkaSchemaLog(new() { Bootstrap = [AddressOf(hung), AddressOf(_broker)], Topic = Topic, TimeoutMs = 1000 });
         Assert.Equal(3, (await log.OpenAsync(default)).End);
 

@@ -16,7 +16,7 @@ public sealed class ClusterSweepTests
         var sweep = new ClusterSweep([new("127.0.0.1", silent.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
         using var attempt = new CancellationTokenSource();
         var first = sweep.RunAsync(attempt.Token);
-        await Wait.UntilAsync(() => !silent.Requests.IsEmpty);
+        await Wait.UntilAsync(() => silent.ConnectionCount > 0);
         await attempt.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
 

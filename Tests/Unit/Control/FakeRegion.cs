@@ -14,6 +14,9 @@ internal sealed class FakeRegion(string name) : IRegionPeer
 {
     public Action<FederatedTopic> OnTry { get; init; } = _ => { };
 
+    /// <summary>Whether the policy of its cluster refuses a topic.</summary>
+    public Func<FederatedTopic, bool> Refuses { get; init; } = _ => false;
+
     public string? Failure { get; init; }
 
     public string? Trouble { get; init; }
@@ -37,6 +40,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
 
     public Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
     {
+        if (Refuses(topic))
+        {
+            return Task.FromResult(new TopicVerdict(ErrorCode.PolicyViolation, "the policy refuses it", 0));
+        }
+
         OnTry(topic);
         return Task.FromResult(new TopicVerdict(NoMirrors is null || topic.Home == Region ? ErrorCode.None : ErrorCode.UnsupportedVersion, NoMirrors, 0));
     }

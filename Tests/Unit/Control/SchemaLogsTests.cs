@@ -1,3 +1,4 @@
+using System.Globalization;
 using Federation.Control;
 using Federation.Control.Regions;
 using Federation.Control.Topics;
@@ -68,6 +69,32 @@ public sealed class SchemaLogsTests
         Assert.False(await LogsIn("kafka").EnsureAsync("acme", isFirstUse: false, CancellationToken.None));
         var log = store.Image.Topics["acme._schemas"];
         Assert.Equal((new RegionId("eu"), new RegionId("us")), (log.Home, Assert.Single(log.Mirrors)));
+    }
+
+    [Theory]
+    [InlineData(16 << 20, "16777216")]
+    [InlineData(8 << 20, "8388608")]
+    [InlineData(1 << 20, null)]
+    public async Task A_log_gets_the_largest_batches_that_its_cluster_allows(int limit, string? expected)
+    {
+        var store = new MemoryLedger(Clock.System);
+        RegionAddresses[] regions = [new(new("eu")) { Registry = new Uri("http://localhost/") }];
+        store.Execute(new FederationCommand.JoinRegion(regions[0].Region));
+        store.Execute(new FederationCommand.CreateTenant("acme", [], Plan: null));
+        var home = new FakeRegion("eu")
+        {
+            Refuses = topic => topic.Configs.TryGetValue("max.message.bytes", out var bytes) && int.Parse(bytes, CultureInfo.InvariantCulture) > limit,
+            OnTry = _ => store.Changed += () => Note(store),
+        };
+        var node = new ControlNode(new ControlOptions { Regions = () => regions, PeerOf = _ => home, Clock = Clock.System }, store);
+        var logs = new SchemaLogs(home.Region, node, store, () => regions, _ => home, KafkaSchemaLogOptions.TopicSettings, TimeSpan.FromMinutes(1), NullLogger.Instance)
+        {
+            FallbackSettings = KafkaSchemaLogOptions.FallbackSettings,
+        };
+
+        Assert.True(await logs.EnsureAsync("acme", isFirstUse: true, CancellationToken.None));
+        var configs = store.Image.Topics["acme._schemas"].Configs;
+        Assert.Equal((expected, "compact"), (configs.GetValueOrDefault("max.message.bytes"), configs["cleanup.policy"]));
     }
 
     private static TenantRegistry RegistryIn(RegionId here, MemoryLedger store, RegionAddresses[] regions)

@@ -22,6 +22,9 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
     private const string ForwardedHeader = "Federation-Forwarded";
 
     private const string FailedText = "Error while forwarding register schema request to the leader";
+
+    /// <summary>Short, because a region that is cut off from the home still has to answer requests for unknown ids.</summary>
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
     private static readonly UriCreationOptions AsWritten = new() { DangerousDisablePathAndQueryCanonicalization = true };
     private static readonly string[] Passed =
         ["Accept", "Confluent-Accept-Unknown-Properties", "Authorization", "X-Request-ID", "Confluent-Schema-Exporter-Name", OwnRegistryProbe.Header];
@@ -46,17 +49,7 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
 
         try
         {
-            using var message = new HttpRequestMessage(new HttpMethod(request.Method), new Uri(primary.AbsoluteUri.TrimEnd('/') + rawTarget, AsWritten));
-            message.Headers.Add(ForwardedHeader, "true");
-            foreach (var name in Passed)
-            {
-                if (request.Headers.TryGetValue(name, out var value))
-                {
-                    message.Headers.TryAddWithoutValidation(name, (string?)value);
-                }
-            }
-
-            message.Headers.Host = isSameLog && request.Host.HasValue ? request.Host.Value : null;
+            using var message = NewMessage(request, new HttpMethod(request.Method), rawTarget);
             if (!HttpMethods.IsGet(request.Method) && !HttpMethods.IsHead(request.Method))
             {
                 message.Content = new ReadOnlyMemoryContent(await call.BodyBytesAsync());
@@ -95,6 +88,44 @@ internal sealed class PrimaryForwarder(Uri primary, HttpClient client, bool isSa
             // .NET lets a bare SocketException through when the other side resets a connection just made.
             throw new RegistryException(RegistryError.ForwardFailed(FailedText));
         }
+    }
+
+    /// <summary>Asks the region that writes for a schema that this region does not know. Null if it does not know the schema either, or does not answer soon.</summary>
+    public async ValueTask<Answer?> FindAsync(Call call, string rawTarget)
+    {
+        if (call.Http.Request.Headers.ContainsKey(ForwardedHeader))
+        {
+            return null;
+        }
+
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(call.Http.RequestAborted);
+        limit.CancelAfter(LookupTimeout);
+        try
+        {
+            using var message = NewMessage(call.Http.Request, HttpMethod.Get, rawTarget);
+            using var response = await client.SendAsync(message, limit.Token);
+            return response.StatusCode == HttpStatusCode.OK ? Answer.Ok(await response.Content.ReadAsByteArrayAsync(limit.Token)) : null;
+        }
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+
+    private HttpRequestMessage NewMessage(HttpRequest request, HttpMethod method, string rawTarget)
+    {
+        var message = new HttpRequestMessage(method, new Uri(primary.AbsoluteUri.TrimEnd('/') + rawTarget, AsWritten));
+        message.Headers.Add(ForwardedHeader, "true");
+        foreach (var name in Passed)
+        {
+            if (request.Headers.TryGetValue(name, out var value))
+            {
+                message.Headers.TryAddWithoutValidation(name, (string?)value);
+            }
+        }
+
+        message.Headers.Host = isSameLog && request.Host.HasValue ? request.Host.Value : null;
+        return message;
     }
 
     private static long OffsetOf(HttpResponseMessage response) =>

@@ -110,7 +110,15 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
             return answer.Status == StatusCodes.Status401Unauthorized && home.WhyRefused is { } why ? throw new RegistryException(RegistryError.NoLeader(why)) : answer;
         }
 
-        return await route.Endpoint(call);
+        try
+        {
+            return await route.Endpoint(call);
+        }
+        catch (RegistryException unknown) when (route.IsLookupOfRecords && unknown.Error.Status == StatusCodes.Status404NotFound && opened.Home is { IsHere: false, Registry: { } source })
+        {
+            // Topics are mirrored independently, so a record can arrive in this region before its schema. Consumers do not retry after 404.
+            return await registries.To(source).FindAsync(call, rawTarget) ?? Answer.Of(unknown.Error);
+        }
     }
 
     private static Answer Refuse(HttpContext http, int status)

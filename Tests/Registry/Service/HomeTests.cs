@@ -52,6 +52,20 @@ public class HomeTests
     }
 
     [Fact]
+    public async Task A_consumer_gets_a_schema_that_has_not_arrived_in_its_region()
+    {
+        await using var us = await RegistryHost.StartAsync();
+        await using var eu = await RegistryHost.StartAsync(options => options with { HomeOf = _ => WriteHome.At(us.Node.Url) });
+        await us.RegisterAsync("s", "a");
+        (await eu.GetAsync("/schemas/ids/1/schema")).Is("a");
+        (await eu.GetAsync("/schemas/ids/2")).IsError(404, 40403);
+        (await eu.GetAsync("/subjects")).Is("[]");
+
+        await using var cutOff = await RegistryHost.StartAsync(options => options with { HomeOf = _ => WriteHome.At(new Uri("http://127.0.0.1:1/")) });
+        (await cutOff.GetAsync("/schemas/ids/1")).IsError(404, 40403);
+    }
+
+    [Fact]
     public async Task Offsets_of_another_registry_mean_nothing_here()
     {
         await using var other = await RegistryHost.StartAsync();

@@ -63,7 +63,7 @@ internal static class LoadCommand
                 Console.Error.WriteLine($"load: the report is in {Path.GetFullPath(file)}");
             }
 
-            return run.IsKept ? 0 : Broken;
+            return run.IsKept || (options.IgnoresTiming && run.HasNoFailure) ? 0 : Broken;
         }
         catch (Exception e) when (e is LoadException or IOException or UnauthorizedAccessException or HttpRequestException or Confluent.Kafka.KafkaException
             or TaskCanceledException { InnerException: TimeoutException })

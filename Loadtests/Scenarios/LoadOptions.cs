@@ -14,6 +14,7 @@ public sealed record LoadOptions
           --rate N (500)  --seconds S (30)  --warmup S (5)  --size BYTES (1024)  --partitions N (6)
           --lose COMMAND          for region-loss: stops the other region in the middle of the measurement
           --report FILE           an HTML report
+          --ignore-timing         only failures set the exit code, not latencies and rates: for a busy machine, such as one that runs CI
         """;
 
     /// <summary>HTTP address of a region. It returns the addresses of the others.</summary>
@@ -49,6 +50,9 @@ public sealed record LoadOptions
     /// <summary>Where `fed load` writes an HTML report. NBomber has its own.</summary>
     public string? ReportFile { get; init; }
 
+    /// <summary>Whether `fed load` ends with 0 although promises about latencies and rates are broken.</summary>
+    public bool IgnoresTiming { get; init; }
+
     /// <summary>Reads the options of a command line, and returns the others, which are for the load generator. Throws <see cref="LoadException"/> for an invalid value.</summary>
     public static (LoadOptions Options, string[] Others) Parse(IReadOnlyList<string> arguments)
     {
@@ -56,6 +60,12 @@ public sealed record LoadOptions
         var rest = new List<string>();
         for (var i = 0; i < arguments.Count; i++)
         {
+            if (arguments[i] == "--ignore-timing")
+            {
+                options = options with { IgnoresTiming = true };
+                continue;
+            }
+
             var equals = arguments[i].IndexOf('=', StringComparison.Ordinal);
             var name = equals < 0 ? arguments[i] : arguments[i][..equals];
             if (name is not ("--url" or "--region" or "--other" or "--credential" or "--rate" or "--seconds" or "--warmup" or "--size" or "--partitions" or "--lose" or "--report"))

@@ -41,6 +41,10 @@ public sealed class LoadRun
     /// <summary>Whether all promises hold, all results are in their ranges, and all iterations have finished.</summary>
     public bool IsKept => Unfinished == 0 && Promises.All(p => StepOf(p.Step).Keeps(p)) && Findings.All(f => f.IsKept);
 
+    /// <summary>As <see cref="IsKept"/>, without the promises about latencies and rates, which depend on the machine.</summary>
+    public bool HasNoFailure => Unfinished == 0
+        && Promises.All(p => StepOf(p.Step).Keeps(p with { P99Below = double.PositiveInfinity })) && Findings.All(f => f.IsKept || f.IsRate);
+
     /// <summary>Runs a started scenario. Measures the iterations that are scheduled after the warm-up. Throws what an iteration throws.</summary>
     public static async Task<LoadRun> RunAsync(IScenario scenario, int rate, TimeSpan warmUp, TimeSpan measured, CancellationToken cancel)
     {

@@ -53,7 +53,7 @@ public sealed class QuotaScenario(LoadTarget target, LoadOptions options) : ISce
         var seconds = Stopwatch.GetElapsedTime(_since).TotalSeconds;
         return
         [
-            new("admitted", (_flood!.Acknowledged - _before) / seconds / Quota * 100, "% of the quota", 100 * (1 - Tolerance), 100 * (1 + Tolerance)),
+            new("admitted", (_flood!.Acknowledged - _before) / seconds / Quota * 100, "% of the quota", 100 * (1 - Tolerance), 100 * (1 + Tolerance)) { IsRate = true },
             new("records that failed", _flood.Failed, _flood.Error ?? "records", 0, 0),
         ];
     }

@@ -13,6 +13,9 @@ public sealed record Promise(string Step, double P99Below, double MaxFailedPerce
 /// <summary>A result for the whole run, with its allowed range.</summary>
 public sealed record Finding(string Name, double Value, string Unit, double Least, double Most)
 {
+    /// <summary>Whether the value is a rate, so that it depends on the speed of the machine.</summary>
+    public bool IsRate { get; init; }
+
     /// <summary>Whether the value is in its range.</summary>
     public bool IsKept => Value >= Least && Value <= Most;
 }

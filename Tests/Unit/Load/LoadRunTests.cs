@@ -28,8 +28,18 @@ public sealed class LoadRunTests
         Assert.Equal(20, step.Errors["broken"]);
         Assert.Equal(0, run.Unfinished);
         Assert.False(run.IsKept);
+        Assert.False(run.HasNoFailure);
         Assert.Contains("BROKEN", LoadReport.Text("test", run), StringComparison.Ordinal);
         Assert.Contains("promises broken", LoadReport.Html("test", run), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_slow_run_breaks_its_promise_but_has_no_failure()
+    {
+        await using var scenario = new Scripted(static _ => Task.FromResult(new StepResult("step", 5_000, 10)));
+        var run = await LoadRun.RunAsync(scenario, 1_000, TimeSpan.Zero, TimeSpan.FromMilliseconds(20), CancellationToken.None);
+        Assert.Equal((false, true), (run.IsKept, run.HasNoFailure));
+        Assert.True(LoadOptions.Parse(["--ignore-timing"]).Options.IgnoresTiming);
     }
 
     [Fact]

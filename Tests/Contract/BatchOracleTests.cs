@@ -18,9 +18,8 @@ public class BatchOracleTests
     {
         var java = RealParts.Program("java");
         var libs = RealParts.SharedFile("peers/kafka/libs");
-        var seed = ulong.TryParse(Environment.GetEnvironmentVariable("SEED"), out var given) ? given : 1;
+        var seed = (ulong)RandomSeed.Choose(usual: 1);
         var count = int.TryParse(Environment.GetEnvironmentVariable("BATCH_CASES"), out var wanted) ? wanted : 4000;
-        TestContext.Current.TestOutputHelper?.WriteLine($"SEED={seed}");
         var source = Path.Combine(AppContext.BaseDirectory, "kafka", "BatchOracle.java");
         using var oracle = Process.Start(new ProcessStartInfo(java, ["-cp", Path.Combine(libs, "*"), source])
         {

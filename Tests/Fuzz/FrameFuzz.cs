@@ -27,8 +27,7 @@ public class FrameFuzz
     public async Task Noise_hangs_nothing_and_disturbs_nobody()
     {
         var seconds = double.Parse(Environment.GetEnvironmentVariable("FUZZ_SECONDS") ?? "2", CultureInfo.InvariantCulture);
-        var seed = int.Parse(Environment.GetEnvironmentVariable("SEED") ?? $"{Random.Shared.Next()}", CultureInfo.InvariantCulture);
-        TestContext.Current.SendDiagnosticMessage($"SEED={seed}");
+        var seed = RandomSeed.Choose();
         using var loops = new EventLoops(2);
         await using var server = FrameServer.Start(new FrameServerOptions
         {

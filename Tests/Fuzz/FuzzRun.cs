@@ -18,8 +18,7 @@ internal static class FuzzRun
     public static void Repeat(Func<int, long> maxAllocated, Func<Prng, int> target)
     {
         var seconds = double.TryParse(Environment.GetEnvironmentVariable("FUZZ_SECONDS"), out var given) ? given : DefaultSeconds;
-        var seed = ulong.TryParse(Environment.GetEnvironmentVariable("SEED"), out var chosen) ? chosen : (ulong)Random.Shared.NextInt64();
-        TestContext.Current.TestOutputHelper?.WriteLine($"SEED={seed}");
+        var seed = (ulong)RandomSeed.Choose();
         var clock = Stopwatch.StartNew();
         long runs = 0;
         do

@@ -6,7 +6,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>Topics that both regions write to, with unmodified clients.</summary>
-public sealed class ActiveActiveTests(TwoRegions world) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class ActiveActiveTests(TwoRegions world)
 {
     private const int PerRegion = 3000;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
@@ -98,7 +99,7 @@ public sealed class ActiveActiveTests(TwoRegions world) : IClassFixture<TwoRegio
     private async Task<string> RefusedAsync(string name)
     {
         var ended = await Run.AsyncToEnd(
-            "dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll"), "topic", "create", name, "--active-active", "eu,us", "--url", Federation.Url("eu")], Limit);
+            "dotnet", [Run.Fed, "topic", "create", name, "--active-active", "eu,us", "--url", Federation.Url("eu")], Limit);
         Assert.NotEqual(0, ended.ExitCode);
         return ended.Errors;
     }

@@ -30,12 +30,7 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
     public async Task No_record_is_lost_when_regions_and_brokers_are_killed()
     {
         kafka.Need();
-        await using var regions = new RegionProcesses(All);
-        regions.Settings["eu-west"] = $"""
-            roles: [gateway, control, link, http]
-            cluster:
-              bootstrap: ["{kafka.Bootstrap.Replace(",", "\", \"", StringComparison.Ordinal)}"]
-            """;
+        await using var regions = new TestFederation(RegionPlan.Single(All[0]), RegionPlan.Single(All[1]), RegionPlan.On(All[2], kafka.Bootstrap)) { HasTls = false };
         await regions.StartAsync();
         await CreateTopicsAsync(regions);
 
@@ -59,9 +54,9 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         await ContinuesAsync(All);
         foreach (var victim in All)
         {
-            await regions.KillAsync(victim);
+            await regions[victim].KillAsync();
             await ContinuesAsync([.. All.Where(region => region != victim)]);
-            await regions.StartAsync(victim);
+            await regions[victim].StartAsync();
             await ContinuesAsync(All);
         }
 
@@ -100,7 +95,7 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         return partitions[0].Leader;
     }
 
-    private async Task CreateTopicsAsync(RegionProcesses regions)
+    private async Task CreateTopicsAsync(TestFederation regions)
     {
         // Apache Kafka creates one replica by default. With three, another broker can lead when the leader is killed.
         using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = kafka.Bootstrap }).Build())

@@ -1,4 +1,3 @@
-using System.Net.Http.Json;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
@@ -179,55 +178,30 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
     public async Task A_mirror_says_within_seconds_that_its_source_is_silent()
     {
         kafka.Need();
-        var folder = Directory.CreateTempSubdirectory("federation-regions-").FullName;
-        var ports = Ports.Block(10);
-        string Region(string name, string roles, string rest, int first) => $$"""
-            region: {{name}}
-            data: {{folder}}/{{name}}
-            roles: [{{roles}}]
-            gateway: {listeners: {clients: {bind: "127.0.0.1:{{first}}"} } }
-            http: {listeners: {http: {bind: "127.0.0.1:{{first + 1}}"} } }
-            link: {listeners: {link: {bind: "127.0.0.1:{{first + 2}}"} } }
-            control: {listeners: {api: {bind: "127.0.0.1:{{first + 3}}"}, peers: {bind: "127.0.0.1:{{first + 4}}"} } }
-            control-nodes: {eu: "127.0.0.1:{{ports + 4}}"}
-            {{rest}}
-            """;
+        await using var regions = new TestFederation(RegionPlan.On("eu", kafka.Bootstrap), RegionPlan.Single("us")) { HasTls = false };
+        await regions.StartAsync();
+        await regions.FedAsync("eu", "topic", "create", "watched", "--partitions", "1", "--home", "eu", "--mirror", "us");
+        using var http = new HttpClient { Timeout = Limit };
+
+        async Task<string> StateAsync()
+        {
+            var status = JsonNode.Parse(await http.GetStringAsync($"{regions.Url("us")}/v1/mirrors"))!["mirrors"]!.AsArray();
+            return status.Count == 0 ? "" : (string)status[0]!["state"]!;
+        }
+
+        await Wait.UntilAsync(async () => await StateAsync() == "following", Limit, () => $"the mirror does not follow:\n{regions.Output}");
+        var leader = await LeaderAsync("demo.watched", ask: 1, static _ => true);
+        kafka.Freeze(leader);
         try
         {
-            var (eu, us) = (Path.Combine(folder, "eu.yaml"), Path.Combine(folder, "us.yaml"));
-            await File.WriteAllTextAsync(eu, Region("eu", "gateway, control, link, http", $$"""cluster: {bootstrap: ["{{kafka.Bootstrap.Replace(",", "\", \"", StringComparison.Ordinal)}}"]}""", ports));
-            await File.WriteAllTextAsync(
-                us, Region("us", "broker, gateway, control, link, http", $$"""broker: {listeners: {internal: {bind: "127.0.0.1:{{Ports.Free()}}"} } }""", ports + 5));
-            await using var source = await RegionProcess.StartAsync(eu, $"http://127.0.0.1:{ports + 1}");
-            await using var mirror = await RegionProcess.StartAsync(us, $"http://127.0.0.1:{ports + 6}");
-            using var http = new HttpClient { Timeout = Limit };
-            using var created = await http.PostAsJsonAsync($"http://127.0.0.1:{ports + 1}/v1/topics", new { name = "watched", partitions = 1, home = "eu", mirrors = (string[])["us"] });
-            Assert.True(created.IsSuccessStatusCode, $"{await created.Content.ReadAsStringAsync()}\n{source}\n{mirror}");
-
-            async Task<string> StateAsync()
-            {
-                var status = JsonNode.Parse(await http.GetStringAsync($"http://127.0.0.1:{ports + 6}/v1/mirrors"))!["mirrors"]!.AsArray();
-                return status.Count == 0 ? "" : (string)status[0]!["state"]!;
-            }
-
-            await Wait.UntilAsync(async () => await StateAsync() == "following", Limit, () => $"the mirror does not follow:\n{source}\n{mirror}");
-            var leader = await LeaderAsync("demo.watched", ask: 1, static _ => true);
-            kafka.Freeze(leader);
-            try
-            {
-                await Wait.UntilAsync(async () => await StateAsync() != "following", TimeSpan.FromMinutes(1), () => "the mirror still reports 'following' without its source");
-            }
-            finally
-            {
-                kafka.Thaw(leader);
-            }
-
-            await Wait.UntilAsync(async () => await StateAsync() == "following", Limit, () => $"the mirror does not follow again:\n{source}\n{mirror}");
+            await Wait.UntilAsync(async () => await StateAsync() != "following", TimeSpan.FromMinutes(1), () => "the mirror still reports 'following' without its source");
         }
         finally
         {
-            Directory.Delete(folder, recursive: true);
+            kafka.Thaw(leader);
         }
+
+        await Wait.UntilAsync(async () => await StateAsync() == "following", Limit, () => $"the mirror does not follow again:\n{regions.Output}");
     }
 
     /// <summary>Creates a topic. Returns the leaders of its partitions when all brokers know them: the controller answers earlier.</summary>

@@ -6,7 +6,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>`fed apply` with a folder of tenants: a dry run, credentials that work, and a second run that changes nothing.</summary>
-public sealed class ApplyTests(TwoRegions world) : IClassFixture<TwoRegions>, IDisposable
+[Collection(nameof(TwoRegions))]
+public sealed class ApplyTests(TwoRegions world) : IDisposable
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
     private readonly string _folder = Directory.CreateTempSubdirectory("apply-").FullName;
@@ -107,7 +108,7 @@ public sealed class ApplyTests(TwoRegions world) : IClassFixture<TwoRegions>, ID
     private async Task<(int ExitCode, string Output, string Errors)> FedAsync(params string[] arguments)
     {
         var ended = await Run.AsyncToEnd(
-            "dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll"), .. arguments, "--url", world.Federation.Url("eu")], Limit);
+            "dotnet", [Run.Fed, .. arguments, "--url", world.Federation.Url("eu")], Limit);
         return (ended.ExitCode, ended.Output, ended.Errors);
     }
 }

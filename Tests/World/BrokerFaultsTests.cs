@@ -45,7 +45,7 @@ public sealed class BrokerFaultsTests(ITestOutputHelper output)
     [Fact]
     public async Task Rotating_faults_cost_no_acknowledged_record()
     {
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? $"{Random.Shared.NextInt64(1, 1_000_000)}", CultureInfo.InvariantCulture);
+        var seed = (ulong)RandomSeed.Choose();
         var times = new ConcurrentQueue<(Fault Fault, FaultTimes Times)>();
         await Parallel.ForEachAsync(
             Enumerable.Range(0, TestSettings.Number("RUNS", 1)),

@@ -3,21 +3,12 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>Two regions in one process, as `./fed up` runs them, shared by the tests of a class. New groups do not wait for more members.</summary>
-public sealed class TwoRegions : IAsyncLifetime
-{
-    internal FederationProcess Federation { get; } = new(["eu", "us"], "--set", "group.initial.rebalance.delay.ms=0");
-
-    public async ValueTask InitializeAsync() => await Federation.StartAsync();
-
-    public ValueTask DisposeAsync() => Federation.DisposeAsync();
-}
-
 /// <summary>
 /// The promise of a mirrored topic to unmodified clients: what a client writes through eu, every client reads through us at the same
 /// partition and offset, with the same key, value, timestamp and headers.
 /// </summary>
-public sealed class ClientsTests(TwoRegions world) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class ClientsTests(TwoRegions world)
 {
     [Fact]
     public Task Confluent_dotnet() => SameInBothRegionsAsync("dotnet", new DotNetClient());

@@ -13,7 +13,6 @@ namespace Tests.World;
 /// Two regions write to an active-active topic while the link between them is cut. A group in each region reads every record once. RECORDS sets how many records each
 /// region writes (default 20,000), CUT_SECONDS how long the link is cut (default 5). Confluent.Kafka, Java and kafkajs write equal parts of the records.
 /// </summary>
-[Collection(nameof(RegionContainers))]
 public sealed class CutLinkTests(ThreeRegions world, ITestOutputHelper output) : IClassFixture<ThreeRegions>
 {
     private const int Partitions = 3;

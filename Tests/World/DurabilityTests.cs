@@ -22,9 +22,7 @@ public sealed class DurabilityTests(ITestOutputHelper output)
     public async Task A_power_cut_takes_back_nothing_that_was_acknowledged()
     {
         var cuts = TestSettings.Number("CUTS", 8);
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? $"{Random.Shared.NextInt64(1, 1_000_000)}");
-        output.WriteLine($"SEED={seed} CUTS={cuts}");
-        var chance = new Prng(seed);
+        var chance = new Prng((ulong)RandomSeed.Choose(variables: $"CUTS={cuts}"));
         await using var volume = await LoopVolume.CreateAsync(megabytes: 512);
         await using var broker = new BrokerProcess(Path.Combine(volume.MountPoint, "data"));
         await broker.StartAsync();

@@ -12,12 +12,11 @@ public sealed class FailoverTests
 {
     private const int Partitions = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
-    private static readonly HttpClient Http = new();
 
     [Fact]
     public async Task Everything_that_a_lost_home_acknowledged_is_in_the_log_or_in_the_fork()
     {
-        await using var regions = new RegionProcesses("us", "eu");
+        await using var regions = TestFederation.OfSingleMachines("us", "eu");
         await regions.StartAsync();
         await regions.FedAsync("us", "topic", "create", "orders", "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us");
 
@@ -25,12 +24,12 @@ public sealed class FailoverTests
         // no other region has the rest.
         var acknowledged = new ConcurrentBag<string>();
         Write(regions.Gateway("eu"), "eu", acknowledged, CancellationToken.None, count: 2000);
-        regions.Freeze("us");
+        regions["us"][1].Freeze();
         using var writing = new StopAtEnd(TestContext.Current.CancellationToken);
         var writer = Task.Run(() => Write(regions.Gateway("eu"), "late", acknowledged, writing.Token, length: 10_000));
         await Wait.UntilAsync(() => Task.FromResult(acknowledged.Count > 4000), Limit, () => regions.Output);
-        await regions.KillAsync("eu");
-        regions.Thaw("us");
+        await regions["eu"].KillAsync();
+        regions["us"][1].Thaw();
         await writing.CancelAsync();
         await writer;
 
@@ -39,7 +38,7 @@ public sealed class FailoverTests
         var risk = failover.GetProperty("atRisk").EnumerateArray().ToDictionary(r => r.GetProperty("partition").GetInt32(), r => r.GetProperty("from").GetInt64());
         Write(regions.Gateway("us"), "us", acknowledged, CancellationToken.None, count: 1000);
 
-        await regions.StartAsync("eu");
+        await regions["eu"].StartAsync();
         JsonElement known = default;
         await Wait.UntilAsync(
             async () => (known = await MoveAsync(regions, "moves")).GetProperty("loss").GetString() == "kept", Limit, () => $"{known}\n{regions.Output}");
@@ -81,7 +80,7 @@ public sealed class FailoverTests
     {
         await using var regions = await WithAutomaticFailoverAsync();
         Assert.True(await IsWrittenAsync(regions, "us", "orders", "before"));
-        await regions.KillAsync("eu");
+        await regions["eu"].KillAsync();
         var killed = Stopwatch.GetTimestamp();
         Assert.True(await IsWrittenAsync(regions, "us", "orders", "after"));
         TestContext.Current.TestOutputHelper?.WriteLine($"writes worked again {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after the home was killed");
@@ -96,11 +95,11 @@ public sealed class FailoverTests
     [Fact]
     public async Task If_the_region_with_the_control_ledger_is_lost_another_one_continues_with_its_copy()
     {
-        await using var regions = new RegionProcesses("us", "eu");
+        await using var regions = TestFederation.OfSingleMachines("us", "eu");
         await regions.StartAsync();
         await regions.FedAsync("eu", "topic", "create", "orders", "--partitions", $"{Partitions}", "--home", "us", "--mirror", "eu");
         Assert.True(await IsWrittenAsync(regions, "us", "orders", "before"));
-        await regions.KillAsync("us");
+        await regions["us"].KillAsync();
         var status = "";
         await Wait.UntilAsync(
             async () => (status = await regions.FedAsync("eu", "status")).Contains("nothing can be changed without it", StringComparison.Ordinal)
@@ -109,13 +108,13 @@ public sealed class FailoverTests
             () => $"{status}\n{regions.Output}");
 
         regions.Ledger = "eu";
-        await regions.KillAsync("eu");
-        await regions.StartAsync("eu");
+        await regions["eu"].KillAsync();
+        await regions["eu"].StartAsync();
         await regions.FedAsync("eu", "failover", "--region", "us", "--accept-loss");
         Assert.True(await IsWrittenAsync(regions, "eu", "orders", "after"));
 
         // The lost region returns with the new configuration. It follows the ledger of eu, and becomes a mirror.
-        await regions.StartAsync("us");
+        await regions["us"].StartAsync();
         await Wait.UntilClientSeesAsync(() => ReadAll(regions.Gateway("us"), "orders").Exists(static record => record.Value == "after"), Limit, () => regions.Output);
     }
 
@@ -127,23 +126,23 @@ public sealed class FailoverTests
         await producer.ProduceAsync("orders", new() { Value = "before" });
 
         // The frozen home reads these requests only when it is thawed. By then, its lease has ended.
-        regions.Freeze("eu");
+        regions["eu"][1].Freeze();
         var late = Enumerable.Range(0, 100).Select(i => producer.ProduceAsync("orders", new() { Value = $"late {i}" })).ToList();
         Assert.True(await IsWrittenAsync(regions, "us", "orders", "after"));
-        regions.Thaw("eu");
+        regions["eu"][1].Thaw();
         var acknowledged = await Task.WhenAll(late).WaitAsync(Limit);
         var values = acknowledged.Select(report => report.Value).Append("after").ToList();
         await Wait.UntilClientSeesAsync(() => !values.Except(ReadAll(regions.Gateway("us"), "orders").Select(record => record.Value)).Any(), Limit, () => regions.Output);
     }
 
     /// <summary>Three regions with a control quorum, and the topic orders with its home in eu.</summary>
-    private static async Task<RegionProcesses> WithAutomaticFailoverAsync()
+    private static async Task<TestFederation> WithAutomaticFailoverAsync()
     {
-        var regions = new RegionProcesses("us", "eu", "ap");
+        var regions = TestFederation.OfSingleMachines("us", "eu", "ap");
         try
         {
             await regions.StartAsync();
-            await Wait.UntilAsync(async () => await VotersAsync(regions) == 3, Limit, () => regions.Output);
+            await regions.UntilAllVoteAsync();
             await regions.FedAsync("us", "topic", "create", "orders", "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us,ap", "--failover", "auto");
             return regions;
         }
@@ -154,21 +153,7 @@ public sealed class FailoverTests
         }
     }
 
-    private static async Task<int> VotersAsync(RegionProcesses regions)
-    {
-        try
-        {
-            using var control = JsonDocument.Parse(await Http.GetStringAsync($"{regions.Url("us")}/v1/control"));
-            return control.RootElement.GetProperty("nodes").EnumerateArray().Count(node => node.GetProperty("role").GetString() != "observer");
-        }
-        catch (HttpRequestException)
-        {
-            // The region is still opening the ledger.
-            return 0;
-        }
-    }
-
-    private static async Task<bool> IsWrittenAsync(RegionProcesses regions, string region, string topic, string value)
+    private static async Task<bool> IsWrittenAsync(TestFederation regions, string region, string topic, string value)
     {
         using var producer = Producer(regions, region, timeoutMs: 300_000);
         try
@@ -182,11 +167,11 @@ public sealed class FailoverTests
         }
     }
 
-    private static IProducer<Null, string> Producer(RegionProcesses regions, string region, int timeoutMs) =>
+    private static IProducer<Null, string> Producer(TestFederation regions, string region, int timeoutMs) =>
         new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = regions.Gateway(region), Acks = Acks.All, MessageTimeoutMs = timeoutMs })
             .SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
 
-    private static async Task<JsonElement> MoveAsync(RegionProcesses regions, params string[] arguments) =>
+    private static async Task<JsonElement> MoveAsync(TestFederation regions, params string[] arguments) =>
         JsonDocument.Parse(await regions.FedAsync("us", [.. arguments, "-o", "json"])).RootElement.GetProperty("moves")[0];
 
     /// <summary>Writes numbered records, and collects the acknowledged ones.</summary>

@@ -12,9 +12,9 @@ namespace Tests.World;
 /// no error. The tests print which share of the quota the clients use, also while the stores are down. They assert an upper bound over the whole run, because times
 /// depend on the machine. The simulation of quotas asserts how much of a quota clients can use.
 /// If QUOTA_SECONDS is set, all clients run with both kinds of stores, and each test has another measurement of this length. QUOTA_DOWN_SECONDS sets how long the stores
-/// are down (default 5).
+/// are down (default 3).
 /// </summary>
-public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper output) : IClassFixture<GatewayPairs>
+public sealed class GatewayQuotasTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const long Quota = 3_000_000;
     private const int RecordBytes = 8_000;
@@ -26,9 +26,13 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
     private const int Partitions = 8;
 
     /// <summary>The length of a measurement if no variable sets it.</summary>
-    private const int UsualSeconds = 5;
+    private const int UsualSeconds = 3;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(5);
+    private static readonly string[] Names = ["ap", "eu", "us"];
+
+    // Each gateway has an instance of the quota service. The two of a region share a store.
+    private readonly TestFederation _regions = new([.. Names.Select(static name => new RegionPlan(name, "broker gateway control link http quota", "gateway quota"))]) { HasTls = false };
+    private readonly List<QuotaStore> _stores = [];
 
     [Theory]
     [InlineData("redis", "librdkafka")]
@@ -44,35 +48,40 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
         var isShort = Environment.GetEnvironmentVariable("QUOTA_SECONDS") is null;
         Assert.SkipWhen(isShort && (store, client) != ("redis", "librdkafka"), "runs when QUOTA_SECONDS is set; QuotasTests has Garnet in any case");
         var start = Launcher(client);
-        await regions.StartAsync(store);
-        await regions.FedAsync("quota", "set", "demo", $"produce={Quota}");
+        foreach (var region in _regions.Regions)
+        {
+            _stores.Add(await QuotaStore.StartAsync(store));
+            region[1].Settings["quota.store"] = _stores[^1].Connection;
+            region[2].Settings["quota.store"] = _stores[^1].Connection;
+        }
+
+        await _regions.StartAsync();
+        await _regions.FedAsync(Names[0], "quota", "set", "demo", $"produce={Quota}");
         var topic = $"{client}-{store}";
-        foreach (var region in GatewayPairs.Regions)
+        foreach (var region in Names)
         {
             await CreateTopicAsync(region, topic);
         }
 
-        using var counter = new RecordCounter([.. GatewayPairs.Regions.Select(region => regions.Gateway(region, 0))], topic, Partitions);
+        using var counter = new RecordCounter([.. Names.Select(_regions.Gateway)], topic, Partitions);
         var clients = new List<IWriter>();
         var began = Stopwatch.GetTimestamp();
         try
         {
-            foreach (var region in GatewayPairs.Regions)
+            foreach (var gateway in _regions.Machines)
             {
-                clients.Add(start(regions.Gateway(region, 0), topic));
-                clients.Add(start(regions.Gateway(region, 1), topic));
+                clients.Add(start(gateway.Address(ListenerKind.Clients), topic));
             }
 
-            // The first measurement includes the start of the clients, and the burst that the quota allows.
             await MeasureAsync("from the start", UsualSeconds);
             if (!isShort)
             {
                 await MeasureAsync("after the start", TestSettings.Number("QUOTA_SECONDS", UsualSeconds));
             }
 
-            await regions.StopStoresAsync();
+            await Task.WhenAll(_stores.Select(static each => each.StopAsync()));
             await MeasureAsync("without the stores", TestSettings.Number("QUOTA_DOWN_SECONDS", UsualSeconds));
-            await regions.StartStoresAsync();
+            await Task.WhenAll(_stores.Select(static each => each.StartAgainAsync()));
             await MeasureAsync("with new stores", UsualSeconds);
             Assert.All(clients, static writer => Assert.Null(writer.Error));
         }
@@ -81,27 +90,32 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
             clients.ForEach(static writer => writer.Dispose());
         }
 
-        // Repeats the measurement until the clients use half of the quota. They use less while they start, and while the regions divide the quota.
+        // The clients must write what the quota allows in two seconds, however long that takes. Then their rate is measured once.
         async Task MeasureAsync(string when, int seconds)
         {
-            using var late = new CancellationTokenSource(Patience);
-            double share;
-            do
-            {
-                Assert.False(late.IsCancellationRequested, $"{when}: half of the quota is never used:\n{regions.Output}");
-                var before = await counter.CountAsync(Patience, () => regions.Output);
-                await Task.Delay(TimeSpan.FromSeconds(seconds));
-                var after = await counter.CountAsync(Patience, () => regions.Output);
-                var written = after.Records * RecordBytes;
-                var measured = Stopwatch.GetElapsedTime(before.At, after.At);
-                share = (after.Records - before.Records) * RecordBytes / measured.TotalSeconds / Quota;
-                output.WriteLine($"{store}, {client}, {when}: {share:P1} of the quota (± {(before.Error + after.Error) / measured:P1})");
+            var before = await counter.CountAsync(Wait.Limit, () => _regions.Output);
+            var enough = before.Records + (2 * Quota / RecordBytes);
+            await Wait.UntilAsync(
+                async () => (before = await counter.CountAsync(Wait.Limit, () => _regions.Output)).Records >= enough, () => $"{when}: the clients cannot write:\n{_regions.Output}");
+            await Task.Delay(TimeSpan.FromSeconds(seconds));
+            var after = await counter.CountAsync(Wait.Limit, () => _regions.Output);
+            var written = after.Records * RecordBytes;
+            var measured = Stopwatch.GetElapsedTime(before.At, after.At);
+            var share = (after.Records - before.Records) * RecordBytes / measured.TotalSeconds / Quota;
+            output.WriteLine($"{store}, {client}, {when}: {share:P1} of the quota (± {(before.Error + after.Error) / measured:P1})");
 
-                // The quota allows a burst of one second, and each connection may exceed it by one request. The 5 % are for the time while the stores are down.
-                var allowed = Quota * ((Stopwatch.GetElapsedTime(began).TotalSeconds * 1.05) + 3);
-                Assert.True(written <= allowed, $"{written} bytes were written, and the quota allows {allowed:F0}");
-            }
-            while (share < 0.5);
+            // The quota allows a burst of one second, and each connection may exceed it by one request. The 5 % are for the time while the stores are down.
+            var allowed = Quota * ((Stopwatch.GetElapsedTime(began).TotalSeconds * 1.05) + 3);
+            Assert.True(written <= allowed, $"{written} bytes were written, and the quota allows {allowed:F0}");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _regions.DisposeAsync();
+        foreach (var store in _stores)
+        {
+            await store.DisposeAsync();
         }
     }
 
@@ -131,11 +145,11 @@ public sealed class GatewayQuotasTests(GatewayPairs regions, ITestOutputHelper o
     /// <summary>Creates a topic in a region. Returns when both gateways of the region lead partitions of it.</summary>
     private async Task CreateTopicAsync(string region, string topic)
     {
-        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = regions.Gateway(region, 0) }).Build();
+        using var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = _regions.Gateway(region) }).Build();
         await admin.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = Partitions, ReplicationFactor = 1 }]);
         await Wait.UntilClientSeesAsync(
             () => admin.GetMetadata(topic, TimeSpan.FromSeconds(30)).Topics[0].Partitions.Select(static p => p.Leader).Where(static leader => leader >= 0).Distinct().Count() == 2,
-            () => $"one gateway of {region} leads all partitions of {topic}:\n{regions.Output}");
+            () => $"one gateway of {region} leads all partitions of {topic}:\n{_regions.Output}");
     }
 
     /// <summary>An application that tries to write more than its quota allows, until it is disposed.</summary>

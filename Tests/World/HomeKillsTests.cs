@@ -11,7 +11,6 @@ namespace Tests.World;
 /// records, because one of the two was cut off before. After `fed failover`, the next home accepts writes, and the producers continue although their last records are
 /// missing. The killed region returns, becomes a mirror, and is the home again later. MOVES sets how often a home is killed (default 2).
 /// </summary>
-[Collection(nameof(RegionContainers))]
 public sealed class HomeKillsTests(ThreeRegions world, ITestOutputHelper output) : IClassFixture<ThreeRegions>
 {
     private const int Partitions = 3;

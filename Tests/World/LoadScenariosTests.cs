@@ -4,10 +4,10 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Runs scenarios of `fed load` for a few seconds each. All requests must succeed. The times depend on the machine, so the promises about them may be broken here
-/// (exit code 1).
+/// Runs scenarios of `fed load` for a few seconds each. All requests must succeed. The times depend on the machine, so they do not count here.
 /// </summary>
-public sealed class LoadScenariosTests(TwoRegions world) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class LoadScenariosTests(TwoRegions world)
 {
     [Theory]
     [InlineData("produce", "produce")]
@@ -15,8 +15,8 @@ public sealed class LoadScenariosTests(TwoRegions world) : IClassFixture<TwoRegi
     public async Task A_scenario_measures_its_steps_without_a_failure(string scenario, string steps)
     {
         var report = Path.Combine(world.Federation.DataFolder, $"{scenario}.html");
-        var (code, output, errors) = await LoadAsync(scenario, "--rate", "50", "--seconds", "3", "--warmup", "1", "--partitions", "2", "--report", report);
-        Assert.True(code is 0 or 1, errors);
+        var (code, output, errors) = await LoadAsync(scenario, "--rate", "50", "--seconds", "3", "--warmup", "1", "--partitions", "2", "--ignore-timing", "--report", report);
+        Assert.True(code == 0, output + errors);
         foreach (var step in steps.Split(','))
         {
             var columns = output.Split('\n').Single(line => line.StartsWith(step + " ", StringComparison.Ordinal)).Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -36,8 +36,8 @@ public sealed class LoadScenariosTests(TwoRegions world) : IClassFixture<TwoRegi
         // Run it twice: the second run uses the tenants of the first one again.
         for (var run = 0; run < 2; run++)
         {
-            var (code, output, errors) = await LoadAsync(scenario, "--rate", "20", "--seconds", "3", "--warmup", "3", "--partitions", "2");
-            Assert.True(code is 0 or 1, errors);
+            var (code, output, errors) = await LoadAsync(scenario, "--rate", "20", "--seconds", "3", "--warmup", "3", "--partitions", "2", "--ignore-timing");
+            Assert.True(code == 0, output + errors);
             Assert.Contains(finding, output, StringComparison.Ordinal);
             Assert.DoesNotContain(" × ", output, StringComparison.Ordinal);
         }

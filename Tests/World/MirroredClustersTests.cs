@@ -22,16 +22,7 @@ public sealed class MirroredClustersTests
         await using var mirror = Cluster("us", slot: 2);
         BrokerTrio[] clusters = [home, mirror];
         await Task.WhenAll(clusters.Select(static cluster => cluster.StartAsync()));
-        await using var regions = new RegionProcesses(Both);
-        foreach (var (region, cluster) in Both.Zip(clusters))
-        {
-            regions.Settings[region] = $"""
-                roles: [gateway, control, link, http]
-                cluster:
-                  bootstrap: ["{cluster.Bootstrap.Replace(",", "\", \"", StringComparison.Ordinal)}"]
-                """;
-        }
-
+        await using var regions = new TestFederation(RegionPlan.On("eu", home.Bootstrap), RegionPlan.On("us", mirror.Bootstrap)) { HasTls = false };
         string Output() => $"{regions.Output}\n-- cluster eu\n{home.Output}\n-- cluster us\n{mirror.Output}";
         await regions.StartAsync();
         await regions.FedAsync("eu", "topic", "create", Topic, "--partitions", $"{RegionsLoad.Partitions}", "--home", "eu", "--mirror", "us");

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Tests.World.Harness;
@@ -29,7 +30,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         var bad = await NewTenantAsync("bad");
 
         // With this rule, gateways decompress the tenant's batches.
-        await region.FedAsync("policy", "set", "bad", "max-record=2MB");
+        await region.Federation.FedAsync("eu", "policy", "set", "bad", "max-record=2MB");
         await using var client = new LatencyClient(good, "t");
 
         // Processes that have just started compile code and create the topic for offsets when they first need them. In production, they did that long before.
@@ -57,13 +58,13 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
 
         output.WriteLine($"records of the other tenant, in ms: {alone} before; {beside} during the overload");
         output.WriteLine($"during the overload, p50 is {beside.P50 / alone.P50:F1} times, p99 {beside.P99 / alone.P99:F1} times, and the longest {beside.Longest / alone.Longest:F1} times as long");
-        Assert.True(region.AreRunning, region.Output);
+        Assert.True(region.Gateways.All(static gateway => gateway.IsRunning), region.Output);
 
         // Afterwards, the misbehaving tenant is served again.
         using var again = new ProducerBuilder<Null, string>(bad).Build();
         await again.ProduceAsync("t", new() { Value = "x" }).WaitAsync(Limit);
 
-        var memory = region.ProcessIds.Select(PeakMemory).ToList();
+        var memory = region.Gateways.Select(static gateway => PeakMemory(gateway.ProcessId)).ToList();
         output.WriteLine($"most resident memory of each gateway, in MB: {string.Join(", ", memory.Select(static bytes => bytes / (1024 * 1024)))}");
         Assert.All(memory, static bytes => Assert.InRange(bytes, 1, MaxMemoryBytes));
     }
@@ -78,26 +79,42 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
     /// <summary>Creates a tenant with the topic "t". Returns the configuration of its clients.</summary>
     private async Task<ClientConfig> NewTenantAsync(string name)
     {
-        await region.FedAsync("tenant", "create", name);
-        using var credential = JsonDocument.Parse(await region.FedAsync("credential", "create", "app", "--tenant", name, "-o", "json"));
+        await region.Federation.FedAsync("eu", "tenant", "create", name);
+        using var credential = JsonDocument.Parse(await region.Federation.FedAsync("eu", "credential", "create", "app", "--tenant", name, "-o", "json"));
         var config = new ClientConfig
         {
-            BootstrapServers = region.SignInBootstrap,
+            BootstrapServers = region.Region.TenantBootstrap,
             SecurityProtocol = SecurityProtocol.SaslPlaintext,
             SaslMechanism = SaslMechanism.Plain,
             SaslUsername = $"{name}.app",
             SaslPassword = credential.RootElement.GetProperty("password").GetString(),
         };
         using var admin = new AdminClientBuilder(config).Build();
-        await admin.CreateTopicsAsync([new TopicSpecification { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }]);
+        await admin.CreateTopicsAsync([new TopicSpecification { Name = "t", NumPartitions = 1 }]);
         return config;
     }
 
     /// <summary>Gateways with the heap that the runtime takes in a container with 512 MB, which is three quarters of that. The number is hexadecimal.</summary>
     public sealed class SmallGateways : TwoGateways
     {
-        protected override bool HasTls => true;
+        public SmallGateways()
+        {
+            foreach (var gateway in Gateways)
+            {
+                var (certificate, key) = TenantGateway.Issue(Path.GetDirectoryName(gateway.ConfigFile)!, "gateway", "localhost");
+                gateway.Variables["DOTNET_GCHeapHardLimit"] = "18000000";
+                gateway.Settings["gateway.listeners.encrypted"] = new JsonObject
+                {
+                    ["bind"] = $"127.0.0.1:{(gateway == Gateways[0] ? TlsPort : Ports.Free())}",
+                    ["security"] = "sasl",
+                    ["certificate"] = certificate,
+                    ["key"] = key,
+                    ["authority"] = certificate,
+                };
+            }
+        }
 
-        protected override IReadOnlyDictionary<string, string> Variables { get; } = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = "18000000" };
+        /// <summary>The port of the first gateway for clients with TLS.</summary>
+        public int TlsPort { get; } = Ports.Free();
     }
 }

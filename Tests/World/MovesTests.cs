@@ -11,7 +11,6 @@ namespace Tests.World;
 /// The home of a topic moves back and forth between two of three regions while applications write and read. They must not notice: there is no error, and no record is lost,
 /// duplicated or reordered. MOVES sets how often the home moves in each direction (default 1). The other file has the tests with consumer groups that move.
 /// </summary>
-[Collection(nameof(RegionContainers))]
 public sealed partial class MovesTests(ThreeRegions world) : IClassFixture<ThreeRegions>
 {
     private const int Partitions = 3;

@@ -46,7 +46,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
     public async Task Another_tenant_changes_nothing_and_is_never_seen()
     {
         var traces = TestSettings.Number("TRACES", 60);
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1", CultureInfo.InvariantCulture);
+        var seed = (ulong)RandomSeed.Choose(usual: 1, $"TRACES={traces}");
         await using var alone = new FederationProcess(["eu"], Settings);
         await using var shared = new FederationProcess(["eu"], Settings);
         await alone.StartAsync();

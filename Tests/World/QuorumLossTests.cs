@@ -7,7 +7,6 @@ namespace Tests.World;
 /// <summary>
 /// Two of three regions are killed, so that the control nodes have no majority, while Confluent.Kafka, Java and kafkajs write to topics of the third region.
 /// </summary>
-[Collection(nameof(RegionContainers))]
 public sealed class QuorumLossTests(ThreeRegions world) : IClassFixture<ThreeRegions>
 {
     private const int Partitions = 3;

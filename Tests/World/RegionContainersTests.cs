@@ -8,11 +8,11 @@ namespace Tests.World;
 
 /// <summary>
 /// Three regions as containers. One is cut off, and each is killed and restarted, while applications write to all of them and read from all of them.
-/// CUT_SECONDS sets how long the region is cut off (default 60), and RESTARTS how often each region is killed and stopped (default 1). In another test, a home is cut
-/// off, and other regions take over its topics.
+/// CUT_SECONDS sets how long the region is cut off at least (default 0: until all regions have noticed it), and RESTARTS how often each region is
+/// killed and stopped (default 1). In another test, a home is cut off, and other regions take over its topics. Only one class may use containers at a time: podman has one
+/// name server for all networks, and it can stop answering for a minute when a container leaves a network.
 /// </summary>
-[Collection(nameof(RegionContainers))]
-public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper output)
+public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper output) : IClassFixture<RegionImage>
 {
     private static readonly IReadOnlyList<string> All = RegionTrio.Names;
 
@@ -36,7 +36,7 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
 
         // A region that is cut off from the two others has no control quorum. It still serves its topics and mirrors, also after a restart.
         const string alone = "ap-south";
-        var seconds = TestSettings.Number("CUT_SECONDS", 60);
+        var seconds = TestSettings.Number("CUT_SECONDS", 0);
         var since = Stopwatch.GetTimestamp();
         await regions.CutOffAsync(alone);
         await regions.WithoutControlAsync(alone);

@@ -12,7 +12,8 @@ namespace Tests.World;
 /// Unmodified schema registry clients: each uses the whole of its API against the region that writes and against one that forwards, and what
 /// one client serializes through a region, every client deserializes through another.
 /// </summary>
-public sealed class RegistryClientsTests(TwoRegions world) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class RegistryClientsTests(TwoRegions world)
 {
     private const int Flights = 60;
 

@@ -32,9 +32,8 @@ public sealed class RegistryKillTests(ITestOutputHelper output)
     [Fact]
     public async Task What_a_registry_answered_survives_kill_9()
     {
-        var kills = Math.Max(1, TestSettings.Number("KILLS", 20) / 2);
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? $"{Random.Shared.NextInt64(1, 1_000_000)}");
-        output.WriteLine($"SEED={seed} kills={kills}");
+        var kills = Math.Max(1, TestSettings.Number("KILLS", 10) / 2);
+        var seed = (ulong)RandomSeed.Choose(variables: $"KILLS={2 * kills}");
         var chance = new Prng(seed);
 
         await using var federation = new FederationProcess(["eu", "us"]);

@@ -4,7 +4,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>The samples do what they say, as a newcomer runs them: from their files, against two regions.</summary>
-public sealed class SamplesTests(TwoRegions world) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class SamplesTests(TwoRegions world)
 {
     [Theory]
     [InlineData("avro", "read: BA117 from LHR to JFK")]
@@ -17,8 +18,6 @@ public sealed class SamplesTests(TwoRegions world) : IClassFixture<TwoRegions>
         await FileApp.BuildAsync(path);
         var federation = world.Federation;
         await federation.FedAsync("topic", "create", $"sample-{name}", "--home", "eu", "--mirror", "us");
-
-        // On a busy machine, the record may arrive in us before its schema. Then the sample fails, and works when it is run again.
         var (code, output, errors) = await FileApp.RunAsync(path, federation.Gateway("eu"), federation.Registry("eu"), federation.Gateway("us"), federation.Registry("us"));
         Assert.True(code == 0, $"{path} ended with {code}:\n{errors}\n{output}");
         Assert.Contains($"written: sample-{name} [[0]] @", output, StringComparison.Ordinal);

@@ -9,7 +9,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>Tenants sign in with real clients. Each tenant sees a cluster of its own, and uses one credential in all regions.</summary>
-public sealed class SignInTests(TwoRegions world, ITestOutputHelper output) : IClassFixture<TwoRegions>
+[Collection(nameof(TwoRegions))]
+public sealed class SignInTests(TwoRegions world, ITestOutputHelper output)
 {
     private readonly FederationProcess _federation = world.Federation;
 

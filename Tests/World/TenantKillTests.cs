@@ -29,9 +29,7 @@ public sealed class TenantKillTests(ITestOutputHelper output)
     public async Task A_tenant_whose_set_up_was_killed_gets_everything_once()
     {
         var kills = TestSettings.Number("TENANT_KILLS", 2);
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? $"{Random.Shared.NextInt64(1, 1_000_000)}");
-        output.WriteLine($"SEED={seed} TENANT_KILLS={kills}");
-        var chance = new Prng(seed);
+        var chance = new Prng((ulong)RandomSeed.Choose(variables: $"TENANT_KILLS={kills}"));
 
         await using var federation = new FederationProcess(["eu", "us"]);
         await federation.StartAsync();
@@ -143,5 +141,5 @@ public sealed class TenantKillTests(ITestOutputHelper output)
     }
 
     private static Task<Run.Ended> FedAsync(FederationProcess federation, string[] arguments) => Run.AsyncToEnd(
-        "dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll"), .. arguments, "--url", federation.Url("eu")], Run.Limit);
+        "dotnet", [Run.Fed, .. arguments, "--url", federation.Url("eu")], Run.Limit);
 }

@@ -9,7 +9,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>Real clients over TLS, with the configurations that `fed client-config` prints: SASL_SSL at a gateway in front of a region's broker.</summary>
-public sealed class TlsClientsTests(TwoRegions world) : IClassFixture<TwoRegions>, IAsyncLifetime
+[Collection(nameof(TwoRegions))]
+public sealed class TlsClientsTests(TwoRegions world) : IAsyncLifetime
 {
     private TenantGateway _gateway = null!;
 

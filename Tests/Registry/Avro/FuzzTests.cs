@@ -37,7 +37,7 @@ public class FuzzTests
     public void Damaged_schemas()
     {
         var seconds = double.TryParse(Environment.GetEnvironmentVariable("FUZZ_SECONDS"), out var given) ? given : DefaultSeconds;
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("SEED"), out var chosen) ? chosen : Random.Shared.Next(1_000_000_000);
+        var seed = RandomSeed.Choose();
         var clock = Stopwatch.StartNew();
         var (runs, taken) = (0, 0);
         do

@@ -27,8 +27,7 @@ public class JsonSchemaFuzz
     public void Broken_schemas_have_an_answer()
     {
         var seconds = double.TryParse(Environment.GetEnvironmentVariable("FUZZ_SECONDS"), CultureInfo.InvariantCulture, out var given) ? given : DefaultSeconds;
-        var seed = int.TryParse(Environment.GetEnvironmentVariable("SEED"), CultureInfo.InvariantCulture, out var chosen) ? chosen : Random.Shared.Next();
-        TestContext.Current.TestOutputHelper?.WriteLine($"SEED={seed}");
+        var seed = RandomSeed.Choose();
         var clock = Stopwatch.StartNew();
         IParsedSchema? last = null;
         var (runs, accepted) = (0, 0);

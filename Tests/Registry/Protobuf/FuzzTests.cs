@@ -123,7 +123,7 @@ public class FuzzTests
     private static void Run(Func<Random, string, string> damage)
     {
         var seconds = double.Parse(Environment.GetEnvironmentVariable("FUZZ_SECONDS") ?? "3", CultureInfo.InvariantCulture);
-        var seed = int.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1", CultureInfo.InvariantCulture);
+        var seed = RandomSeed.Choose(usual: 1);
         var end = DateTime.UtcNow.AddSeconds(seconds);
         var (read, refused) = (0, 0);
         var first = int.Parse(Environment.GetEnvironmentVariable("FUZZ_RUN") ?? "0", CultureInfo.InvariantCulture);

@@ -13,7 +13,7 @@ public class WireTests
     public void Verdicts_are_those_of_the_bytes()
     {
         var pairs = Draws.Count(4000);
-        var seed = int.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1", CultureInfo.InvariantCulture);
+        var seed = RandomSeed.Choose(usual: 1);
         var (compatible, incompatible) = (0, 0);
         for (var i = 0; i < pairs; i++)
         {

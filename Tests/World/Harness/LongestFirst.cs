@@ -11,7 +11,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
-        nameof(RegionContainers), nameof(ApacheKafka), $".{nameof(DifferTests)} ", $".{nameof(BrokerFaultsTests)} ", $".{nameof(ClientsTests)} ", $".{nameof(ClientTableTests)} ",
+        $".{nameof(RegionContainersTests)} ", nameof(TwoRegions), nameof(ApacheKafka), $".{nameof(DifferTests)} ", $".{nameof(BrokerFaultsTests)} ", $".{nameof(ClientTableTests)} ",
     ];
 
     IReadOnlyCollection<TTestCollection> ITestCollectionOrderer.OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections) =>

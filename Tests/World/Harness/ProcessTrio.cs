@@ -1,19 +1,19 @@
 namespace Tests.World.Harness;
 
 /// <summary>
-/// The three regions as processes, for machines that cannot run containers. Only the links can be cut: the control nodes always reach each other.
+/// The three regions as processes, which start faster than containers. Only the links can be cut: the control nodes always reach each other.
 /// </summary>
 internal sealed class ProcessTrio : RegionTrio
 {
-    private readonly RegionProcesses _regions = new([.. Names]);
+    private readonly TestFederation _regions = TestFederation.OfSingleMachines([.. Names]);
     private readonly HashSet<string> _running = [.. Names];
     private readonly HashSet<string> _cutOff = [];
 
     private ProcessTrio()
     {
-        foreach (var region in Names)
+        foreach (var machine in _regions.Machines)
         {
-            _regions.Networks[region] = new LinkNetwork();
+            machine.Network = new LinkNetwork();
         }
     }
 
@@ -40,11 +40,11 @@ internal sealed class ProcessTrio : RegionTrio
 
     public override async Task KillAsync(string region)
     {
-        await _regions.KillAsync(region);
+        await _regions[region].KillAsync();
         _running.Remove(region);
 
         // What the region had sent while it was cut off must not arrive later.
-        _regions.Networks[region].Reset();
+        _regions[region][1].Network!.Reset();
         SetNetworks();
     }
 
@@ -52,7 +52,7 @@ internal sealed class ProcessTrio : RegionTrio
     {
         _running.Add(region);
         SetNetworks();
-        await _regions.StartAsync(region);
+        await _regions[region].StartAsync();
     }
 
     public override Task CutOffAsync(string region)
@@ -71,14 +71,7 @@ internal sealed class ProcessTrio : RegionTrio
 
     public override string Logs() => _regions.Output;
 
-    public override async ValueTask DisposeAsync()
-    {
-        await _regions.DisposeAsync();
-        foreach (var network in _regions.Networks.Values)
-        {
-            await network.DisposeAsync();
-        }
-    }
+    public override ValueTask DisposeAsync() => _regions.DisposeAsync();
 
     /// <summary>
     /// A link's network does not know which region a connection comes from. So while a running region is cut off, no region receives anything from another one.
@@ -86,7 +79,7 @@ internal sealed class ProcessTrio : RegionTrio
     private void SetNetworks()
     {
         var isCut = _cutOff.Overlaps(_running);
-        foreach (var network in _regions.Networks.Values)
+        foreach (var network in _regions.Machines.Select(static machine => machine.Network!))
         {
             if (isCut)
             {

@@ -3,13 +3,6 @@ using Xunit;
 namespace Tests.World.Harness;
 
 /// <summary>
-/// The test classes whose regions run in containers. They share the image, and run one after the other: podman has one name server for all networks, and it can stop
-/// answering for a minute when a container leaves a network.
-/// </summary>
-[CollectionDefinition(nameof(RegionContainers))]
-public sealed class RegionContainersUsers : ICollectionFixture<RegionImage>;
-
-/// <summary>
 /// The image of <see cref="RegionContainers"/>. It is built from the last stage of the project's Dockerfile and the program that was built with the tests, because the
 /// first stage takes minutes. FEDERATION_IMAGE names an existing image to use instead. Dispose removes the image.
 /// </summary>

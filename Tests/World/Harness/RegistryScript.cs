@@ -1,5 +1,3 @@
-using Xunit;
-
 namespace Tests.World.Harness;
 
 /// <summary>
@@ -8,11 +6,6 @@ namespace Tests.World.Harness;
 /// </summary>
 internal sealed class RegistryScript(string program, string script)
 {
-    private const int MaxAttempts = 5;
-
-    /// <summary>Errors 50002 and 50003: a region has forwarded a write, and it was not done, or did not arrive in the region, within some seconds.</summary>
-    private static readonly string[] Late = ["Register operation timed out", "Error while forwarding register schema request"];
-
     /// <summary>@confluentinc/schemaregistry.</summary>
     public static RegistryScript Confluent() => Node("@confluentinc/schemaregistry", "confluent.mjs");
 
@@ -31,23 +24,8 @@ internal sealed class RegistryScript(string program, string script)
         _ => throw new ArgumentException(name),
     };
 
-    /// <summary>
-    /// Registers, looks up, evolves, configures and deletes under subjects that begin with the name; the script asserts every answer. After an error that only says that
-    /// the registry was late, it begins again with other subjects.
-    /// </summary>
-    public async Task ApiAsync(string registry, string name)
-    {
-        for (var attempt = 1; ; attempt++)
-        {
-            var ended = await Run.AsyncToEnd(program, [Script, "api", registry, attempt == 1 ? name : $"{name}-{attempt}"], Run.Limit);
-            if (ended.ExitCode == 0)
-            {
-                return;
-            }
-
-            Assert.True(attempt < MaxAttempts && Array.Exists(Late, text => ended.Errors.Contains(text, StringComparison.Ordinal)), $"{script}: {ended}");
-        }
-    }
+    /// <summary>Registers, looks up, evolves, configures and deletes under subjects that begin with the name; the script asserts every answer.</summary>
+    public Task ApiAsync(string registry, string name) => Run.AsyncOk(program, [Script, "api", registry, name]);
 
     /// <summary>Writes the flights of a JSON file to the topics NAME-FORMAT.</summary>
     public Task WriteAsync(string bootstrap, string registry, string name, string file) =>

@@ -1,35 +1,26 @@
 using Xunit;
-using Xunit.Sdk;
 
 namespace Tests.World.Harness;
 
-/// <summary>
-/// Three regions that the tests of a class share: containers, or processes if this machine cannot run containers. With REQUIRE_REAL=1, they are processes only if
-/// NO_CONTAINERS=1 is set too.
-/// </summary>
-public sealed class ThreeRegions(RegionImage image) : IAsyncLifetime
+/// <summary>Three regions that the tests of a class share: processes, or with CONTAINERS=1 the containers of compose.regions.yml. Then run one class at a time.</summary>
+public sealed class ThreeRegions : IAsyncLifetime
 {
+    private readonly RegionImage _image = new();
     private RegionTrio? _regions;
 
-    public async ValueTask InitializeAsync()
-    {
-        try
-        {
-            _regions = await RegionContainers.StartAsync(image);
-        }
-        catch (SkipException)
-        {
-            _regions = await ProcessTrio.StartAsync();
-        }
-    }
+    /// <summary>The regions, for one test.</summary>
+    internal RegionTrio ForTest() => _regions!;
 
-    public ValueTask DisposeAsync() => _regions?.DisposeAsync() ?? ValueTask.CompletedTask;
+    public async ValueTask InitializeAsync() =>
+        _regions = TestSettings.Number("CONTAINERS", 0) == 1 ? await RegionContainers.StartAsync(_image) : await ProcessTrio.StartAsync();
 
-    /// <summary>The regions, for one test. Its output says whether they are containers or processes.</summary>
-    internal RegionTrio ForTest()
+    public async ValueTask DisposeAsync()
     {
-        TestContext.Current.TestOutputHelper?.WriteLine(
-            _regions is RegionContainers ? "the regions run in containers" : "the regions run as processes, because containers cannot run on this machine");
-        return _regions!;
+        if (_regions is not null)
+        {
+            await _regions.DisposeAsync();
+        }
+
+        await _image.DisposeAsync();
     }
 }

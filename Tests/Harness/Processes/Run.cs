@@ -3,7 +3,7 @@ using System.Text.Json;
 using Protocol.Contracts.Control;
 using Xunit;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>Runs programs to their end.</summary>
 internal static class Run
@@ -13,6 +13,9 @@ internal static class Run
 
     /// <summary>The usual limit. It only ends a program that hangs.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
+
+    /// <summary>The command line tool, as the argument of `dotnet`.</summary>
+    public static readonly string Fed = Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll");
 
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(60) };
 
@@ -42,7 +45,7 @@ internal static class Run
         await Wait.UntilAsync(
             async () =>
             {
-                string[] all = [Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll"), .. arguments, "--url", url];
+                string[] all = [Fed, .. arguments, "--url", url];
                 ended = await AsyncToEnd("dotnet", all, Limit, input: null, environment);
                 return ended.ExitCode != NotYetInAllRegions || !canBeRepeated;
             },

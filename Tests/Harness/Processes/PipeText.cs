@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>Collects what a program writes to a pipe.</summary>
 internal sealed class PipeText

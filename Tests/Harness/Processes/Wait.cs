@@ -1,20 +1,24 @@
+using System.Diagnostics;
 using Confluent.Kafka;
 using Xunit;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
-/// <summary>Waits for a state of another process. No event reports it, so the test asks every 20 ms.</summary>
+/// <summary>Waits for a state of another process. No event reports it, so the test asks: at first every 20 ms, and less often the longer it has waited.</summary>
 internal static class Wait
 {
     /// <summary>The usual deadline. It only ends a test that hangs, so it is much longer than a slow and busy machine needs.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
     public static Task UntilAsync(Func<Task<bool>> condition, Func<string> otherwise) => UntilAsync(condition, Limit, otherwise);
 
     public static async Task UntilAsync(Func<Task<bool>> condition, TimeSpan deadline, Func<string> otherwise)
     {
         using var late = new CancellationTokenSource(deadline);
-        using var poll = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        var began = Stopwatch.GetTimestamp();
         while (true)
         {
             // If this process was paused, the condition may hold now although the deadline is over. So ask once more after it.
@@ -29,7 +33,9 @@ internal static class Wait
                 Assert.Fail(otherwise());
             }
 
-            await poll.WaitForNextTickAsync();
+            // Some conditions start a program. Without a pause after each question, they would take a processor from the servers that the test waits for.
+            var pause = Stopwatch.GetElapsedTime(began) / 20;
+            await Task.Delay(pause < ShortestPause ? ShortestPause : pause > LongestPause ? LongestPause : pause);
         }
     }
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Xunit;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>Signals to processes that a test started. By the system's call: a machine with the SDK alone may have no program that sends them.</summary>
 internal static partial class Signal

@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using Protocol.Transport;
 using Protocol.Wire.Codec;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>Single requests to one broker or gateway. Client libraries would ask another one if it does not answer.</summary>
 internal static class Ask

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>One of the product's programs, as a process that runs until it is ended. Dispose kills it.</summary>
 internal sealed class ServerProcess : IAsyncDisposable

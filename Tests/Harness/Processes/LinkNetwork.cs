@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>
 /// The network between other regions and a region's link. While it is cut, connections stay open and new ones succeed, but no data passes, as when a router fails.

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 
 namespace Tests.Simulation;
 
-/// <summary>The rules that the simulations check. <c>docs/reliability.md</c> lists them by name.</summary>
+/// <summary>The rules that the simulations check. <c>Tests/Simulation/README.md</c> lists them by name.</summary>
 internal static class Invariant
 {
     /// <summary>Throws <see cref="InvariantViolatedException"/> if the rule does not hold.</summary>

@@ -21,6 +21,8 @@ internal static class Examples
         "fed topic reassign flights --brokers 1,2,3 --replicas 3 --dry-run",
         "fed topic delete flights --yes",
         "fed mirror status --topic flights --partitions",
+        "fed mirror verify flights",
+        "fed mirror verify --max-mb 1000 --max-seconds 60",
         "fed group describe billing --tenant acme",
         "fed region drain eu",
         "fed region forget eu eu-gateway-1",

@@ -45,6 +45,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Adds mirrors to existing topics.</summary>
     public TopicMirrors Mirrors => field ??= new(this, ledger);
 
+    /// <summary>Compares mirrors with their homes.</summary>
+    public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
+
     /// <summary>Moves of topics' homes between regions.</summary>
     public HomeMoves Moves { get; } = new(ledger, new PeerMirrors(options.PeerOf), options.Clock);
 

@@ -44,6 +44,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, MoveJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
 
             // A misspelt field in a body must be an error. The JSON contexts have this setting too, but only these options take effect.
             json.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;

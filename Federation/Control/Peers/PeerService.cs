@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Control.Verification;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
@@ -113,6 +114,18 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
 
     public override async Task<FindingList> Examine(ReportRequest request, ServerCallContext context) =>
         FindingCodec.Write(await RegionOf(request.Region).ExamineAsync(context.CancellationToken).ConfigureAwait(false));
+
+    public override async Task<DigestLogReply> DigestLog(DigestLogRequest request, ServerCallContext context)
+    {
+        try
+        {
+            return DigestCodec.Write(await RegionOf(request.Region).DigestAsync(DigestCodec.Read(request), context.CancellationToken).ConfigureAwait(false));
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
 
     public override async Task<ClientsNoted> NoteFindings(FindingsNote request, ServerCallContext context)
     {

@@ -1,9 +1,11 @@
 using Federation.Control.Health;
 using Federation.Control.Regions;
+using Federation.Control.Verification;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Verification;
 using Google.Protobuf;
 using Grpc.Core;
 using Hosting;
@@ -94,6 +96,22 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             cancel.ThrowIfCancellationRequested();
             throw new IOException(channel.Explain(e), e);
+        }
+    }
+
+    public async Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        try
+        {
+            var message = DigestCodec.Write(request, region.Name);
+            return DigestCodec.Read(await channel.Client.DigestLogAsync(message, deadline: Deadline(ReadLimit), cancellationToken: cancel).ConfigureAwait(false));
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version, which computes no digests" : channel.Explain(e), e);
         }
     }
 

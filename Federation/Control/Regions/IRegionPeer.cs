@@ -3,6 +3,7 @@ using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Verification;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Contracts.Quotas;
@@ -58,6 +59,9 @@ public interface IRegionPeer
     /// region does not answer.
     /// </summary>
     Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel) => Task.FromResult<IReadOnlyList<Finding>>([]);
+
+    /// <summary>Reads a range of a federated topic on the region's cluster, and returns its digest. Throws <see cref="IOException"/> when that is not possible.</summary>
+    Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) => Task.FromException<LogDigest>(new IOException("it computes no digests"));
 
     /// <summary>Tells the region the findings of another of its processes. Throws <see cref="IOException"/> when the region does not answer.</summary>
     /// <param name="node">The name of the process in the ledger.</param>

@@ -10,6 +10,7 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Federation.Core.Routing;
+using Federation.Core.Verification;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -88,6 +89,11 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         .. await _cluster.Inspector.ExamineAsync(cancel).ConfigureAwait(false),
         .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
     ]);
+
+    public Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) =>
+        request.IsValid && _ledger.Image.Topics.GetValueOrDefault(request.Topic)?.IsIn(Region) == true
+            ? _cluster.Digester.ReadAsync(request, cancel)
+            : Task.FromException<LogDigest>(new IOException($"it has no federated topic {request.Topic}, or the range is invalid"));
 
     public Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Federation.Control.Clusters;
+using Federation.Control.Verification;
 using Federation.Core.Homes;
 using Hosting;
 using Protocol.Transport;
@@ -36,6 +37,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
 
     /// <summary>Describes the same cluster.</summary>
     internal ClusterInspector Inspector { get; } = new(brokers, clock);
+
+    /// <summary>Computes digests of the same cluster's logs.</summary>
+    internal LogDigester Digester { get; } = new(brokers, clock);
 
     /// <summary>
     /// Creates a topic, or only checks whether the cluster would create it. Throws <see cref="IOException"/> when the cluster is out of reach.
@@ -152,6 +156,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     public async ValueTask DisposeAsync()
     {
         await _brokers.DisposeAsync().ConfigureAwait(false);
+        await Digester.DisposeAsync().ConfigureAwait(false);
         _one.Dispose();
     }
 

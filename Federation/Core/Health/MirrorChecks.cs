@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Verification;
 using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
@@ -21,11 +22,13 @@ public static class MirrorChecks
     /// <summary>The finding for the partitions of a mirror in which a comparison has found other records than the home has.</summary>
     /// <param name="partition">The first of these partitions.</param>
     /// <param name="difference">How this partition differs.</param>
-    public static Finding Differs(FederatedTopic topic, string region, int partitions, int partition, string difference) =>
+    public static Finding Differs(FederatedTopic topic, string region, int partitions, int partition, LogDifference difference) =>
         FindingKind.MirrorDiffers.About(
             FindingSubject.Topic(topic.ClusterName),
-            $"mirror of {topic.ClusterName}-{partition} from {topic.Home}{Others(partitions)}: {difference}",
-            Rebuild(topic.ClusterName, region, topic)) with { Partitions = partitions };
+            $"mirror of {topic.ClusterName}-{partition} from {topic.Home}{Others(partitions)}: {difference.Describe(topic.Home.Name, region)}",
+            difference.Kind is DifferenceKind.DamagedInHome
+                ? $"Keep the mirror: it has the intact records. Make it the home with `fed topic move {Arguments(topic)} --to {region}`, then run `fed mirror verify {Arguments(topic)}`."
+                : Rebuild(topic.ClusterName, region, topic)) with { Partitions = partitions };
 
     private static Finding LinkDown(List<PartitionMirrorStatus> mirrors)
     {

@@ -68,6 +68,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             {
                 host.Add(await LinkPart.StartAsync(context, link, cancel).ConfigureAwait(false));
                 host.Add(new HomesPart(context));
+                host.Add(new VerificationPart(context));
             }
 
             if (CertificatePart.FilesOf(options, context.Federation.Tls?.Files) is { Count: > 0 } certificates)

@@ -167,7 +167,7 @@ public class MirrorMachineTests
     {
         _mirror.Follow(copyEnd: 10).Push(5, 10, from: 9).Appended(10, ErrorCode.CorruptMessage).Beat(10);
         var status = _mirror.Status();
-        Assert.Equal(MirrorState.Failed, status.State);
+        Assert.Equal((MirrorState.Failed, MirrorFault.Diverged), (status.State, status.Fault));
         Assert.Contains("offset 9", status.Error, StringComparison.Ordinal);
         Assert.Equal(status.Error, _mirror.Machine.FailureOf("demo.orders"));
         Assert.False(_mirror.Machine.IsMirrored("demo.orders"));
@@ -233,7 +233,7 @@ public class MirrorMachineTests
     public void A_topic_of_the_same_name_is_never_overwritten()
     {
         _mirror.Declare().Step(new MirrorInput.StreamOpened(_mirror.Stream)).Describe().Opened(error: ErrorCode.TopicAlreadyExists);
-        Assert.Equal(MirrorState.Failed, _mirror.Status().State);
+        Assert.Equal((MirrorState.Failed, MirrorFault.NameTaken), (_mirror.Status().State, _mirror.Status().Fault));
         Assert.Contains("left unchanged", _mirror.Status().Error, StringComparison.Ordinal);
         Assert.DoesNotContain(_mirror.Effects, e => e is MirrorEffect.Append or MirrorEffect.SendResume);
     }

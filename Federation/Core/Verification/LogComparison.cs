@@ -1,0 +1,160 @@
+namespace Federation.Core.Verification;
+
+/// <summary>
+/// Compares one partition of a mirror with its home, and finds the first offset that differs. The host sends <see cref="Request"/> to one of the two regions and passes
+/// the answer to <see cref="Take"/>, until there is no request. The search goes from the start to the end, one range at a time, because logs that differ at one offset
+/// can be equal again after it. Only for a range whose digests differ do the regions list their batches.
+/// </summary>
+/// <param name="topic">The topic's name on the clusters.</param>
+/// <param name="from">The first offset to compare, if both logs still have it.</param>
+/// <param name="to">The comparison ends here, or where the mirror ended when it began.</param>
+/// <param name="rangeBytes">The size of a range.</param>
+public sealed class LogComparison(string topic, int partition, long from = 0, long to = long.MaxValue, int rangeBytes = DigestRequest.MaxBytesLimit)
+{
+    private Step _step;
+    private LogDigest? _home;
+    private LogDigest? _mirrorBounds;
+    private long _commonEnd;
+    private bool _listsBatches;
+
+    private enum Step
+    {
+        // The mirror is asked first. Its home only grows meanwhile, so a mirror that ends later has records that the home lacks.
+        MirrorBounds,
+        HomeBounds,
+        HomeRange,
+        MirrorRange,
+        Done,
+    }
+
+    /// <summary>What to ask next; null when the comparison has ended.</summary>
+    public DigestRequest? Request => _step switch
+    {
+        Step.Done => null,
+        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches),
+        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches),
+        _ => new(topic, partition, 0, 0, rangeBytes),
+    };
+
+    /// <summary>Whether <see cref="Request"/> is for the home, and not for the mirror.</summary>
+    public bool AsksHome => _step is Step.HomeBounds or Step.HomeRange;
+
+    /// <summary>Whether a host that stops now wastes nothing that was read. Another comparison can then continue from <see cref="Next"/> to <see cref="To"/>.</summary>
+    public bool MayPause { get; private set; } = true;
+
+    /// <summary>The first offset that is compared.</summary>
+    public long From { get; private set; } = from;
+
+    /// <summary>The logs are equal from <see cref="From"/> up to this offset.</summary>
+    public long Next { get; private set; } = from;
+
+    /// <summary>Where the comparison ends.</summary>
+    public long To { get; private set; } = to;
+
+    /// <summary>How many offsets the mirror had not copied yet. That is no difference.</summary>
+    public long Behind { get; private set; }
+
+    /// <summary>The number of batches that could not be compared, because compaction has removed or rewritten them in one of the logs.</summary>
+    public long Skipped { get; private set; }
+
+    /// <summary>How much both regions have read.</summary>
+    public long ReadBytes { get; private set; }
+
+    public LogDifference? Difference { get; private set; }
+
+    /// <summary>Why the comparison has ended without a result; null if it has not.</summary>
+    public string? Failure { get; private set; }
+
+    /// <summary>Whether the comparison has reached its end without finding a difference.</summary>
+    public bool IsEqual => _step == Step.Done && Difference is null && Failure is null;
+
+    /// <summary>Takes the answer to <see cref="Request"/>.</summary>
+    public void Take(LogDigest answer)
+    {
+        var request = Request ?? throw new InvalidOperationException("the comparison has ended");
+        ReadBytes += answer.ReadBytes;
+        MayPause = false;
+        if (_step == Step.MirrorBounds)
+        {
+            (_mirrorBounds, _step) = (answer, Step.HomeBounds);
+        }
+        else if (_step == Step.HomeBounds)
+        {
+            TakeBounds(answer, _mirrorBounds!);
+        }
+        else if (answer.Start > Next)
+        {
+            // Retention has deleted records since the comparison began.
+            Advance(answer.Start);
+        }
+        else if (answer.End < request.To || answer.Next <= request.From || answer.Next > request.To)
+        {
+            Fail($"the log of the {(AsksHome ? "home" : "mirror")} has changed during the comparison");
+        }
+        else if (_step == Step.HomeRange)
+        {
+            (_home, _step) = (answer, Step.MirrorRange);
+        }
+        else
+        {
+            TakeRange(_home!, answer);
+        }
+    }
+
+    /// <summary>Ends the comparison without a result, for example because a region does not answer.</summary>
+    public void Fail(string why) => (Failure, Difference, _step) = (why, null, Step.Done);
+
+    private void TakeBounds(LogDigest home, LogDigest mirror)
+    {
+        From = Math.Max(From, Math.Max(home.Start, mirror.Start));
+        To = Math.Max(From, Math.Min(To, mirror.End));
+        Behind = Math.Max(0, home.End - Math.Max(mirror.End, home.Start));
+        _commonEnd = Math.Min(To, home.End);
+        Advance(From);
+
+        // Without a range, a host with a small limit would only ever ask for the bounds.
+        MayPause = false;
+    }
+
+    private void TakeRange(LogDigest home, LogDigest mirror)
+    {
+        if (_listsBatches)
+        {
+            // The mirror covers less than the home if it has reached its limit earlier.
+            var isCompacted = home.IsCompacted || mirror.IsCompacted;
+            var (difference, skipped) = BatchComparison.Of(home.Batches, mirror.Batches, Next, mirror.Next, isCompacted);
+            Skipped += skipped;
+
+            // The further ranges of a compacted log probably differ too, so they are not read twice.
+            _listsBatches = isCompacted;
+            if (difference is not null)
+            {
+                End(difference);
+            }
+            else
+            {
+                Advance(mirror.Next);
+            }
+        }
+        else if (home.Next == mirror.Next && !home.Hash.IsEmpty && home.Hash.Span.SequenceEqual(mirror.Hash.Span))
+        {
+            Advance(home.Next);
+        }
+        else
+        {
+            (_listsBatches, _step) = (true, Step.HomeRange);
+        }
+    }
+
+    private void Advance(long next)
+    {
+        (Next, MayPause) = (Math.Min(next, To), true);
+        _step = Next < _commonEnd ? Step.HomeRange : Step.Done;
+        if (_step == Step.Done && Next < To)
+        {
+            End(new(DifferenceKind.MissingInHome, Next));
+        }
+    }
+
+    private void End(LogDifference difference) => (Difference, Next, _step) = (difference, difference.Offset, Step.Done);
+}

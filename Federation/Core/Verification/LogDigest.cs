@@ -1,0 +1,37 @@
+namespace Federation.Core.Verification;
+
+/// <summary>Asks a region for the digest of the offsets [From, To) of a partition. If both are equal, it asks only where the log starts and ends.</summary>
+/// <param name="Topic">The topic's name on the clusters.</param>
+/// <param name="MaxBytes">The region stops after the batch with which it has read this many bytes.</param>
+/// <param name="ListsBatches">Also return <see cref="LogDigest.Batches"/> and <see cref="LogDigest.IsCompacted"/>.</param>
+public sealed record DigestRequest(string Topic, int Partition, long From, long To, int MaxBytes, bool ListsBatches = false)
+{
+    /// <summary>The largest <see cref="MaxBytes"/>.</summary>
+    public const int MaxBytesLimit = 4 * 1024 * 1024;
+
+    /// <summary>A digest covers at most this many batches, so that their list is small.</summary>
+    public const int MaxBatches = 10_000;
+
+    public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= MaxBytesLimit;
+}
+
+/// <summary>A batch without its records. The leader epoch is not part of it: each cluster may have its own.</summary>
+/// <param name="Crc">Computed from the bytes that were read, not taken from the header.</param>
+/// <param name="IsDamaged">The bytes do not have the checksum in the header, or are not a batch.</param>
+/// <param name="IsCleaned">Compaction has rewritten the batch.</param>
+public readonly record struct BatchDigest(long BaseOffset, long NextOffset, int Records, uint Crc, bool IsDamaged, bool IsCleaned);
+
+/// <summary>A region's answer to a <see cref="DigestRequest"/>. It covers the batches that a consumer with read_committed gets.</summary>
+/// <param name="Start">The log start offset. If it is above the requested offset, the digest covers nothing.</param>
+/// <param name="End">The last stable offset.</param>
+/// <param name="Next">The digest covers the offsets from the requested one up to this one, exclusive.</param>
+/// <param name="Hash">SHA-256 of the digests of the batches; empty if one of them is damaged.</param>
+/// <param name="ReadBytes">How much the region has read.</param>
+public sealed record LogDigest(long Start, long End, long Next, ReadOnlyMemory<byte> Hash, long ReadBytes)
+{
+    /// <summary>The batches, if the request asks for them.</summary>
+    public IReadOnlyList<BatchDigest> Batches { get; init; } = [];
+
+    /// <summary>Whether the topic's cleanup.policy has compact, if the request asks for the batches.</summary>
+    public bool IsCompacted { get; init; }
+}

@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using Federation.Control.Peers;
+using Federation.Control.Regions;
+using Federation.Core.Health;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.Regions;
+using Google.Protobuf;
+using Kernel.Machines;
+using Protocol.Contracts.Peers;
+
+namespace Tests.Unit.Health;
+
+/// <summary>The health checks, each also with a healthy state that looks similar.</summary>
+public sealed class HealthCheckTests
+{
+    private static readonly PartitionMirrorStatus Following = new("demo.t", 0, "eu", "us", MirrorState.Following, 10, 10, 0, null);
+    private readonly FederationLedger _ledger = new();
+
+    public HealthCheckTests() => _ledger.Apply(new FederationRecord.TopicCreated("acme", "t", 3, "eu", ["us"], 1, new Dictionary<string, string>()));
+
+    [Theory]
+    [InlineData(MirrorFault.Temporary, "mirror-paused")]
+    [InlineData(MirrorFault.Diverged, "mirror-diverged")]
+    [InlineData(MirrorFault.NameTaken, "mirror-name-taken")]
+    [InlineData(MirrorFault.Refused, "mirror-refused")]
+    public void The_stopped_partitions_of_a_mirror_are_one_finding(MirrorFault fault, string code)
+    {
+        var stopped = Following with { Fault = fault, Error = "why" };
+        var finding = Assert.Single(MirrorChecks.Of([Following, stopped with { Partition = 1 }, stopped with { Partition = 2 }], _ledger.Image));
+        Assert.Equal((code, FindingSubject.Topic("demo.t"), 2), (finding.Code, finding.Subject, finding.Partitions));
+        Assert.Equal("mirror of demo.t-1 from eu and 1 other partition: why", finding.Evidence);
+    }
+
+    [Fact]
+    public void A_mirror_is_lagging_only_after_minutes()
+    {
+        var behind = Following with { State = MirrorState.CatchingUp, CopyLogEnd = 3, LagMs = MirrorChecks.MaxLagMs };
+        Assert.Empty(MirrorChecks.Of([behind], _ledger.Image));
+        Assert.Equal("mirror of demo.t-0 from eu: 301 s and 7 records behind", Assert.Single(MirrorChecks.Of([behind with { LagMs = 301_000 }], _ledger.Image)).Evidence);
+    }
+
+    [Theory]
+    [InlineData(MirrorFault.Link, 1)]
+    [InlineData(MirrorFault.Diverged, FindingSummary.MaxPerCode)]
+    public void A_report_with_20000_stopped_partitions_is_small_and_arrives_unchanged(MirrorFault fault, int findings)
+    {
+        List<PartitionMirrorStatus> mirrors =
+            [.. Enumerable.Range(0, 20_000).Select(i => Following with { Topic = $"demo.{new string('t', 100)}{i / 20}", Partition = i % 20, Error = new('e', 200) })];
+        var found = FindingSummary.Of(MirrorChecks.Of(mirrors.ConvertAll(mirror => mirror with { Fault = fault }), _ledger.Image));
+        Assert.Equal(findings, found.Count);
+        Assert.Equal(20_000, found.Sum(finding => finding.Partitions * (1 + finding.More)));
+
+        var bytes = PeerCodec.Write(new RegionReport(mirrors, new Dictionary<string, string?>(), found), omitsRepeats: true).ToByteArray();
+        Assert.InRange(bytes.Length, 0, 1_000_000);
+        var read = PeerCodec.Read(ReportReply.Parser.ParseFrom(bytes), "us");
+        Assert.Equal(found, read.Findings);
+        Assert.True(mirrors.SequenceEqual(read.Mirrors));
+    }
+
+    [Fact]
+    public void Older_regions_get_sentences_and_their_sentences_become_findings()
+    {
+        var finding = FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer");
+        var reply = PeerCodec.Write(new RegionReport([Following, Following], new Dictionary<string, string?>(), [finding]));
+        Assert.Equal("no answer", Assert.Single(reply.Troubles));
+        Assert.All(reply.Mirrors, mirror => Assert.Equal("demo.t", mirror.Topic));
+
+        var older = PeerCodec.Read(new ReportReply { Troubles = { Enumerable.Range(0, 500).Select(i => $"mirror of demo.t-{i} from eu: refused") } }, "us").Findings;
+        Assert.Equal((10, "older-region-problem", 490), (older.Count, older[0].Code, older[^1].More));
+    }
+
+    [Fact]
+    public void A_broker_that_is_down_is_one_finding_and_neither_a_removed_broker_nor_a_new_replica_is_one()
+    {
+        BrokerFacts[] brokers = [new(1, "a:1", false), new(2, "b:1", false), new(3, "c:1", true)];
+        IEnumerable<string> Codes(params PartitionFacts[] partitions) => ClusterChecks.Of(brokers, partitions).Select(finding => $"{finding.Code} {finding.Partitions}");
+        var lagging = new PartitionFacts("demo.t", 0, 1, [1, 2], [1], MinInSync: 1);
+        Assert.Empty(Codes(lagging with { InSync = [1, 2] }, lagging with { Adding = [2] }));
+        Assert.Equal(["replicas-out-of-sync 2"], Codes(lagging, lagging));
+        Assert.Equal(["broker-down 2"], Codes(lagging with { Replicas = [1, 3] }, lagging with { Replicas = [1, 3] }));
+        Assert.Equal(["partitions-under-min-isr 1"], Codes(lagging with { MinInSync = 2 }));
+        Assert.Equal(["broker-down 1", "partitions-offline 1"], Codes(lagging with { Leader = -1, Replicas = [9], InSync = [9] }));
+    }
+
+    [Fact]
+    public void A_fork_waits_until_an_operator_decides()
+    {
+        _ledger.Apply(new FederationRecord.ForkKept("acme", "t", "us", 2, [new(0, 5, 8), new(1, 0, 1)], "t.fork-2"));
+        var finding = Assert.Single(TopicChecks.Of(_ledger.Image, 0));
+        Assert.Equal("a failover left 4 records out of acme.t, and only the fork t.fork-2 in us has them", finding.Evidence);
+        Assert.Equal("Append them to the topic with `fed moves reconcile t.fork-2 --tenant acme`.", finding.Remedy);
+        _ledger.Apply(new FederationRecord.ForkSettled("acme", "t", "t.fork-2", ForkState.Reconciled));
+        Assert.Empty(TopicChecks.Of(_ledger.Image, 0));
+    }
+
+    [Fact]
+    public void A_move_is_stuck_after_a_minute()
+    {
+        _ledger.Apply(new FederationRecord.MoveBegun("acme", "t", "us", 1000));
+        Assert.Empty(TopicChecks.Of(_ledger.Image, 1000 + TopicChecks.MaxMoveMs));
+        Assert.Contains("`fed topic move t --tenant acme --cancel`", Assert.Single(TopicChecks.Of(_ledger.Image, 1001 + TopicChecks.MaxMoveMs)).Remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_process_passes_on_its_findings_until_it_is_silent()
+    {
+        RegionNode Node(string name, params string[] addresses) => new(new("eu"), name, addresses.ToImmutableSortedDictionary(key => key, _ => "1", StringComparer.Ordinal));
+        RegionNode[] nodes = [Node("control"), Node("gateway", "gateway", "gateway-check"), Node("old", "broker"), Node("quota", "quota")];
+        var image = FederationImage.Empty with { Nodes = nodes.ToImmutableSortedDictionary(node => node.Key, node => node, StringComparer.Ordinal) };
+        var reports = new ProcessReports(default).With("quota", [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer")], default).With("quota", null, default);
+        var limit = default(Instant) + ProcessReports.MaxSilence;
+        Assert.Equal("process quota: no answer", Assert.Single(reports.Judge(image, new("eu"), "control", limit)).Evidence);
+        Assert.Equal(
+            ["process-silent gateway Warning", "process-silent old Notice", "process-silent quota Warning"],
+            reports.Judge(image, new("eu"), "control", limit + TimeSpan.FromSeconds(1)).Select(finding => $"{finding.Code} {finding.Subject.Name} {finding.Severity}"));
+    }
+}

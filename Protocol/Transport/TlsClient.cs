@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 
 namespace Protocol.Transport;
@@ -11,7 +10,6 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed partial class TlsClient
 {
-    private readonly string? _authority;
     private readonly WatchedFiles<Loaded> _files;
 
     /// <summary>Reads the files. Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
@@ -20,7 +18,6 @@ public sealed partial class TlsClient
     /// <param name="log">Logs an error if changed files cannot be used; null for no log.</param>
     public TlsClient(TlsCertificateFiles? own, string? authority, ILogger? log = null)
     {
-        _authority = authority;
         string[] paths = [.. new[] { own?.Certificate, own?.Key, authority }.OfType<string>()];
         _files = new(paths, Read, renewed: null, problem =>
         {
@@ -30,7 +27,7 @@ public sealed partial class TlsClient
             }
         });
 
-        Loaded Read() => new(own is null ? null : PemFiles.ReadCertificate(own), authority is null ? null : PemFiles.ReadAuthority(authority));
+        Loaded Read() => new(own is null ? null : PemFiles.ReadCertificate(own), TrustedAuthorities.Read(authority));
     }
 
     /// <summary>
@@ -39,7 +36,7 @@ public sealed partial class TlsClient
     /// </summary>
     public SslClientAuthenticationOptions CreateOptions(string host)
     {
-        var own = _files.Newest.Certificate;
+        var (own, authorities) = _files.Newest;
         return new()
         {
             TargetHost = host,
@@ -50,8 +47,8 @@ public sealed partial class TlsClient
 
             // In a resumed session, the server does not have the intermediate certificates.
             AllowTlsResume = own is null,
-            CertificateChainPolicy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true },
-            RemoteCertificateValidationCallback = (_, server, chain, errors) => Check(server as X509Certificate2, chain, errors),
+            CertificateChainPolicy = authorities.CreatePolicy(),
+            RemoteCertificateValidationCallback = authorities.CheckServer,
         };
     }
 
@@ -70,38 +67,8 @@ public sealed partial class TlsClient
         }
     }
 
-    /// <summary>Throws an exception with the reason, which the connection's owner shows: the platform's own message does not say what is wrong.</summary>
-    private bool Check(X509Certificate2? server, X509Chain? sent, SslPolicyErrors errors)
-    {
-        if (server is null)
-        {
-            throw PeerCertificate.Missing();
-        }
-
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
-        {
-            throw new AuthenticationException($"the other side's certificate is for another host: {server.Subject}");
-        }
-
-        using var chain = new X509Chain();
-        chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
-        chain.ChainPolicy.DisableCertificateDownloads = true;
-        if (_files.Newest.Authority is { } authority)
-        {
-            chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            chain.ChainPolicy.CustomTrustStore.AddRange(authority);
-        }
-
-        foreach (var element in sent?.ChainElements.Skip(1) ?? [])
-        {
-            chain.ChainPolicy.ExtraStore.Add(element.Certificate);
-        }
-
-        return chain.Build(server) ? true : throw PeerCertificate.Refuse(server, chain, _authority);
-    }
-
     [LoggerMessage(3, LogLevel.Error, "TLS: the changed files are not used for connections to others: {Problem}")]
     private static partial void LogUnusable(ILogger logger, string problem);
 
-    private sealed record Loaded(SslStreamCertificateContext? Certificate, X509Certificate2Collection? Authority);
+    private sealed record Loaded(SslStreamCertificateContext? Certificate, TrustedAuthorities Authorities);
 }

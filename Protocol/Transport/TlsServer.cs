@@ -16,7 +16,7 @@ public sealed record TlsServerOptions
     /// </summary>
     public required IReadOnlyList<TlsCertificateFiles> Certificates { get; init; }
 
-    /// <summary>A PEM file with the CA certificates that must have signed the clients' certificates; null: clients are not asked for a certificate.</summary>
+    /// <summary>A PEM file with the CA certificates that must have signed the clients' certificates, roots or intermediate ones; null: clients are not asked for a certificate.</summary>
     public string? ClientCa { get; init; }
 
     /// <summary>Whether a client without a certificate is refused.</summary>
@@ -80,20 +80,13 @@ public sealed partial class TlsServer
             };
             if (options.ClientCa is { } authority)
             {
-                var policy = new X509ChainPolicy
-                {
-                    TrustMode = X509ChainTrustMode.CustomRootTrust,
-                    RevocationMode = X509RevocationMode.NoCheck,
-                    DisableCertificateDownloads = true,
-                };
-                policy.CustomTrustStore.AddRange(PemFiles.ReadAuthority(authority));
-                Options.CertificateChainPolicy = policy;
-                Options.RemoteCertificateValidationCallback = (_, client, chain, errors) => (client, errors) switch
-                {
-                    (null, _) when options.RequiresClientCertificate => throw PeerCertificate.Missing(),
-                    (null, _) or (_, SslPolicyErrors.None) => true,
-                    _ => throw PeerCertificate.Refuse((X509Certificate2)client!, chain!, authority),
-                };
+                var authorities = TrustedAuthorities.Read(authority);
+                Options.CertificateChainPolicy = authorities.CreatePolicy();
+                Options.RemoteCertificateValidationCallback = (_, client, chain, errors) =>
+                    (client is null && !options.RequiresClientCertificate) || authorities.CheckClient(client, chain, errors);
+
+                // A resumed session has the client's certificate without the intermediate ones, so it could not be checked. Clients fall back to a full handshake.
+                Options.AllowTlsResume = false;
             }
         }
 

@@ -45,6 +45,7 @@ public sealed class MachineTls
                 ServerCertificateContext = options.ServerCertificateContext,
                 EnabledSslProtocols = options.EnabledSslProtocols,
                 AllowRenegotiation = false,
+                AllowTlsResume = options.AllowTlsResume,
                 ClientCertificateRequired = options.ClientCertificateRequired,
                 CertificateChainPolicy = options.CertificateChainPolicy,
                 RemoteCertificateValidationCallback = options.RemoteCertificateValidationCallback,

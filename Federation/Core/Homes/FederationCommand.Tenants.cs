@@ -48,15 +48,26 @@ public abstract partial record FederationCommand
     /// <summary>A region has removed all topics and groups of a deleted tenant from its cluster.</summary>
     public sealed record NoteTenantRemoved(string Tenant, string Region, int Topics, int Groups) : OfTenant(Tenant);
 
+    /// <summary>A command about one credential.</summary>
+    /// <param name="Name">The credential's name within the tenant.</param>
+    public abstract record OfCredential(string Tenant, string Name) : OfTenant(Tenant)
+    {
+        /// <summary>
+        /// The change from which the sender derived the command; null if there is none. The ledger then applies this change to the present credential instead, so that
+        /// concurrent changes do not undo each other. During an upgrade, a ledger of an older version executes the command itself.
+        /// </summary>
+        public ScramChange? Scram { get; init; }
+    }
+
     /// <summary>Adds a credential. The host generates the password, and passes only the keys derived from it.</summary>
-    public sealed record CreateCredential(string Tenant, string Name, string Principal, CredentialSecrets Secrets) : OfTenant(Tenant);
+    public sealed record CreateCredential(string Tenant, string Name, string Principal, CredentialSecrets Secrets) : OfCredential(Tenant, Name);
 
     /// <summary>Replaces a credential's password.</summary>
     /// <param name="OverlapMs">For how long the previous password still works.</param>
-    public sealed record RotateCredential(string Tenant, string Name, CredentialSecrets Secrets, long OverlapMs) : OfTenant(Tenant);
+    public sealed record RotateCredential(string Tenant, string Name, CredentialSecrets Secrets, long OverlapMs) : OfCredential(Tenant, Name);
 
     /// <summary>Removes a credential. Connections that signed in with it are closed.</summary>
-    public sealed record RevokeCredential(string Tenant, string Name) : OfTenant(Tenant);
+    public sealed record RevokeCredential(string Tenant, string Name) : OfCredential(Tenant, Name);
 
     /// <summary>Adds and removes ACLs of a tenant. Adding an ACL that exists, or removing one that does not, changes nothing.</summary>
     public sealed record ChangeAcls(string Tenant, IReadOnlyList<Acl> Added, IReadOnlyList<Acl> Removed) : OfTenant(Tenant);

@@ -37,7 +37,12 @@ public abstract partial record FederationRecord
     public sealed record CredentialCreated(string Tenant, string Name, string Principal, CredentialSecrets Secrets) : OfTenant(Tenant);
 
     /// <summary>A credential has a new password; the previous one works until the given time.</summary>
-    public sealed record CredentialRotated(string Tenant, string Name, CredentialSecrets Secrets, long PreviousUntilMs) : OfTenant(Tenant);
+    public sealed record CredentialRotated(string Tenant, string Name, CredentialSecrets Secrets, long PreviousUntilMs) : OfTenant(Tenant)
+    {
+        /// <summary>Whether clients that signed in with the previous password stay connected.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool KeepsSessions { get; init; }
+    }
 
     /// <summary>A credential was revoked.</summary>
     public sealed record CredentialRevoked(string Tenant, string Name) : OfTenant(Tenant);

@@ -1,3 +1,5 @@
+using Federation.Core.Tenancy.Acls;
+
 namespace Federation.Core.Homes;
 
 /// <summary>Why a command was refused.</summary>
@@ -21,5 +23,8 @@ public enum FederationError
 /// <param name="Slot">The region's slot, for <see cref="FederationCommand.JoinRegion"/>; else -1.</param>
 public sealed record FederationReply(FederationError Error, string? Message = null, FederatedTopic? Topic = null, int Slot = -1)
 {
+    /// <summary>The ACLs that <see cref="FederationCommand.ChangeAcls"/> did not remove, because they did not exist; null: none.</summary>
+    public IReadOnlyList<Acl>? AbsentAcls { get; init; }
+
     internal static FederationReply Refused(FederationError error, string message) => new(error, message);
 }

@@ -69,6 +69,11 @@ internal sealed class DeleteAclsApi : GatewayApi<DeleteAclsRequest, DeleteAclsRe
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, DeleteAclsRequest request)
     {
+        if (await r.CatchUpAsync().ConfigureAwait(false) is (not ErrorCode.None and var failure, var why))
+        {
+            return r.Write(Refused(r, request, failure, why));
+        }
+
         var all = r.Connection.Acls.All;
         var found = request.Filters.ConvertAll(f =>
         {
@@ -79,7 +84,7 @@ internal sealed class DeleteAclsApi : GatewayApi<DeleteAclsRequest, DeleteAclsRe
         });
         var removed = found.SelectMany(static acls => acls).Distinct().ToList();
         var (error, reason) = removed.Count == 0 ? (ErrorCode.None, null)
-            : await r.ExecuteAsync(new FederationCommand.ChangeAcls(r.Tenant.Names.Tenant.Name, [], removed)).ConfigureAwait(false);
+            : await r.ExecuteAsync(new FederationCommand.ChangeAcls(r.Tenant.Names.Tenant.Name, [], removed), OmitAbsent).ConfigureAwait(false);
         return r.Write(new DeleteAclsResponse
         {
             FilterResults = found.ConvertAll(acls => new DeleteAclsResponse.DeleteAclsFilterResult
@@ -99,5 +104,12 @@ internal sealed class DeleteAclsApi : GatewayApi<DeleteAclsRequest, DeleteAclsRe
                 }),
             }),
         });
+
+        // Of several concurrent requests, only the one that removed an ACL reports it.
+        void OmitAbsent(FederationReply reply)
+        {
+            var absent = new HashSet<Acl>(reply.AbsentAcls ?? []);
+            found.ForEach(acls => acls.RemoveAll(absent.Contains));
+        }
     }
 }

@@ -55,11 +55,12 @@ internal sealed class AlterClientQuotasApi : GatewayApi<AlterClientQuotasRequest
         foreach (var entry in request.Entries)
         {
             var (command, why) = KafkaQuotas.Read(
+                r.Connection.Image,
                 tenant,
-                entry.Entity.Select(static part => (part.EntityType, part.EntityName)),
-                entry.Ops.Select(static op => (op.Key, op.Remove ? null : (double?)op.Value)));
+                entry.Entity.ConvertAll(static part => (part.EntityType, part.EntityName)),
+                entry.Ops.ConvertAll(static op => (op.Key, op.Remove ? null : (double?)op.Value)));
             var added = command is null ? 0 : KafkaQuotas.NewLimits(r.Connection.Image, command);
-            var (error, reason) = command is null ? (ErrorCode.InvalidRequest, why)
+            var (error, reason) = command is null ? (why is null ? ErrorCode.None : ErrorCode.InvalidRequest, why)
                 : added > 0 && added > left ? (ErrorCode.PolicyViolation, $"a tenant's clients can set at most {KafkaQuotas.MaxOfTenant} quotas: remove some, or use default entities")
                 : request.ValidateOnly ? r.Preview(command)
                 : await r.ExecuteAsync(command).ConfigureAwait(false);

@@ -73,6 +73,11 @@ internal sealed class AlterUserScramCredentialsApi : GatewayApi<AlterUserScramCr
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, AlterUserScramCredentialsRequest request)
     {
+        if (await r.CatchUpAsync().ConfigureAwait(false) is (not ErrorCode.None and var failure, var why))
+        {
+            return r.Write(Refused(r, request, failure, why));
+        }
+
         var response = new AlterUserScramCredentialsResponse();
         foreach (var name in Names(request))
         {
@@ -107,31 +112,24 @@ internal sealed class AlterUserScramCredentialsApi : GatewayApi<AlterUserScramCr
 
     private static async ValueTask<(ErrorCode Error, string? Reason)> ChangeAsync(GatewayRequest r, AlterUserScramCredentialsRequest request, string name)
     {
-        var before = r.Connection.Account?.Credentials.GetValueOrDefault(name)?.Secrets;
-        var secrets = before ?? new(null, null, null);
-        foreach (var deletion in request.Deletions.Where(d => d.Name == name))
+        var change = new ScramChange(
+            KeysOf(ScramMechanismIds.Sha256, HashAlgorithmName.SHA256), KeysOf(ScramMechanismIds.Sha512, HashAlgorithmName.SHA512),
+            Removes(ScramMechanismIds.Sha256), Removes(ScramMechanismIds.Sha512));
+        var (tenant, before) = (r.Tenant.Names.Tenant.Name, r.Connection.Account?.Credentials.GetValueOrDefault(name)?.Secrets);
+        if (change.ApplyTo(before) is not { } secrets)
         {
-            if ((deletion.Mechanism == ScramMechanismIds.Sha256 ? secrets.Sha256 : secrets.Sha512) is null)
-            {
-                return (ErrorCode.ResourceNotFound, "Attempt to delete a user credential that does not exist");
-            }
-
-            secrets = deletion.Mechanism == ScramMechanismIds.Sha256 ? secrets with { Sha256 = null } : secrets with { Sha512 = null };
+            return (ErrorCode.ResourceNotFound, ScramChange.NothingToRemove);
         }
 
-        foreach (var upsertion in request.Upsertions.Where(u => u.Name == name))
-        {
-            var hash = upsertion.Mechanism == ScramMechanismIds.Sha256 ? HashAlgorithmName.SHA256 : HashAlgorithmName.SHA512;
-            var keys = ScramKeys.FromSalted(hash, upsertion.SaltedPassword.Span, upsertion.Salt.ToArray(), upsertion.Iterations);
-            secrets = upsertion.Mechanism == ScramMechanismIds.Sha256 ? secrets with { Sha256 = keys } : secrets with { Sha512 = keys };
-        }
-
-        // The client's password also replaces the generated one for sign-ins that send the password itself (PLAIN).
-        secrets = request.Upsertions.Exists(u => u.Name == name) ? secrets with { Hash = null } : secrets;
-        var tenant = r.Tenant.Names.Tenant.Name;
-        return await r.ExecuteAsync(
-            secrets is { Sha256: null, Sha512: null } ? new FederationCommand.RevokeCredential(tenant, name)
+        FederationCommand.OfCredential command = secrets is { Sha256: null, Sha512: null } ? new FederationCommand.RevokeCredential(tenant, name)
             : before is null ? new FederationCommand.CreateCredential(tenant, name, name, secrets)
-            : new FederationCommand.RotateCredential(tenant, name, secrets, OverlapMs: 0)).ConfigureAwait(false);
+            : new FederationCommand.RotateCredential(tenant, name, secrets, OverlapMs: 0);
+        return await r.ExecuteAsync(command with { Scram = change }).ConfigureAwait(false);
+
+        ScramKeys? KeysOf(sbyte mechanism, HashAlgorithmName hash) => request.Upsertions.Find(u => u.Name == name && u.Mechanism == mechanism) is { } upsertion
+            ? ScramKeys.FromSalted(hash, upsertion.SaltedPassword.Span, upsertion.Salt.ToArray(), upsertion.Iterations)
+            : null;
+
+        bool Removes(sbyte mechanism) => request.Deletions.Exists(d => d.Name == name && d.Mechanism == mechanism);
     }
 }

@@ -277,7 +277,8 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
     }
 
     /// <summary>Changes the control ledger, for all regions. Returns an error that clients know.</summary>
-    public async ValueTask<(ErrorCode Error, string? Reason)> ExecuteAsync(FederationCommand command)
+    /// <param name="onReply">Gets the ledger's reply, if there is one.</param>
+    public async ValueTask<(ErrorCode Error, string? Reason)> ExecuteAsync(FederationCommand command, Action<FederationReply>? onReply = null)
     {
         if (connection.Execute is not { } execute)
         {
@@ -286,7 +287,9 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
 
         try
         {
-            return Outcome(await execute(command).ConfigureAwait(false));
+            var reply = await execute(command).ConfigureAwait(false);
+            onReply?.Invoke(reply);
+            return Outcome(reply);
         }
         catch (IOException e)
         {
@@ -294,6 +297,15 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
             return (ErrorCode.RequestTimedOut, $"The control ledger cannot be reached: {e.Message}");
         }
     }
+
+    /// <summary>
+    /// Waits until this gateway has all earlier changes of the control ledger, also those made through other gateways. A command without effect does that. Returns an error
+    /// if the ledger is unreachable.
+    /// </summary>
+    public async ValueTask<(ErrorCode Error, string? Reason)> CatchUpAsync() =>
+        await ExecuteAsync(new FederationCommand.ChangeAcls(Tenant.Names.Tenant.Name, [], [])).ConfigureAwait(false) is (ErrorCode.RequestTimedOut, _) unreachable
+            ? unreachable
+            : (ErrorCode.None, null);
 
     /// <summary>The result that <see cref="ExecuteAsync"/> would have now. Changes nothing.</summary>
     public (ErrorCode Error, string? Reason) Preview(FederationCommand command) => connection.Image is { } image

@@ -15,6 +15,7 @@ internal static class KafkaQuotas
 
     private const string User = "user";
     private const string ClientId = "client-id";
+    private const string Ip = "ip";
 
     private static readonly (string Key, string Dimension, string Unit)[] Keys =
     [
@@ -50,11 +51,24 @@ internal static class KafkaQuotas
         return [.. parts.Where(static part => part.Name.Length > 0).Select(static part => (part.Type, part.Name == QuotaEntity.Each ? null : part.Name))];
     }
 
-    /// <summary>The command that changes the limits of an entity. Returns null and the reason if a part of the request is not possible.</summary>
+    /// <summary>
+    /// The command that changes the limits of an entity. Returns null and the reason if a part of the request is not possible, and neither if there is nothing to change. As
+    /// in Kafka, a client may remove any quota, also one that cannot be set here: tools remove all that their description lacks.
+    /// </summary>
     /// <param name="changes">The new limits by Kafka's names; null removes a limit.</param>
     public static (FederationCommand.SetQuotas? Command, string? Why) Read(
-        string tenant, IEnumerable<(string Type, string? Name)> entity, IEnumerable<(string Key, double? Value)> changes)
+        FederationImage? image, string tenant, IReadOnlyList<(string Type, string? Name)> entity, IReadOnlyList<(string Key, double? Value)> changes)
     {
+        if (changes.CountBy(static change => change.Key).FirstOrDefault(static key => key.Value > 1).Key is { } twice)
+        {
+            return (null, $"Duplicate quota key {twice}");
+        }
+
+        if (entity is [(Ip, not "")] && changes.All(static change => change.Value is null))
+        {
+            return (null, null);
+        }
+
         string application = "", client = "";
         foreach (var (type, name) in entity)
         {
@@ -84,6 +98,11 @@ internal static class KafkaQuotas
         foreach (var (key, value) in changes)
         {
             var (_, dimension, unit) = Array.Find(Keys, known => known.Key == key);
+            if (dimension is null && value is null)
+            {
+                continue;
+            }
+
             if (dimension is null)
             {
                 return (null, $"'{key}' is not a quota here: there are {string.Join(", ", Keys.Select(static known => known.Key))}, and the operator's `fed quota set` has more");
@@ -94,10 +113,12 @@ internal static class KafkaQuotas
                 return (null, $"{key} is a whole number of {unit} per second, from 1 to {Quantity.Max}");
             }
 
-            limits.Add(new(dimension, (long?)value));
+            // Kafka's requests have no burst. One that an operator has set stays if a client repeats the rate.
+            var present = image?.Quotas.GetValueOrDefault(new FederatedQuota(tenant, application, client, dimension, 0, 0).Key);
+            limits.Add(new(dimension, (long?)value, present is not null && present.Rate == value ? present.Burst : 0));
         }
 
-        return (new(tenant, application, client, limits), null);
+        return (limits.Count == 0 ? null : new(tenant, application, client, limits), null);
     }
 
     private static bool IsOfWholeTenant(FederatedQuota quota) => quota is { Application: "", Client: "" };

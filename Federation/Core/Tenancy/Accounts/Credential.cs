@@ -17,7 +17,7 @@ public sealed record Credential(TenantId Tenant, string Name, string Principal, 
     /// <summary>When the previous password stops working, in milliseconds since the Unix epoch.</summary>
     public long PreviousUntilMs { get; init; }
 
-    /// <summary>A number that is unique for each password, even if a revoked credential's name is reused.</summary>
+    /// <summary>Sessions end when this number changes. It is never used twice, even if a revoked credential's name is reused.</summary>
     public long Generation { get; init; }
 
     /// <summary>The generation of the previous password.</summary>

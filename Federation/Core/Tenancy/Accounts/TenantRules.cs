@@ -36,6 +36,7 @@ public static class TenantRules
             FederationCommand.ResumeTenant => Change(account, TenantState.Active),
             FederationCommand.RefuseWrites => account.State == TenantState.Suspended ? Accept() : Change(account, TenantState.ReadOnly),
             FederationCommand.DeleteTenant delete => Delete(image, account, delete),
+            FederationCommand.OfCredential { Scram: { } scram } credential => Change(account, credential.Name, scram),
             FederationCommand.CreateCredential credential => Create(account, credential),
             FederationCommand.RotateCredential rotate => Rotate(account, rotate, now),
             FederationCommand.RevokeCredential revoke => account.Credentials.ContainsKey(revoke.Name)
@@ -67,7 +68,7 @@ public static class TenantRules
                     Secrets = rotated.Secrets,
                     Previous = credential.Secrets,
                     PreviousUntilMs = rotated.PreviousUntilMs,
-                    Generation = image.Version,
+                    Generation = rotated.KeepsSessions ? credential.Generation : image.Version,
                     PreviousGeneration = credential.Generation,
                 })
                 : null,
@@ -142,10 +143,12 @@ public static class TenantRules
 
         var added = change.Added.Where(acl => !account.Acls.All.Contains(acl)).Distinct().ToList();
         var removed = change.Removed.Where(account.Acls.All.Contains).Distinct().ToList();
+        var absent = change.Removed.Except(removed).ToList();
         return account.Acls.All.Count - removed.Count + added.Count > AclSet.MaxAcls
             ? Refuse(FederationError.Invalid, $"a tenant has at most {AclSet.MaxAcls} ACLs: use prefixed ones")
-            : added.Count + removed.Count == 0 ? Accept()
-            : Accept(new FederationRecord.AclsChanged(change.Tenant, added, removed));
+            : new(
+                added.Count + removed.Count == 0 ? [] : [new FederationRecord.AclsChanged(change.Tenant, added, removed)],
+                new FederationReply(FederationError.None) { AbsentAcls = absent.Count == 0 ? null : absent });
     }
 
     private static Decision<FederationRecord, FederationReply> Delete(FederationImage image, TenantAccount account, FederationCommand.DeleteTenant delete)
@@ -178,8 +181,25 @@ public static class TenantRules
         !account.Credentials.ContainsKey(rotate.Name) ? NoCredential(account, rotate.Name)
         : rotate.OverlapMs < 0 ? Refuse(FederationError.Invalid, "the time for which the previous password works is negative")
         : WhyInvalid(rotate.Secrets) is { } why ? Refuse(FederationError.Invalid, why)
-        : Accept(new FederationRecord.CredentialRotated(
-            rotate.Tenant, rotate.Name, rotate.Secrets, rotate.OverlapMs > long.MaxValue - now.WallMs ? long.MaxValue : now.WallMs + rotate.OverlapMs));
+        : Accept(new FederationRecord.CredentialRotated(rotate.Tenant, rotate.Name, rotate.Secrets, EndOfOverlap(rotate.OverlapMs, now)));
+
+    /// <summary>Without an overlap, the end is not the present time: a gateway whose clock is behind would still accept the previous password.</summary>
+    private static long EndOfOverlap(long overlapMs, Now now) => overlapMs == 0 ? 0 : overlapMs > long.MaxValue - now.WallMs ? long.MaxValue : now.WallMs + overlapMs;
+
+    private static Decision<FederationRecord, FederationReply> Change(TenantAccount account, string name, ScramChange change)
+    {
+        var (tenant, before) = (account.Id.Name, account.Credentials.GetValueOrDefault(name)?.Secrets);
+        return change.ApplyTo(before) switch
+        {
+            null => Refuse(FederationError.NotFound, ScramChange.NothingToRemove),
+            var secrets when before is null => Create(account, new FederationCommand.CreateCredential(tenant, name, name, secrets)),
+            { Sha256: null, Sha512: null } => Accept(new FederationRecord.CredentialRevoked(tenant, name)),
+            var secrets when WhyInvalid(secrets) is { } why => Refuse(FederationError.Invalid, why),
+
+            // As in Kafka, clients stay connected. Tools set the same password again and again, each time with a new salt, which looks like a new password.
+            var secrets => Accept(new FederationRecord.CredentialRotated(tenant, name, secrets, PreviousUntilMs: 0) { KeepsSessions = true }),
+        };
+    }
 
     private static string? WhyInvalid(CredentialSecrets secrets) =>
         secrets is { Sha256: null, Sha512: null, Hash: null } ? "a credential needs a password"

@@ -4,6 +4,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
 using Federation.Gateway.Peers;
+using Federation.Gateway.Tokens;
 using Federation.Gateway.Upstream;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -24,12 +25,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public GatewayOptions Options => options;
 
     /// <summary>The rules for bearer tokens; null: clients cannot sign in with them.</summary>
-    public ITokenKeys? Tokens { get; } = options.Tokens switch
-    {
-        null => null,
-        { KeysUrl: not null } tokens => new FetchedTokenKeys(tokens, options.Clock, options.Logger),
-        var tokens => new TokenKeys(tokens, options.Logger),
-    };
+    public TokenVerifier? Tokens { get; } = options.Tokens is { } tokens ? TokenVerifier.Open(tokens, options.Clock, options.Logger) : null;
 
     public GatewayMetrics Metrics => metrics;
 
@@ -101,9 +97,9 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         await Peers.DisposeAsync().ConfigureAwait(false);
         await cluster.DisposeAsync().ConfigureAwait(false);
         await Homes.DisposeAsync().ConfigureAwait(false);
-        if (Tokens is FetchedTokenKeys fetched)
+        if (Tokens is not null)
         {
-            await fetched.DisposeAsync().ConfigureAwait(false);
+            await Tokens.DisposeAsync().ConfigureAwait(false);
         }
 
         foreach (var table in _topicIds.Values)

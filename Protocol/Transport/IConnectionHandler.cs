@@ -43,7 +43,7 @@ public interface IConnectionHandler
     }
 
     /// <summary>
-    /// The longest frame that the server accepts from this client now, if that is less than the server's limit. Read after every request, so that the limit can
+    /// The longest frame that the server accepts from this client now, if that is less than the server's limit. Read after every request and answer, so that the limit can
     /// rise once the client has authenticated.
     /// </summary>
     int MaxFrameBytes => int.MaxValue;

@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Federation.Core.Connections;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
+using Federation.Core.Tenancy.Authentication.Tokens;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -25,6 +26,11 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     private const string CommonNameOid = "2.5.4.3";
 
     private readonly long _since = Environment.TickCount64;
+
+    // A sign-in with a bearer token ends on the thread pool, while the event loop may close the connection.
+    private readonly Lock _gate = new();
+    private bool _isClosed;
+    private volatile bool _isVerifying;
     private ClientSoftware _software = ClientSoftware.Unknown;
     private int _requests;
     private string? _mechanism;
@@ -39,17 +45,20 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     public TenantConnection? Inner => _inner;
 
     /// <inheritdoc />
-    public int MaxFrameBytes => _inner is null ? TenantLimits.MaxUnauthenticatedFrameBytes : int.MaxValue;
+    public int MaxFrameBytes => _inner is null ? MaxTokenBytes + TenantLimits.MaxSaslHeaderBytes : int.MaxValue;
 
     /// <inheritdoc />
     public FrameMemory? Memory => _inner?.Memory;
+
+    private int MaxTokenBytes => _mechanism == SaslMechanisms.OAuthBearer ? TenantLimits.MaxBearerTokenBytes : TenantLimits.MaxSaslTokenBytes;
 
     /// <inheritdoc />
     public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => _inner?.PaceOf(key, request);
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {
-        if (_hasFailed)
+        // A client waits for the answer to its token. The server itself holds back only some requests.
+        if (_isVerifying || _hasFailed)
         {
             frame.Dispose();
             return new(Answer.Close);
@@ -66,15 +75,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             return new(Refuse($"more than {TenantLimits.MaxUnauthenticatedRequests} requests without signing in"));
         }
 
-        if (!_takesBareTokens)
-        {
-            return SignInAsync(frame, closed);
-        }
-
-        using (frame)
-        {
-            return TakeBareTokenAsync(frame.Bytes.Span);
-        }
+        return _takesBareTokens ? TakeBareTokenAsync(frame) : SignInAsync(frame, closed);
     }
 
     /// <inheritdoc />
@@ -111,7 +112,15 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
     }
 
-    public void OnClosed() => _inner?.OnClosed();
+    public void OnClosed()
+    {
+        lock (_gate)
+        {
+            _isClosed = true;
+        }
+
+        _inner?.OnClosed();
+    }
 
     /// <summary>The certificate's common name; empty if it has none. If there are several, the most specific one, which is the last in the certificate.</summary>
     internal static string CommonNameOf(X509Certificate2 certificate)
@@ -196,15 +205,14 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             return Refuse("a handshake during a sign-in, or with another mechanism than the first one");
         }
 
-        _mechanism = request.Mechanism;
-        _exchange = SaslMechanisms.Begin(
-            request.Mechanism, services.SignInContext(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)), services.Tokens?.Current());
-        if (_exchange is null)
+        if (request.Mechanism == SaslMechanisms.OAuthBearer && services.Tokens is not { IsReady: true })
         {
             // Close without an answer, so that the client connects again. After an error, most clients would give up.
             return Refuse("the identity provider's keys, which are needed to check tokens, are not known yet");
         }
 
+        _mechanism = request.Mechanism;
+        _exchange = SaslMechanisms.Begin(request.Mechanism, services.SignInContext(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)));
         _takesBareTokens = header.ApiVersion == 0;
         return Write(header, response);
     }
@@ -214,7 +222,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     private async ValueTask<Answer> AuthenticateAsync(RequestHeader header, SaslAuthenticateRequest request)
     {
-        var step = Take(request.AuthBytes.Span);
+        var step = await TakeAsync(request.AuthBytes.Span).ConfigureAwait(false);
         if (step.Failure is null)
         {
             if (!await HasRoomAsync().ConfigureAwait(false))
@@ -235,21 +243,43 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         return Write(header, new SaslAuthenticateResponse { ErrorCode = (short)ErrorCode.SaslAuthenticationFailed, ErrorMessage = step.Failure }) with { CloseAfter = true };
     }
 
-    private ValueTask<Answer> TakeBareTokenAsync(ReadOnlySpan<byte> token)
+    private async ValueTask<Answer> TakeBareTokenAsync(ReceivedFrame frame)
     {
-        var step = Take(token);
-        _ = HasRoomAsync();
-        return step.Failure is null ? new(WriteBare(step.Token.Span)) : CloseLaterAsync();
-
-        async ValueTask<Answer> CloseLaterAsync()
+        ValueTask<SaslStep> taken;
+        using (frame)
         {
-            await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider).ConfigureAwait(false);
-            return Answer.Close;
+            taken = TakeAsync(frame.Bytes.Span);
         }
+
+        var step = await taken.ConfigureAwait(false);
+        _ = HasRoomAsync();
+        if (step.Failure is null)
+        {
+            return WriteBare(step.Token.Span);
+        }
+
+        await Task.Delay(services.Options.FailedSignInDelay, services.Options.Clock.Provider).ConfigureAwait(false);
+        return Answer.Close;
     }
 
-    private SaslStep Take(ReadOnlySpan<byte> token) =>
-        Follow(token.Length > TenantLimits.MaxSaslTokenBytes ? SaslStep.Failed("the SASL token is too long") : _exchange!.Next(token));
+    private ValueTask<SaslStep> TakeAsync(ReadOnlySpan<byte> token)
+    {
+        var step = token.Length > MaxTokenBytes ? SaslStep.Failed($"the SASL token is longer than {MaxTokenBytes} bytes") : _exchange!.Next(token);
+        return step.Bearer is { } bearer ? VerifyAsync((OAuthBearerExchange)_exchange!, bearer) : new(Follow(step));
+    }
+
+    private async ValueTask<SaslStep> VerifyAsync(OAuthBearerExchange exchange, string bearer)
+    {
+        // Reading a long token and checking its signature would delay the other connections of the event loop.
+        _isVerifying = true;
+        var verdict = await Task.Run(() => services.Tokens!.VerifyAsync(bearer)).ConfigureAwait(false);
+        lock (_gate)
+        {
+            var step = _isClosed ? SaslStep.Failed("the connection was closed") : Follow(exchange.Finish(verdict));
+            _isVerifying = false;
+            return step;
+        }
+    }
 
     private SaslStep Follow(SaslStep step)
     {

@@ -128,6 +128,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
         else
         {
+            LimitFrames();
             Prepare(slot, failure);
             Loop.TurnLater(this);
         }

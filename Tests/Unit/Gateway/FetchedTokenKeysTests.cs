@@ -1,10 +1,11 @@
-using System.Buffers.Text;
-using System.Security.Cryptography;
+using Federation.Core.Tenancy.Authentication.Tokens;
 using Federation.Gateway;
+using Federation.Gateway.Tokens;
 using Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Time.Testing;
 using Tests.Unit.HttpDoor;
+using Tests.Unit.Tenancy;
 using Tests.Unit.Transport;
 
 namespace Tests.Unit.Gateway;
@@ -12,9 +13,8 @@ namespace Tests.Unit.Gateway;
 /// <summary>The keys of an identity provider that publishes them at an address.</summary>
 public sealed class FetchedTokenKeysTests : IDisposable
 {
-    private static readonly byte[] Signed = [1, 2, 3];
-    private readonly ECDsa _first = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-    private readonly ECDsa _second = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+    private readonly TestIssuer _first = new("first");
+    private readonly TestIssuer _second = new("second");
 
     public void Dispose()
     {
@@ -28,17 +28,17 @@ public sealed class FetchedTokenKeysTests : IDisposable
         await using var provider = await FakeService.StartAsync("provider");
         provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
         var (time, log) = (new FakeTimeProvider(), new LogLines());
-        await using var keys = new FetchedTokenKeys(new TokenOptions { KeysUrl = provider.Url, Audience = "federation" }, new Clock(time), log);
-        await Wait.UntilAsync(() => Knows(keys, _first));
+        await using var keys = new FetchedTokenKeys(provider.Url, new Clock(time), log);
+        await Wait.UntilAsync(() => Knows(keys, "first"));
 
         provider.Handler = http => http.Response.WriteAsync(KeySet(_second));
-        await UntilAsync(time, () => Knows(keys, _second));
-        Assert.False(Knows(keys, _first));
+        await UntilAsync(time, () => Knows(keys, "second"));
+        Assert.False(Knows(keys, "first"));
 
         await provider.StopAsync();
         await UntilAsync(time, () => log.Lines.Count > 0);
         Assert.Contains("the previous ones stay in use", log.Lines[0], StringComparison.Ordinal);
-        Assert.True(Knows(keys, _second));
+        Assert.True(Knows(keys, "second"));
     }
 
     [Fact]
@@ -46,13 +46,42 @@ public sealed class FetchedTokenKeysTests : IDisposable
     {
         await using var provider = await FakeService.StartAsync("provider");
         var (time, log) = (new FakeTimeProvider(), new LogLines());
-        await using var keys = new FetchedTokenKeys(new TokenOptions { KeysUrl = provider.Url, Audience = "federation" }, new Clock(time), log);
+        await using var keys = new FetchedTokenKeys(provider.Url, new Clock(time), log);
         await Wait.UntilAsync(() => log.Lines.Count > 0);
         Assert.Contains("clients cannot sign in with tokens: this is not a JSON Web Key Set", log.Lines[0], StringComparison.Ordinal);
         Assert.Null(keys.Current());
 
         provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
-        await UntilAsync(time, () => Knows(keys, _first));
+        await UntilAsync(time, () => Knows(keys, "first"));
+    }
+
+    [Fact]
+    public async Task Tokens_with_a_new_key_wait_for_one_request_to_the_provider()
+    {
+        await using var provider = await FakeService.StartAsync("provider");
+        provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
+        var time = new FakeTimeProvider();
+        var keys = new FetchedTokenKeys(provider.Url, new Clock(time), new LogLines());
+        await using var verifier = new TokenVerifier(new TokenOptions { Audience = "federation" }, keys, new Clock(time));
+        await Wait.UntilAsync(() => verifier.IsReady);
+
+        provider.Handler = http => http.Response.WriteAsync(KeySet(_second));
+        var token = _second.Token(time.GetUtcNow().ToUnixTimeSeconds() + 3600);
+        var verdicts = Task.WhenAll(Enumerable.Range(0, 20).Select(_ => verifier.VerifyAsync(token)).ToList());
+        var end = time.GetUtcNow().AddSeconds(4);
+        await Wait.UntilAsync(() =>
+        {
+            // The clock passes the shortest pause between two requests, but stays below the limit for waiting.
+            time.Advance(time.GetUtcNow() < end ? TimeSpan.FromSeconds(0.1) : TimeSpan.Zero);
+            return verdicts.IsCompleted;
+        });
+        Assert.All(await verdicts, static verdict => Assert.IsType<TokenVerdict.Valid>(verdict));
+        Assert.Equal(2, provider.Requests.Count);
+
+        await provider.StopAsync();
+        var refused = verifier.VerifyAsync(_first.Token(time.GetUtcNow().ToUnixTimeSeconds() + 3600));
+        await UntilAsync(time, () => refused.IsCompleted);
+        Assert.Equal(new TokenVerdict.Invalid("the token is not signed with a known key"), await refused);
     }
 
     private static Task UntilAsync(FakeTimeProvider time, Func<bool> condition) => Wait.UntilAsync(() =>
@@ -61,11 +90,7 @@ public sealed class FetchedTokenKeysTests : IDisposable
         return condition();
     });
 
-    private static bool Knows(FetchedTokenKeys keys, ECDsa key) => keys.Current()?.Keys.Verify("ES256", null, Signed, key.SignData(Signed, HashAlgorithmName.SHA256)) == true;
+    private static bool Knows(FetchedTokenKeys keys, string keyId) => keys.Current()?.For("ES256", keyId).Any() == true;
 
-    private static string KeySet(ECDsa key)
-    {
-        var point = key.ExportParameters(includePrivateParameters: false).Q;
-        return $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{Base64Url.EncodeToString(point.X)}}","y":"{{Base64Url.EncodeToString(point.Y)}}"}]}""";
-    }
+    private static string KeySet(TestIssuer issuer) => TestIssuer.KeySet(issuer.PublicKey);
 }

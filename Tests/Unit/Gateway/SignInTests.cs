@@ -11,6 +11,7 @@ using Federation.Core.Tenancy.Acls;
 using Federation.Gateway;
 using Federation.Gateway.Quotas;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Control;
 using Protocol.Transport;
@@ -20,6 +21,7 @@ using Protocol.Wire.Messages;
 using QuotaService.Core.Quotas;
 using QuotaService.Core.Regions;
 using QuotaService.Holder;
+using Tests.Unit.HttpDoor;
 using Tests.Unit.Quotas;
 using Tests.Unit.Tenancy;
 using Tests.Unit.Transport;
@@ -312,6 +314,36 @@ public sealed class SignInTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_client_signs_in_with_a_long_token_and_may_then_send_long_requests()
+    {
+        using var issuer = new TestIssuer("key");
+        await using var provider = await FakeService.StartAsync("provider");
+        provider.Handler = http => http.Response.WriteAsync(TestIssuer.KeySet(issuer.PublicKey));
+        await StartAsync(tokenKeys: provider.Url);
+        var handshake = new SaslHandshakeRequest { Mechanism = "OAUTHBEARER" };
+        await Wait.UntilAsync(async () =>
+        {
+            // The gateway closes connections until it has the keys.
+            await using var early = await ConnectAsync();
+            return await Record.ExceptionAsync(() => Door.CallAsync<SaslHandshakeResponse>(early, 1, handshake)) is null;
+        });
+
+        await using var client = await ConnectAsync();
+        await Door.CallAsync<SaslHandshakeResponse>(client, 1, handshake);
+        var token = issuer.Token(DateTimeOffset.UtcNow.ToUnixTimeSeconds() + 3600, $$"""{"groups":"{{new string('g', 300_000)}}"}""");
+        var answer = await Door.CallAsync<SaslAuthenticateResponse>(
+            client, 2, new SaslAuthenticateRequest { AuthBytes = Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001") });
+        Assert.Equal((0, null), (answer.ErrorCode, answer.ErrorMessage));
+        Assert.InRange(answer.SessionLifetimeMs, 1, 3_600_000);
+
+        _broker.Answer = _ => new(new ProduceResponse());
+        await Door.CallAsync<ProduceResponse>(client, 9, new ProduceRequest
+        {
+            Acks = 1, TimeoutMs = 60_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = new(new byte[600_000]) }] }],
+        });
+    }
+
+    [Fact]
     public async Task An_unknown_mechanism_is_answered_with_those_that_there_are()
     {
         await StartAsync();
@@ -390,7 +422,7 @@ public sealed class SignInTests : IAsyncDisposable
 
     private Task<FrameClient> ConnectAsync() => FrameClient.ConnectAsync("127.0.0.1", _node.EndPoint.Port, "test");
 
-    private async Task StartAsync(TimeSpan? signInTimeout = null, TimeSpan maxSession = default, SignInListener? listener = null, IQuotaGate? quotas = null)
+    private async Task StartAsync(TimeSpan? signInTimeout = null, TimeSpan maxSession = default, SignInListener? listener = null, IQuotaGate? quotas = null, Uri? tokenKeys = null)
     {
         _node = await GatewayNode.StartAsync(new GatewayOptions
         {
@@ -401,6 +433,7 @@ public sealed class SignInTests : IAsyncDisposable
             Directory = _view,
             Quotas = quotas,
             MaxSession = maxSession,
+            Tokens = tokenKeys is null ? null : new() { KeysUrl = tokenKeys, Audience = "federation" },
             SignInTimeout = signInTimeout ?? TimeSpan.FromMinutes(5),
             Drain = TimeSpan.Zero,
             Logger = _log,

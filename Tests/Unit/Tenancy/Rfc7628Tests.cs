@@ -1,6 +1,4 @@
-using System.Buffers.Text;
 using System.Net;
-using System.Security.Cryptography;
 using System.Text;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Authentication;
@@ -18,10 +16,9 @@ namespace Tests.Unit.Tenancy;
 /// the pairs `host` and `port` match what the server knows. Gateways ignore these pairs, as Apache Kafka does. They know the address that a listener advertises, but a
 /// client may first connect to another one, such as that of a load balancer.
 /// </summary>
-public sealed class Rfc7628Tests : IDisposable
+public sealed class Rfc7628Tests
 {
     private const long NowMs = 1_700_000_000_000;
-    private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
     private readonly FederationLedger _ledger = Accounts.Ledger().With("acme", "alice", "secret");
 
     // {t} stands for a valid token of the principal service-7.
@@ -102,25 +99,12 @@ public sealed class Rfc7628Tests : IDisposable
         }
     }
 
-    public void Dispose() => _key.Dispose();
-
-    private SaslStep Send(ISaslExchange server, string message) => server.Next(Encoding.UTF8.GetBytes(message.Replace("{t}", Token(), StringComparison.Ordinal)));
-
-    private ISaslExchange Begin()
+    private static SaslStep Send(OAuthBearerExchange server, string message)
     {
-        var point = _key.ExportParameters(false).Q;
-        var keys = $$"""{"keys":[{"kty":"EC","crv":"P-256","x":"{{Base64Url.EncodeToString(point.X)}}","y":"{{Base64Url.EncodeToString(point.Y)}}"}]}""";
-        var rules = new TokenRules(SigningKeys.Parse(Encoding.UTF8.GetBytes(keys)), Issuer: null, "federation");
-        return SaslMechanisms.Begin(SaslMechanisms.OAuthBearer, new SignInContext(_ledger.Image.Tenants, new RegionId("eu"), NowMs, new byte[32]), "", rules)!;
+        var step = server.Next(Encoding.UTF8.GetBytes(message));
+        return step.Bearer is null ? step
+            : server.Finish(step.Bearer == "{t}" ? new TokenVerdict.Valid(["acme"], "service-7", NowMs + 60_000) : new TokenVerdict.Invalid("the token is malformed"));
     }
 
-    private string Token()
-    {
-        var header = """{"alg":"ES256"}""";
-        var claims = $$"""{"exp":{{(NowMs / 1000) + 60}},"aud":"federation","tenant":"acme","sub":"service-7"}""";
-        var signed = $"{Encode(header)}.{Encode(claims)}";
-        return $"{signed}.{Base64Url.EncodeToString(_key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256))}";
-
-        static string Encode(string json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json));
-    }
+    private OAuthBearerExchange Begin() => new(new SignInContext(_ledger.Image.Tenants, new RegionId("eu"), NowMs, new byte[32]));
 }

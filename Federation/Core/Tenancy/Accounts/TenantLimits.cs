@@ -24,11 +24,17 @@ public static class TenantLimits
     /// <summary>Uses in one command, so that its record is smaller than <see cref="Kernel.Limits.MaxControlEntryBytes"/>.</summary>
     public const int MaxUsesPerCommand = 500;
 
-    /// <summary>Bytes of one SASL token. A bearer token with many claims has a few thousand.</summary>
+    /// <summary>Bytes of one SASL token of a mechanism with passwords.</summary>
     public const int MaxSaslTokenBytes = 16 * 1024;
 
-    /// <summary>Bytes of a request before the client has signed in: a SASL token with its header.</summary>
-    public const int MaxUnauthenticatedFrameBytes = MaxSaslTokenBytes + 1024;
+    /// <summary>Bytes of the SASL token of OAUTHBEARER, as Kafka's sasl.server.max.receive.size. Bearer tokens that list a user's groups can be long.</summary>
+    public const int MaxBearerTokenBytes = 512 * 1024;
+
+    /// <summary>Bytes of a request beside its SASL token.</summary>
+    public const int MaxSaslHeaderBytes = 1024;
+
+    /// <summary>Bytes of a request before the client has signed in or chosen OAUTHBEARER: a SASL token with its header.</summary>
+    public const int MaxUnauthenticatedFrameBytes = MaxSaslTokenBytes + MaxSaslHeaderBytes;
 
     /// <summary>Requests that a client may send before it has signed in. The longest exchange takes four.</summary>
     public const int MaxUnauthenticatedRequests = 16;

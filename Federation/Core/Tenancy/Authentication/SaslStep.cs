@@ -42,6 +42,11 @@ public readonly record struct SaslStep
     /// <summary>The error message for the client if the exchange failed; else null.</summary>
     public string? Failure { get; private init; }
 
+    /// <summary>A bearer token that the host has to verify before it answers; else null. See <see cref="Tokens.OAuthBearerExchange.Finish"/>.</summary>
+    public string? Bearer { get; private init; }
+
+    public static SaslStep Verify(string bearer) => new() { Bearer = bearer };
+
     public static SaslStep Continue(ReadOnlyMemory<byte> token) => new() { Token = token };
 
     public static SaslStep Done(ClientIdentity identity, ReadOnlyMemory<byte> token = default) => new() { Identity = identity, Token = token };

@@ -1,12 +1,21 @@
 using Federation.Core.Tenancy.Accounts;
-using Kernel.Ids;
 
 namespace Federation.Core.Tenancy.Authentication.Tokens;
 
-/// <summary>The server's side of OAUTHBEARER (RFC 7628): one message with a signed token.</summary>
-public sealed class OAuthBearerExchange(SignInContext context, TokenRules rules) : ISaslExchange
+/// <summary>
+/// The server's side of OAUTHBEARER (RFC 7628): one message with a signed token. The host verifies the token in <see cref="SaslStep.Bearer"/>, and passes the result to
+/// <see cref="Finish"/>.
+/// </summary>
+public sealed class OAuthBearerExchange(SignInContext context) : ISaslExchange
 {
     private const char Separator = '\u0001';
+    private const int MaxReasonChars = 1000;
+
+    /// <summary>The SASL extension with which a client chooses one of several tenants in its token.</summary>
+    private const string TenantExtension = "tenant=";
+
+    private string _authorization = "";
+    private string? _chosenTenant;
     private string? _failure;
 
     public SaslStep Next(ReadOnlySpan<byte> token)
@@ -17,32 +26,51 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules rules)
             return SaslStep.Failed($"Authentication failed: {_failure}");
         }
 
-        if (Read(token, out var error) is not var (bearer, authorization))
+        if (Read(token, out var error) is not { } message)
         {
             return SaslStep.Failed($"Authentication failed: {error}");
         }
 
-        if (WebToken.Check(bearer, rules, context.WallMs, out var problem) is { } checkedToken)
+        (_authorization, _chosenTenant) = (message.Authorization, message.Tenant);
+        return SaslStep.Verify(message.Token);
+    }
+
+    /// <summary>Continues with the result of verifying the token.</summary>
+    public SaslStep Finish(TokenVerdict verdict)
+    {
+        if (verdict is not TokenVerdict.Valid token)
         {
-            var account = context.Directory.Find(checkedToken.Tenant);
-            problem = account is null or { State: TenantState.Deleted } ? $"there is no tenant {checkedToken.Tenant}"
-                : authorization.Length > 0 && authorization != checkedToken.Principal ? $"the authorization id '{authorization}' is not the token's principal '{checkedToken.Principal}'"
-                : account.WhyRefused(context.Region);
-            if (problem is null)
-            {
-                return SaslStep.Done(new ClientIdentity(new TenantId(checkedToken.Tenant), checkedToken.Principal, Credential: null, ClientIdentity.NoPassword, checkedToken.ExpiresAtMs));
-            }
+            return Refuse(((TokenVerdict.Invalid)verdict).Reason);
         }
 
-        _failure = problem;
+        var accounts = token.Tenants.Distinct().Select(context.Directory.Find).OfType<TenantAccount>().Where(static account => account.State != TenantState.Deleted).ToList();
+        if (accounts.Count == 0)
+        {
+            return Refuse(token.Tenants is [var only] ? $"there is no tenant {only}" : $"none of the token's {token.Tenants.Count} values for the tenant is the name of a tenant");
+        }
+
+        if ((accounts.Count == 1 ? accounts[0] : accounts.Find(account => account.Id.Name == _chosenTenant)) is not { } chosen)
+        {
+            return Refuse($"the token names the tenants {string.Join(", ", accounts.Select(static account => account.Id))}: choose one with the SASL extension 'tenant'");
+        }
+
+        return _authorization.Length > 0 && _authorization != token.Principal ? Refuse($"the authorization id '{_authorization}' is not the token's principal '{token.Principal}'")
+            : chosen.WhyRefused(context.Region) is { } why ? Refuse(why)
+            : SaslStep.Done(new ClientIdentity(chosen.Id, token.Principal, Credential: null, ClientIdentity.NoPassword, token.ExpiresAtMs));
+    }
+
+    private SaslStep Refuse(string reason)
+    {
+        // The reason may repeat long texts of the client, and has to fit into an answer.
+        _failure = reason[..Math.Min(reason.Length, MaxReasonChars)];
         return SaslStep.Continue("{\"status\":\"invalid_token\"}"u8.ToArray());
     }
 
     /// <summary>
-    /// Reads the token and the authorization id, which may be empty, from a client's message. The message is a GS2 header, then key=value pairs. A separator
+    /// Reads the token, the authorization id, which may be empty, and the chosen tenant from a client's message. The message is a GS2 header, then key=value pairs. A separator
     /// follows the header and each pair, and another one ends the message.
     /// </summary>
-    private static (string Token, string Authorization)? Read(ReadOnlySpan<byte> message, out string? error)
+    private static (string Token, string Authorization, string? Tenant)? Read(ReadOnlySpan<byte> message, out string? error)
     {
         error = "this is not a message of OAUTHBEARER";
         if (ScramText.Decode(message)?.Split(Separator) is not [var header, .. var pairs, "", ""] || !pairs.All(IsPair))
@@ -64,7 +92,8 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules rules)
             return null;
         }
 
-        return (tokens[0]["auth=Bearer ".Length..].Trim(), authorization);
+        var tenant = Array.Find(pairs, static pair => pair.StartsWith(TenantExtension, StringComparison.Ordinal));
+        return (tokens[0]["auth=Bearer ".Length..].Trim(), authorization, tenant?[TenantExtension.Length..]);
     }
 
     /// <summary>Whether the text is a key of letters, '=', and a value of printable ASCII characters, tabs and line breaks.</summary>

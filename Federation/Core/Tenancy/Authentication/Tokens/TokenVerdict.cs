@@ -1,0 +1,18 @@
+namespace Federation.Core.Tenancy.Authentication.Tokens;
+
+/// <summary>The result of verifying a bearer token with the identity provider's keys. A closed hierarchy.</summary>
+public abstract record TokenVerdict
+{
+    private TokenVerdict()
+    {
+    }
+
+    /// <summary>The provider has issued the token for this federation, and it is valid now.</summary>
+    /// <param name="Tenants">The values of the claim that names the tenant. A list of roles or groups may also have values that are not tenants.</param>
+    /// <param name="ExpiresAtMs">When the client has to sign in again, in milliseconds since the Unix epoch.</param>
+    public sealed record Valid(IReadOnlyList<string> Tenants, string Principal, long ExpiresAtMs) : TokenVerdict;
+
+    /// <summary>The token is refused.</summary>
+    /// <param name="Reason">The message for the client.</param>
+    public sealed record Invalid(string Reason) : TokenVerdict;
+}

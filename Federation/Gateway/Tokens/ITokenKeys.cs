@@ -1,0 +1,11 @@
+namespace Federation.Gateway.Tokens;
+
+/// <summary>The identity provider's present keys.</summary>
+internal interface ITokenKeys
+{
+    /// <summary>The present keys; null while they are unknown. Does not wait.</summary>
+    SigningKeys? Current();
+
+    /// <summary>Completes when <see cref="Current"/> has the keys that the provider has now, or after a few seconds. Does not fail.</summary>
+    Task RefreshAsync() => Task.CompletedTask;
+}

@@ -1,0 +1,61 @@
+using System.Security.Cryptography;
+using System.Text.Json;
+using Microsoft.IdentityModel.Tokens;
+
+namespace Federation.Gateway.Tokens;
+
+/// <summary>The public keys of an identity provider, from a JSON Web Key Set (RFC 7517). Immutable.</summary>
+public sealed class SigningKeys
+{
+    private const int MaxKeys = 100;
+    private const int MinRsaBits = 1024;
+
+    private readonly List<(JsonWebKey Published, SecurityKey Key)> _keys;
+
+    private SigningKeys(List<(JsonWebKey, SecurityKey)> keys) => _keys = keys;
+
+    /// <summary>
+    /// Reads a key set. Ignores keys that are broken, not for signatures, or of unknown types and curves. Throws <see cref="InvalidDataException"/> if the text is not a key set,
+    /// or if no key is left.
+    /// </summary>
+    public static SigningKeys Parse(ReadOnlyMemory<byte> json)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(json);
+            var keys = document.RootElement.GetProperty("keys");
+            if (keys.GetArrayLength() is 0 or > MaxKeys)
+            {
+                throw new InvalidDataException($"a key set has 1 to {MaxKeys} keys, not {keys.GetArrayLength()}");
+            }
+
+            // The library would refuse the whole set because of one key that it cannot read.
+            var usable = keys.EnumerateArray().SelectMany(Read).ToList();
+            return usable.Count == 0 ? throw new InvalidDataException("the key set has no usable key for signatures with RSA, P-256, P-384 or P-521") : new(usable);
+        }
+        catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
+        {
+            throw new InvalidDataException($"this is not a JSON Web Key Set: {e.Message}", e);
+        }
+    }
+
+    /// <summary>The keys that may have signed a token with this header.</summary>
+    /// <param name="keyId">Empty if the header has none.</param>
+    internal IEnumerable<SecurityKey> For(string algorithm, string keyId) => _keys
+        .Where(key => (keyId.Length == 0 || (key.Published.Kid ?? keyId) == keyId) && (key.Published.Alg ?? algorithm) == algorithm)
+        .Select(static key => key.Key);
+
+    private static List<(JsonWebKey, SecurityKey)> Read(JsonElement json)
+    {
+        try
+        {
+            var published = new JsonWebKey(json.GetRawText());
+            var keys = new JsonWebKeySet { Keys = { published }, SkipUnresolvedJsonWebKeys = true }.GetSigningKeys();
+            return [.. keys.Where(static key => key is ECDsaSecurityKey or AsymmetricSecurityKey { KeySize: >= MinRsaBits }).Select(key => (published, key))];
+        }
+        catch (Exception e) when (e is ArgumentException or JsonException or InvalidOperationException or FormatException or CryptographicException)
+        {
+            return [];
+        }
+    }
+}

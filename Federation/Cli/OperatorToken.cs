@@ -1,6 +1,8 @@
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kernel;
 
 namespace Federation.Cli;
 
@@ -30,27 +32,26 @@ internal static class OperatorToken
     /// <summary>
     /// A handler with the operator's certificate, if there is one, for servers that ask for it. Throws <see cref="InvalidDataException"/> if the files cannot be used.
     /// </summary>
-    public static HttpClientHandler NewHandler()
-    {
-        var handler = new HttpClientHandler();
-        if (Environment.GetEnvironmentVariable("FED_CERTIFICATE") is not { Length: > 0 } file)
-        {
-            return handler;
-        }
+    public static SocketsHttpHandler NewHandler() => Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 } file
+        ? NewHandler(file, Environment.GetEnvironmentVariable("FED_KEY") is { Length: > 0 } key ? key : file)
+        : new();
 
+    /// <summary>A handler with a certificate and the intermediate certificates in its file. Throws <see cref="InvalidDataException"/> if the files cannot be used.</summary>
+    /// <param name="key">The file with the key, which may be the certificate's file.</param>
+    internal static SocketsHttpHandler NewHandler(string file, string key)
+    {
         try
         {
-            // Without FED_KEY, the certificate's file also has the key.
-            var key = Environment.GetEnvironmentVariable("FED_KEY") is { Length: > 0 } named ? named : null;
-            using var certificate = X509Certificate2.CreateFromPemFile(file, key);
+            using var certificate = PemText.WhyNoKey(File.ReadAllText(key)) is { } why ? throw new CryptographicException($"{key} {why}") : X509Certificate2.CreateFromPemFile(file, key);
+            var all = new X509Certificate2Collection();
+            all.ImportFromPemFile(file);
 
             // Windows cannot use a key from a PEM file for TLS.
-            handler.ClientCertificates.Add(X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null));
-            return handler;
+            var own = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+            return new() { SslOptions = { ClientCertificateContext = SslStreamCertificateContext.Create(own, all, offline: true) } };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
-            handler.Dispose();
             throw new InvalidDataException($"FED_CERTIFICATE names {file}, which cannot be used with the key in FED_KEY: {e.Message}", e);
         }
     }

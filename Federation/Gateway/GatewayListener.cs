@@ -84,7 +84,7 @@ internal sealed class GatewayListener
         : _tenants.GetOrAdd(tenant.Name, _ => _services.TenantOf(tenant, SignsIn ? null : _services.Options.ClusterId, _host, _port, _signIn?.Name ?? _services.Options.ListenerName));
 
     /// <summary>
-    /// Closes connections whose credential was revoked or has expired, and those that did not sign in in time. Forgets tenants that may not connect any more.
+    /// Closes connections whose credential was revoked or rotated, and those that did not sign in in time. Forgets tenants that may not connect any more.
     /// </summary>
     public void CloseEnded()
     {

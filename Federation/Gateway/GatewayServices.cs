@@ -24,7 +24,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
 
     public GatewayOptions Options => options;
 
-    /// <summary>The rules for bearer tokens; null: clients cannot sign in with them.</summary>
+    /// <summary>Verifies bearer tokens; null: clients cannot sign in with them.</summary>
     public TokenVerifier? Tokens { get; } = options.Tokens is { } tokens ? TokenVerifier.Open(tokens, options.Clock, options.Logger) : null;
 
     public GatewayMetrics Metrics => metrics;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 namespace Federation.Gateway;
 
 /// <summary>
-/// Closes connections whose credential is no longer valid: immediately when tenants change, and every second for credentials that expire. The gateway owns it.
+/// Closes connections whose credential is no longer valid: immediately when tenants change, and every second for previous passwords that expire. The gateway owns it.
 /// </summary>
 internal sealed class SessionWatch : IAsyncDisposable
 {

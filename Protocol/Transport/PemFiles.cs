@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Kernel;
 
 namespace Protocol.Transport;
 
@@ -13,6 +14,11 @@ internal static class PemFiles
     /// </summary>
     public static SslStreamCertificateContext ReadCertificate(TlsCertificateFiles files) => Read(files.Certificate, path =>
     {
+        if (PemText.WhyNoKey(File.ReadAllText(files.Key)) is { } why)
+        {
+            throw new CryptographicException($"{files.Key} {why}");
+        }
+
         var all = new X509Certificate2Collection();
         all.ImportFromPemFile(path);
         return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(path, files.Key), all, offline: true);

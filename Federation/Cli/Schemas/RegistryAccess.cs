@@ -66,13 +66,13 @@ internal static class RegistryAccess
     {
         // No defaults of the options: --help shows those. What the command line says goes before what the environment says.
         var user = parsed.GetValue(User);
-        var token = parsed.GetValue(Token) ?? (user is null ? Environment.GetEnvironmentVariable(TokenVariable) : null);
+        var token = parsed.GetValue(Token) ?? (user is null ? Environment.GetEnvironmentVariable(TokenVariable)?.Trim() : null);
         if (!string.IsNullOrEmpty(token))
         {
             return new("Bearer", token);
         }
 
-        user ??= Environment.GetEnvironmentVariable(UserVariable);
+        user ??= Environment.GetEnvironmentVariable(UserVariable)?.TrimEnd('\r', '\n');
         return string.IsNullOrEmpty(user) ? null
             : user.Contains(':') ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))
             : throw new CliException("--user: name:password is expected", ExitCode.Usage);

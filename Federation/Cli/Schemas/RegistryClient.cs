@@ -22,7 +22,7 @@ internal sealed class RegistryClient : IDisposable
     private readonly HttpClient _http;
 
     /// <param name="handler">Has the client's certificate. It is disposed with this; null for a client without a certificate.</param>
-    public RegistryClient(Uri address, AuthenticationHeaderValue? authorization, HttpClientHandler? handler = null)
+    public RegistryClient(Uri address, AuthenticationHeaderValue? authorization, HttpMessageHandler? handler = null)
     {
         Address = address;
         var text = address.AbsoluteUri;

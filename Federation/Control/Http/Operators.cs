@@ -34,7 +34,8 @@ public sealed class Operators
     /// <param name="adminToken">The token of an operator named admin, from the environment; null for none.</param>
     public Operators(string? path, string? adminToken)
     {
-        (_path, _adminHash) = (path, adminToken is null ? null : HashOf(adminToken));
+        // HTTP drops spaces around a token.
+        (_path, _adminHash) = (path, adminToken is null ? null : HashOf(adminToken.Trim()));
         _loaded = path is null ? ("", FrozenDictionary<string, Operator>.Empty) : (FileState.Of(path), Read(path));
     }
 

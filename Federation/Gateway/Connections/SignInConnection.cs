@@ -19,6 +19,7 @@ namespace Federation.Gateway.Connections;
 /// A connection whose client signs in with SASL, with the same requests as for a Kafka broker: ApiVersions, SaslHandshake, then tokens, in SaslAuthenticate
 /// requests or, after version 0 of the handshake, as bare frames. After the sign-in, it belongs to one tenant and a <see cref="TenantConnection"/> serves it.
 /// Before, the client may send only a few small requests, and has limited time. A client may sign in again at any time, as the same principal.
+/// As in Kafka, a session that has expired closes the connection only at the client's next request: waiting requests are answered, and an idle client can still sign in again.
 /// </summary>
 internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListener listener, SignInListener options, GatewayServices services) : IConnectionHandler
 {
@@ -66,6 +67,14 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
         if (_inner is { } inner && !IsSignIn(frame))
         {
+            if (_identity is { ExpiresAtMs: < long.MaxValue and var expires } && services.Options.Clock.WallMs >= expires)
+            {
+                frame.Dispose();
+                _hasFailed = true;
+                services.Log.LogInformation("closing the connection of {Remote}: its session has expired, and it did not sign in again", accepted.Remote);
+                return new(Answer.Close);
+            }
+
             return inner.HandleAsync(frame, closed);
         }
 
@@ -98,7 +107,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     public bool HasEnded(SignInContext context) =>
         _inner is null || Volatile.Read(ref _identity) is not { } identity
             ? Environment.TickCount64 - _since > services.Options.SignInTimeout.TotalMilliseconds
-            : _isOverQuota || identity.HasEnded(context);
+            : _isOverQuota || identity.IsRevoked(context);
 
     public void OnRefused()
     {

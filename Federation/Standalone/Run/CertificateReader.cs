@@ -5,6 +5,7 @@ using Federation.Control.Peers;
 using Federation.Core.Regions;
 using Federation.Standalone.Regions;
 using Hosting;
+using Kernel;
 using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
@@ -137,7 +138,20 @@ internal sealed class CertificateReader(TlsFiles? machine)
 
         try
         {
-            var certificate = X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
+            var (certificateText, keyText) = (File.ReadAllText(files.Certificate), File.ReadAllText(files.Key));
+            if (PemText.WhyNoCertificate(certificateText) is { } noCertificate)
+            {
+                section?.Mistake("certificate", $"is {files.Certificate}, which {noCertificate}");
+                return null;
+            }
+
+            if (PemText.WhyNoKey(keyText) is { } noKey)
+            {
+                section?.Mistake("key", $"is {files.Key}, which {noKey}");
+                return null;
+            }
+
+            var certificate = X509Certificate2.CreateFromPem(certificateText, keyText);
             if (certificate.NotAfter < Clock.System.Provider.GetUtcNow())
             {
                 section?.Mistake("certificate", $"is {files.Certificate}, which expired on {certificate.NotAfter.ToUniversalTime():yyyy-MM-dd}; renew it", preventsStart: false);

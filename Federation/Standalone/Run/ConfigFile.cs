@@ -40,8 +40,10 @@ internal sealed partial class ConfigFile
     {
         _name = name;
         IsPublic = isPublic;
-        _variables = environment.Keys.Cast<string>().Where(key => key.StartsWith(Prefix, StringComparison.Ordinal) && !string.IsNullOrEmpty((string?)environment[key]))
-            .ToDictionary(static key => key, key => (string)environment[key]!, StringComparer.Ordinal);
+
+        // A variable that was filled from a file, as from a Kubernetes Secret, usually ends with a line break.
+        _variables = environment.Keys.Cast<string>().Where(static key => key.StartsWith(Prefix, StringComparison.Ordinal))
+            .Select(key => (key, Value: ((string?)environment[key] ?? "").TrimEnd('\r', '\n'))).Where(static variable => variable.Value.Length > 0).ToDictionary(StringComparer.Ordinal);
     }
 
     /// <summary>The top of the file; null if the file has no settings that can be read.</summary>

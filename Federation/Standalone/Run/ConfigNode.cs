@@ -45,7 +45,13 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
     /// <param name="isSecret">Returns whether a value is secret; null if every value is.</param>
     public string? Secret(string name, Func<string, bool>? isSecret = null)
     {
-        var text = Text(name);
+        // A block scalar of YAML ends with a line break.
+        var text = Text(name)?.TrimEnd('\r', '\n');
+        if (text is not null && (string.IsNullOrWhiteSpace(text) || text.AsSpan().ContainsAny('\r', '\n')))
+        {
+            Mistake(name, "is blank or has several lines; write only the secret");
+        }
+
         if (text is not null && file.IsPublic && file.Variable(PathOf(name)) is null && isSecret?.Invoke(text) != false)
         {
             Mistake(

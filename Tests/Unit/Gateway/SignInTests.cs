@@ -10,9 +10,11 @@ using Federation.Core.Regions;
 using Federation.Core.Tenancy.Acls;
 using Federation.Gateway;
 using Federation.Gateway.Quotas;
+using Hosting;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Protocol.Contracts.Control;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -388,12 +390,43 @@ public sealed class SignInTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_session_that_is_not_renewed_ends()
+    public async Task A_session_that_is_not_renewed_ends_with_the_next_request()
     {
-        await StartAsync(maxSession: TimeSpan.FromMilliseconds(1));
+        var time = new FakeTimeProvider(DateTimeOffset.UtcNow);
+        await StartAsync(maxSession: TimeSpan.FromSeconds(2), clock: new(time));
         await using var client = await ConnectAsync();
         await SignInAsync(client, "acme.alice", "secret");
-        await client.Ended.WaitAsync(TimeSpan.FromSeconds(60));
+        time.Advance(TimeSpan.FromSeconds(2));
+        await Assert.ThrowsAsync<IOException>(() => Door.CallAsync(client, ApiKey.Metadata, 12, new MetadataRequest()));
+        Assert.DoesNotContain(_broker.RequestsOf(ApiKey.Metadata), r => r.ClientId == "test");
+    }
+
+    /// <summary>Apache Kafka 4.3.1 does the same.</summary>
+    [Fact]
+    public async Task A_request_that_waits_when_the_session_ends_is_answered_and_the_client_can_sign_in_again()
+    {
+        var (time, held) = (new FakeTimeProvider(DateTimeOffset.UtcNow), new TaskCompletionSource<IWireMessage?>());
+        await StartAsync(maxSession: TimeSpan.FromSeconds(2), clock: new(time));
+        await using var client = await ConnectAsync();
+        await using var bob = await ConnectAsync();
+        await SignInAsync(client, "acme.alice", "secret");
+        await SignInAsync(bob, "globex.bob", "secret");
+        var usual = _broker.Answer;
+        _broker.Answer = _ => new(held.Task);
+        var request = new MetadataRequest { Topics = [new() { Name = "t" }] };
+        var waiting = Door.CallAsync<MetadataResponse>(client, 12, request);
+        await Wait.UntilAsync(() => _broker.RequestsOf(ApiKey.Metadata).Any(r => r.ClientId == "test"));
+
+        // When Bob's connection ends, the gateway has checked the sessions.
+        time.Advance(TimeSpan.FromSeconds(2));
+        _view.Do(new FederationCommand.RevokeCredential("globex", "bob"));
+        await bob.Ended.WaitAsync(TimeSpan.FromSeconds(60));
+        held.SetResult(new MetadataResponse { Topics = [new() { Name = "acme.t" }] });
+        Assert.Equal("t", (await waiting).Topics[0].Name);
+
+        _broker.Answer = usual;
+        Assert.Equal(2000, (await SignInAsync(client, "acme.alice", "secret")).SessionLifetimeMs);
+        Assert.Equal("t", (await Door.CallAsync<MetadataResponse>(client, 12, request)).Topics[0].Name);
     }
 
     public async ValueTask DisposeAsync()
@@ -422,7 +455,8 @@ public sealed class SignInTests : IAsyncDisposable
 
     private Task<FrameClient> ConnectAsync() => FrameClient.ConnectAsync("127.0.0.1", _node.EndPoint.Port, "test");
 
-    private async Task StartAsync(TimeSpan? signInTimeout = null, TimeSpan maxSession = default, SignInListener? listener = null, IQuotaGate? quotas = null, Uri? tokenKeys = null)
+    private async Task StartAsync(
+        TimeSpan? signInTimeout = null, TimeSpan maxSession = default, SignInListener? listener = null, IQuotaGate? quotas = null, Uri? tokenKeys = null, Clock? clock = null)
     {
         _node = await GatewayNode.StartAsync(new GatewayOptions
         {
@@ -433,6 +467,7 @@ public sealed class SignInTests : IAsyncDisposable
             Directory = _view,
             Quotas = quotas,
             MaxSession = maxSession,
+            Clock = clock ?? Clock.System,
             Tokens = tokenKeys is null ? null : new() { KeysUrl = tokenKeys, Audience = "federation" },
             SignInTimeout = signInTimeout ?? TimeSpan.FromMinutes(5),
             Drain = TimeSpan.Zero,

@@ -92,10 +92,10 @@ internal sealed class TenantSession : IAsyncDisposable
         var options = new SslClientAuthenticationOptions { TargetHost = host };
         if (ca is not null)
         {
-            var roots = new X509Certificate2Collection();
-            roots.ImportFromPem(ca);
-            options.CertificateChainPolicy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
+            var certificates = new X509Certificate2Collection();
+            certificates.ImportFromPem(ca);
+            var authorities = new TrustedAuthorities(certificates, "the listener's `authority`");
+            (options.CertificateChainPolicy, options.RemoteCertificateValidationCallback) = (authorities.CreatePolicy(), authorities.CheckServer);
         }
 
         try

@@ -305,6 +305,20 @@ public sealed class SignInTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_gateway_whose_authority_is_an_intermediate_CA_can_be_tested()
+    {
+        using var authority = new TestAuthority();
+        var intermediate = authority.Issue("intermediate", authority.Issue("root", null, isCa: true), isCa: true);
+        var tls = new TlsServer(new() { Certificates = [authority.Write(authority.Issue("localhost", intermediate))], Logger = NullLogger.Instance });
+        await StartAsync(listener: new() { Bind = new(IPAddress.Loopback, 0), Tls = tls });
+        var address = new SignInAddress($"localhost:{_node.EndPoint.Port}", "SASL_SSL") { Ca = intermediate.ExportCertificatePem() };
+        await RegionCheck.ConnectAsync(address, TimeSpan.FromSeconds(60), default);
+        var other = address with { Ca = authority.Issue("other", null, isCa: true).ExportCertificatePem() };
+        var problem = await Assert.ThrowsAsync<IOException>(() => RegionCheck.ConnectAsync(other, TimeSpan.FromSeconds(60), default));
+        Assert.Contains("not signed by an authority", problem.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Nothing_else_is_served_before_a_client_has_signed_in()
     {
         await StartAsync();

@@ -124,7 +124,7 @@ internal sealed class BrokerCommandLine
             case "--federation-secret":
                 return TrySecret(value);
             case "--flush":
-                return value switch
+                return Kernel.Choice.Find(value, "batch", "os") switch
                 {
                     "batch" => With(Options with { Flush = FlushMode.Batch }),
                     "os" => With(Options with { Flush = FlushMode.Os }),

@@ -30,7 +30,7 @@ internal static class CommandTree
 
     private static Command Build()
     {
-        Format.AcceptOnlyFromAmong(Output.Table, Output.Json);
+        Format.OneOf(Output.Table, Output.Json);
 
         // Not a RootCommand: its name is that of the program file, which users do not type.
         return new Command("fed", $"Federation's command line. {ExitCode.Help}")

@@ -14,7 +14,7 @@ internal static class CompletionCommand
     public static Command Build()
     {
         var shell = new Argument<string>("shell") { Description = "The shell that reads the script" };
-        shell.AcceptOnlyFromAmong("bash", Zsh);
+        shell.OneOf("bash", Zsh);
         return new Command("completion", "Prints a script that completes commands and options in bash or zsh: source <(fed completion bash)") { shell }.Runs((parsed, _) =>
         {
             parsed.InvocationConfiguration.Output.Write((parsed.GetValue(shell) == Zsh ? ForZsh : "") + Script(parsed.RootCommandResult.Command));

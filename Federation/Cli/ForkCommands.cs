@@ -43,7 +43,7 @@ internal static class ForkCommands
 
     private static Argument<string> Fork() => new("fork") { Description = "The topic that keeps the records, as `fed moves` shows it" };
 
-    private static Option<string?> Tenant() => new("--tenant") { Description = "The tenant that owns the topic (default: demo)" };
+    private static Option<string?> Tenant() => new("--tenant") { Description = "The tenant that owns the topic (default: the one that has the fork)" };
 
     private static void Print(ForkResource f, string format)
     {

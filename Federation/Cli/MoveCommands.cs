@@ -6,7 +6,7 @@ namespace Federation.Cli;
 /// <summary>`fed topic move`, `fed region drain` and `fed failover`: which region accepts the writes of a topic.</summary>
 internal static class MoveCommands
 {
-    private static readonly Option<string?> To = new("--to") { Description = "The new home region (default: the region with the most complete mirror)" };
+    private static readonly Option<string?> To = new("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
     private static readonly string[] Columns = ["TENANT", "TOPIC", "FROM", "TO", "STATE", "TOOK", "MISSING"];
 
     /// <summary>With the evidence for the offsets that may be missing.</summary>
@@ -51,7 +51,7 @@ internal static class MoveCommands
     /// <summary>`fed region drain`.</summary>
     public static Command BuildDrain()
     {
-        var region = new Argument<string>("region") { Description = "The region to move all homes out of" };
+        var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
         var acceptWait = AcceptWait();
         return new Command("drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay") { region, To, acceptWait }
             .Does((client, parsed, format, cancel) => MoveAsync(
@@ -64,7 +64,7 @@ internal static class MoveCommands
     /// <summary>`fed failover`.</summary>
     public static Command BuildFailover()
     {
-        var region = new Option<string>("--region") { Description = "The region that is lost", Required = true };
+        var region = new Option<string>("--region") { Description = "The region that is lost", Required = true, CustomParser = RegionNames.Read };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
             Description = "Fail over even if the region does not answer. Records that only this region has are then missing. When it returns, it keeps them in a separate topic, which `fed moves` shows",

@@ -10,8 +10,8 @@ internal static class PlanCommand
 
     public static Command Build()
     {
-        var region = new Option<string>("--region") { Description = "The region that might be lost", Required = true };
-        var to = new Option<string?>("--to") { Description = "The new home region (default: the region with the most complete mirror)" };
+        var region = new Option<string>("--region") { Description = "The region that might be lost", Required = true, CustomParser = RegionNames.Read };
+        var to = new Option<string?>("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
         return new Command("plan", "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.") { region, to }
             .Does(async (client, parsed, format, cancel) =>
             {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Federation.Cli.Tenants;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
@@ -7,6 +8,7 @@ namespace Federation.Cli;
 internal static class QuotaCommands
 {
     private const string Together = "all regions together";
+    private const string UserPrefix = "User:";
     private static readonly string[] Columns = ["FOR", "WHAT", "LIMIT", "APPLIES TO"];
 
     public static Command Build() =>
@@ -16,22 +18,38 @@ internal static class QuotaCommands
     {
         var who = new Argument<string>("TENANT[/APPLICATION[/CLIENT]]") { Description = "Who is limited: a tenant, one of its applications (by principal) or a client id. With *, the limit applies to each one that has no limit of its own" };
         var limits = new Argument<string[]>("LIMIT") { Description = "For example produce=2MB/s fetch=10MB/s requests=500. produce=none removes a limit", Arity = ArgumentArity.OneOrMore };
-        return new Command("set", "Sets limits: produce, fetch, requests, topic-changes, connections, new-connections, partitions, topics, storage") { who, limits }.Does(async (client, parsed, format, cancel) =>
+        var principal = new Option<string?>("--principal") { Description = "The application, instead of writing it behind the tenant. Use it for a principal with slashes" };
+        var clientId = new Option<string?>("--client-id") { Description = "The client id, with --principal" };
+        const string Description = "Sets limits: produce, fetch, requests, topic-changes, connections, new-connections, partitions, topics, storage";
+        return new Command("set", Description) { who, limits, principal, clientId }.Does(async (client, parsed, format, cancel) =>
         {
-            var parts = parsed.GetValue(who)!.Split('/', 3);
-            var body = new SetQuotasBody
+            var text = parsed.GetValue(who)!;
+            var target = (parsed.GetValue(principal), parsed.GetValue(clientId)) switch
             {
-                Tenant = parts[0],
-                Application = parts.ElementAtOrDefault(1),
-                Client = parts.ElementAtOrDefault(2),
-                Limits = Read(parsed.GetValue(limits)!),
+                (null, null) => QuotaTarget.Read(text, QuotaTarget.NeedsPrincipals(text) ? await PrincipalsAsync(client, text.Split('/')[0], cancel).ConfigureAwait(false) : []),
+                ({ } application, var id) when !text.Contains('/', StringComparison.Ordinal) => new QuotaTarget(text, WithoutUser(application), id),
+                _ => throw new CliException("write TENANT --principal PRINCIPAL [--client-id CLIENT], or TENANT/APPLICATION/CLIENT without these options", ExitCode.Usage),
             };
+            var body = new SetQuotasBody { Tenant = target.Tenant, Application = target.Application, Client = target.Client, Limits = Read(parsed.GetValue(limits)!) };
             var (quotas, code) = await client.PostAsync("/v1/quotas", body, ControlJson.Default.SetQuotasBody, ControlJson.Default.QuotaList, cancel).ConfigureAwait(false);
             Print(quotas, format);
+            if (target.Client is not null && parsed.GetValue(clientId) is null)
+            {
+                Output.Say($"The limit is for the client id {target.Client} of the principal {target.Application}. For a principal with slashes, use --principal.");
+            }
+
             WithoutEffect(body.Limits, body.Application, body.Client).ForEach(Output.Say);
             return code;
         });
     }
+
+    /// <summary>The principals that have a credential of the tenant, or have used it.</summary>
+    private static async Task<string[]> PrincipalsAsync(ControlClient client, string name, CancellationToken cancel) =>
+        await client.TryGetAsync(TenantCommands.WithUses(name), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false) is { } tenant
+            ? [.. tenant.Credentials.Select(static credential => credential.Principal), .. (tenant.Uses?.Principals ?? []).Select(static use => WithoutUser(use.Principal))]
+            : [];
+
+    private static string WithoutUser(string principal) => principal.StartsWith(UserPrefix, StringComparison.Ordinal) ? principal[UserPrefix.Length..] : principal;
 
     private static Command Capacity()
     {
@@ -154,8 +172,5 @@ internal static class QuotaCommands
     private static void Print(QuotaList quotas, string format) =>
         Output.Print(quotas, ControlJson.Default.QuotaList, format, Columns, quotas.Quotas.Select(q => new[] { For(q), q.Dimension, q.Limit, ScopeOf(q) }));
 
-    private static string For(QuotaResource quota) =>
-        quota.Client is { } client ? $"{quota.Tenant}/{quota.Application}/{client}"
-        : quota.Application is { } application ? $"{quota.Tenant}/{application}"
-        : quota.Tenant.Length > 0 ? quota.Tenant : "all tenants";
+    private static string For(QuotaResource quota) => quota.Tenant.Length > 0 ? $"{new QuotaTarget(quota.Tenant, quota.Application, quota.Client)}" : "all tenants";
 }

@@ -33,7 +33,7 @@ internal static class RegionCommands
 
     private static Command BuildForget()
     {
-        var region = new Argument<string>("region") { Description = "The region of the process" };
+        var region = new Argument<string>("region") { Description = "The region of the process", CustomParser = RegionNames.Read };
         var node = new Argument<string>("node") { Description = "The name of the process, as `fed region nodes` shows it" };
         return new Command("forget", "Removes the addresses of a process that will not run again, so that clients do not get them any more") { region, node }
             .Does(async (client, parsed, format, cancel) =>

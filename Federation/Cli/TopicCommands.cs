@@ -34,13 +34,13 @@ internal static class TopicCommands
             DefaultValueFactory = _ => 1,
             CustomParser = NumberOption.Read,
         };
-        var home = new Option<string?>("--home") { Description = "The region that accepts writes (default: the region that receives this request)" };
+        var home = new Option<string?>("--home") { Description = "The region that accepts writes (default: the region that receives this request)", CustomParser = RegionNames.Read };
         var mirror = Mirror("Regions with a mirror, repeated or separated by commas");
         var activeActive = new Option<string?>("--active-active")
         {
             Description = "Regions that all accept writes, separated by commas. Each has a topic NAME.REGION of its own, and mirrors of the others. NAME means the topic of the client's region",
         };
-        var config = new Option<string[]>("--config", "-c") { Description = "A setting of the topic, such as retention.ms=86400000; repeatable", AllowMultipleArgumentsPerToken = true };
+        var config = new Option<string[]>("--config", "-c") { Description = "A setting of the topic, such as retention.ms=7d or retention.bytes=10GiB; repeatable", AllowMultipleArgumentsPerToken = true };
         var failover = Failover();
         var adopt = new Option<bool>("--adopt") { Description = "Take over a topic that the home's cluster already has, with its records and partitions" };
         return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, Tenant }
@@ -94,16 +94,11 @@ internal static class TopicCommands
 
     private static Option<string[]> Mirror(string description) => new("--mirror") { Description = description, AllowMultipleArgumentsPerToken = true };
 
-    private static Option<string?> Failover()
+    private static Option<string> Failover() => new Option<string>("--failover")
     {
-        var failover = new Option<string?>("--failover")
-        {
-            Description = "manual (default): if the home is lost, an operator runs `fed failover`. auto: the control nodes choose a new home, and a home accepts writes only "
-                + "while it reaches a majority of them",
-        };
-        failover.AcceptOnlyFromAmong("manual", "auto");
-        return failover;
-    }
+        Description = "manual (default): if the home is lost, an operator runs `fed failover`. auto: the control nodes choose a new home, and a home accepts writes only "
+            + "while it reaches a majority of them",
+    }.OneOf("manual", "auto");
 
     private static Command List()
     {
@@ -225,8 +220,7 @@ internal static class TopicCommands
     }
 
     /// <summary>Null if no region is given.</summary>
-    private static string[]? Regions(string[]? texts) =>
-        texts is { Length: > 0 } ? [.. texts.SelectMany(text => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))] : null;
+    private static string[]? Regions(string[]? texts) => texts is { Length: > 0 } ? RegionNames.Split(texts) : null;
 
     private static string PathOf(ParseResult parsed, string part = "") =>
         ControlClient.OfTenant($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(Name)!)}{part}", parsed.GetValue(Tenant));

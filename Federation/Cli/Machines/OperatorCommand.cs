@@ -18,7 +18,7 @@ internal static class OperatorCommand
 
     public static Command Build()
     {
-        Role.AcceptOnlyFromAmong("viewer", "admin");
+        Role.OneOf("viewer", "admin");
         return new Command("operator", "Adds an operator to a file, and prints the token once. To revoke the token, remove the operator's line") { Name, Role, File, Certificate }
             .Runs((parsed, _) => Task.FromResult(Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, parsed.GetValue(File)!, parsed.GetValue(Certificate))));
     }

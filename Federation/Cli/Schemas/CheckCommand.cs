@@ -38,8 +38,8 @@ internal static class CheckCommand
 
     public static Command Build()
     {
-        var level = new Option<string?>("--level") { Description = "Compatibility level to check at, instead of the subject's own" };
-        level.AcceptOnlyFromAmong(Levels);
+        var level = new Option<string>("--level") { Description = "Compatibility level to check at, instead of the subject's own" };
+        level.OneOf(Levels);
         var against = new Option<string>("--against")
         {
             Description = "all (the versions that the compatibility level requires), latest, or the number of a version",

@@ -10,8 +10,8 @@ internal static class ClientConfigCommand
     public static Command Build()
     {
         var kind = new Option<string>("--for") { Description = $"The client that the configuration is for: {string.Join(", ", ClientConfigs.Names)}", Required = true };
-        kind.AcceptOnlyFromAmong([.. ClientConfigs.Names]);
-        var region = new Option<string?>("--region") { Description = "The region whose bootstrap address is used (default: the credential's first region)" };
+        kind.OneOf([.. ClientConfigs.Names]);
+        var region = new Option<string?>("--region") { Description = "The region whose bootstrap address is used (default: the credential's defaultRegion)", CustomParser = RegionNames.Read };
         var caFile = new Option<string>("--ca-file")
         {
             Description = "With TLS: the file to write the CA certificate to. Only librdkafka needs it, because it reads the CA from a file",
@@ -25,7 +25,7 @@ internal static class ClientConfigCommand
         return new Command("client-config", "Prints a Kafka client's configuration for a new credential") { kind, region, caFile, file }.Runs(async (parsed, cancel) =>
         {
             var credential = await ReadAsync(parsed.GetValue(file), cancel).ConfigureAwait(false);
-            var name = parsed.GetValue(region) ?? credential.Bootstrap.Keys.FirstOrDefault() ?? "";
+            var name = parsed.GetValue(region) ?? DefaultRegionOf(credential, parsed.InvocationConfiguration.Error);
             if (!credential.Bootstrap.TryGetValue(name, out var bootstrap))
             {
                 throw new CliException($"the credential has no address in region '{name}'; it has {string.Join(", ", credential.Bootstrap.Keys)}", ExitCode.Usage);
@@ -49,6 +49,20 @@ internal static class ClientConfigCommand
         Console.Out.Write(ClientConfigs.Write(kind, credential, bootstrap, path));
     }
 
+    /// <summary>
+    /// The region that a credential names. One of an older version names none, and has it first. Tools that store JSON may reorder its members, so the user is told.
+    /// </summary>
+    internal static string DefaultRegionOf(IssuedCredential credential, TextWriter messages)
+    {
+        var region = credential.DefaultRegion ?? credential.Bootstrap.Keys.FirstOrDefault() ?? "";
+        if (credential is { DefaultRegion: null, Bootstrap.Count: > 1 })
+        {
+            messages.WriteLine($"fed: the credential names no defaultRegion, so this configuration is for its first region, {region}. --region chooses another one");
+        }
+
+        return region;
+    }
+
     private static async Task<IssuedCredential> ReadAsync(FileInfo? file, CancellationToken cancel)
     {
         if (file is null && !Console.IsInputRedirected)
@@ -59,7 +73,8 @@ internal static class ClientConfigCommand
         try
         {
             var text = file is null ? await Console.In.ReadToEndAsync(cancel).ConfigureAwait(false) : await File.ReadAllTextAsync(file.FullName, cancel).ConfigureAwait(false);
-            return JsonSerializer.Deserialize(text, TenantJson.Default.IssuedCredential) ?? throw new JsonException("it is null");
+            var type = TenantJson.Default.IssuedCredential;
+            return AnswerShape.Check(JsonSerializer.Deserialize(text.TrimStart('\uFEFF'), type) ?? throw new JsonException("it is null"), type);
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {

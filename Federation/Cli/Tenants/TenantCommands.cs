@@ -31,7 +31,8 @@ internal static class TenantCommands
     /// <summary>The tenant's address in the control API.</summary>
     public static string PathOf(string tenant) => $"/v1/tenants/{Uri.EscapeDataString(tenant)}";
 
-    private static string WithUses(string tenant) => $"{PathOf(tenant)}?uses=true";
+    /// <summary>The address of the tenant with its last uses.</summary>
+    public static string WithUses(string tenant) => $"{PathOf(tenant)}?uses=true";
 
     private static Command Create()
     {
@@ -48,7 +49,7 @@ internal static class TenantCommands
             Description = "An ACL as in the files of `fed apply`: 'principal: app, operation: read, topic: orders-, prefixed: true'; repeatable",
         };
         var config = new Option<string>("--client") { Description = $"The client whose configuration is printed: {string.Join(", ", ClientConfigs.Names)}", DefaultValueFactory = _ => "librdkafka" };
-        config.AcceptOnlyFromAmong([.. ClientConfigs.Names]);
+        config.OneOf([.. ClientConfigs.Names]);
         return new Command("create", "Creates a tenant, tests it in each of its regions, and prints a client configuration. If interrupted, run it again to continue")
         {
             Name, regions, plan, quotas, topics, acls, config,
@@ -57,7 +58,7 @@ internal static class TenantCommands
             var body = new OnboardTenantBody
             {
                 Name = parsed.GetValue(Name),
-                Regions = [.. (parsed.GetValue(regions) ?? []).SelectMany(r => r.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))],
+                Regions = RegionNames.Split(parsed.GetValue(regions) ?? []),
                 Plan = parsed.GetValue(plan),
                 Quotas = QuotaCommands.Read(parsed.GetValue(quotas) ?? []),
                 Topics = [.. (parsed.GetValue(topics) ?? []).Select(TopicOf)],

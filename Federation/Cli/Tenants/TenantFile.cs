@@ -158,7 +158,7 @@ internal sealed class TenantFile
                 _lines[""] = (int)value.Start.Line;
             },
             ["plan"] = value => plan = Text(value, "a plan's name"),
-            ["regions"] = value => regions = List(value, "regions"),
+            ["regions"] = value => regions = List(value, "regions", RegionNames.Of),
             ["credentials"] = value => credentials = List(value, "credentials"),
             ["quotas"] = value => quotas = Texts(value, "quotas", "an amount, as 10 MB/s"),
             ["topics"] = value => topics = [.. Entries(value, "topics").Select(e => Topic(e.Name, e.Value))],
@@ -200,8 +200,8 @@ internal sealed class TenantFile
             Each(node, $"topics/{name}/", new()
             {
                 ["partitions"] = value => partitions = int.TryParse(Text(value, "a number"), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : Mistake<int?>(value, "write a number of partitions, as 6"),
-                ["home"] = value => home = Text(value, "a region"),
-                ["mirrors"] = value => mirrors = List(value, $"topics/{name}/mirrors"),
+                ["home"] = value => home = Text(value, "a region") is { } region ? RegionNames.Of(region) : null,
+                ["mirrors"] = value => mirrors = List(value, $"topics/{name}/mirrors", RegionNames.Of),
                 ["policies"] = value => policies = Texts(value, $"topics/{name}/policies", PolicyValue),
             });
         }
@@ -308,13 +308,15 @@ internal sealed class TenantFile
     private Dictionary<string, string> Texts(YamlNode node, string path, string what) =>
         Entries(node, path).ToDictionary(static e => e.Name, e => Text(e.Value, what) ?? "", StringComparer.Ordinal);
 
-    private string[] List(YamlNode node, string path)
+    /// <param name="read">Converts each item; null if they stay as they are.</param>
+    private string[] List(YamlNode node, string path, Func<string, string>? read = null)
     {
+        read ??= static item => item;
         string[] items;
         switch (node)
         {
             case YamlSequenceNode sequence when sequence.Children.All(static child => child is YamlScalarNode { Value.Length: > 0 }):
-                items = [.. sequence.Children.Select(static child => ((YamlScalarNode)child).Value!)];
+                items = [.. sequence.Children.Select(static child => ((YamlScalarNode)child).Value!).Select(read)];
                 for (var i = 0; i < items.Length; i++)
                 {
                     _lines[$"{path}/{items[i]}"] = (int)sequence.Children[i].Start.Line;
@@ -322,7 +324,7 @@ internal sealed class TenantFile
 
                 return items;
             case YamlScalarNode { Value: { } text }:
-                return text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+                return [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(read)];
             default:
                 Mistake(node, "takes a list, as [a, b]");
                 return [];

@@ -32,7 +32,14 @@ internal static class MoveEndpoints
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
     private static async Task<IResult> SettleAsync(ForkDecisions forks, string? tenant, string fork, bool discard, CancellationToken cancel)
     {
-        var (error, message, result) = await forks.SettleAsync(tenant ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
+        // `fed moves` prints the forks of all tenants, so their names work without the tenant.
+        var owners = forks.List(tenant).Where(known => known.Fork == fork).Select(static known => known.Tenant).Distinct().ToList();
+        if (owners.Count > 1)
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, $"the tenants {string.Join(", ", owners)} each have a fork {fork}; choose one with --tenant");
+        }
+
+        var (error, message, result) = await forks.SettleAsync(owners.FirstOrDefault() ?? tenant ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
         return error != Core.Homes.FederationError.None ? Problems.Result(error, message)
             : Results.Json(
                 result!, MoveJson.Default.ForkResource, statusCode: result!.State is "reconciling" or "discarding" ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);

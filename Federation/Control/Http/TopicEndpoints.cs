@@ -1,4 +1,6 @@
+using Federation.Control.Topics;
 using Federation.Core.Homes;
+using Kernel;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -46,6 +48,12 @@ internal static class TopicEndpoints
             return WrongFailover(body.Failover);
         }
 
+        var (configs, wrong) = SettingUnits.Convert(body.Configs ?? new Dictionary<string, string>());
+        if (configs is null)
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, wrong);
+        }
+
         if (body.ActiveActive is { } regions)
         {
             if (body.Home is not null || body.Adopt || failover != FailoverMode.Manual)
@@ -54,7 +62,7 @@ internal static class TopicEndpoints
                     StatusCodes.Status400BadRequest, "an active-active topic has a home in each of its regions: leave out `home`, `adopt` and `failover`");
             }
 
-            var join = new FederationCommand.JoinRegions(tenant, body.Name, regions, body.Partitions ?? 1, body.Mirrors ?? [], body.Configs ?? []);
+            var join = new FederationCommand.JoinRegions(tenant, body.Name, regions, body.Partitions ?? 1, body.Mirrors ?? [], configs);
             return Answer(await options.Control.ActiveActive.CreateAsync(join, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
         }
 
@@ -64,7 +72,7 @@ internal static class TopicEndpoints
         }
 
         var command = new FederationCommand.CreateTopic(
-            tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], body.Configs ?? []) { Failover = failover };
+            tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
         var outcome = await options.Control.CreateTopicAsync(command, body.Adopt, cancel).ConfigureAwait(false);
         return Answer(outcome, StatusCodes.Status201Created);
     }
@@ -100,8 +108,9 @@ internal static class TopicEndpoints
     /// <summary>Reads a failover mode; manual if there is none.</summary>
     private static bool TryReadFailover(string? text, out FailoverMode mode)
     {
-        mode = text == "auto" ? FailoverMode.Auto : FailoverMode.Manual;
-        return text is null or "manual" or "auto";
+        var word = Choice.Find(text ?? "manual", "manual", "auto");
+        mode = word == "auto" ? FailoverMode.Auto : FailoverMode.Manual;
+        return word is not null;
     }
 
     private static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");

@@ -14,8 +14,6 @@ internal static class PolicyText
 
     private const string Any = "any";
     private const string Registered = "registered";
-    private const long HourMs = 3_600_000;
-    private const long DayMs = 24 * HourMs;
 
     /// <summary>Reads rules by name. Returns null and the reason if one is invalid.</summary>
     /// <param name="topic">The topic; empty for all topics.</param>
@@ -28,14 +26,15 @@ internal static class PolicyText
 
         var policy = TopicPolicy.None;
         var removed = new List<string>();
-        foreach (var (name, text) in rules)
+        foreach (var (written, text) in rules)
         {
-            if (!TopicPolicy.Rules.Contains(name))
+            if (Choice.Find(written, TopicPolicy.Rules) is not { } name)
             {
-                return (null, $"there is no rule '{name}'{Spelling.Hint(name, TopicPolicy.Rules)}");
+                return (null, $"there is no rule '{written}'{Spelling.Hint(written, TopicPolicy.Rules)}");
             }
 
-            if (text == None)
+            // Names of topics are case-sensitive, so NONE is such a name.
+            if (name == TopicPolicy.NamesRule ? text == None : Choice.Find(text, None) is not null)
             {
                 removed.Add(name);
             }
@@ -56,19 +55,19 @@ internal static class PolicyText
     public static Dictionary<string, string> Describe(TopicPolicy policy)
     {
         var rules = new Dictionary<string, string>();
-        Add(TopicPolicy.AllAcksRule, Choice(policy.AllAcks, "all"));
-        Add(TopicPolicy.IdempotenceRule, Choice(policy.Idempotence, "required"));
+        Add(TopicPolicy.AllAcksRule, Word(policy.AllAcks, "all"));
+        Add(TopicPolicy.IdempotenceRule, Word(policy.Idempotence, "required"));
         Add(TopicPolicy.MaxBatchRule, Amount(policy.MaxBatchBytes));
         Add(TopicPolicy.MaxRecordRule, Amount(policy.MaxRecordBytes));
-        Add(TopicPolicy.MaxRetentionRule, policy.MaxRetentionMs is { } ms ? ms == TopicPolicy.AnyRetention ? Any : ms % DayMs == 0 ? $"{ms / DayMs}d" : $"{ms / HourMs}h" : null);
+        Add(TopicPolicy.MaxRetentionRule, policy.MaxRetentionMs is { } ms ? ms == TopicPolicy.AnyRetention ? Any : Durations.Text(ms) : null);
         Add(TopicPolicy.NamesRule, policy.Names);
-        Add(TopicPolicy.KeySchemaRule, Choice(policy.KeySchema, Registered));
-        Add(TopicPolicy.ValueSchemaRule, Choice(policy.ValueSchema, Registered));
+        Add(TopicPolicy.KeySchemaRule, Word(policy.KeySchema, Registered));
+        Add(TopicPolicy.ValueSchemaRule, Word(policy.ValueSchema, Registered));
         return rules;
 
         static string? Amount(long? bytes) => bytes is { } known ? Quantity.Text(known, isBytes: true, isRate: false) : null;
 
-        static string? Choice(bool? isRequired, string required) => isRequired is null ? null : isRequired.Value ? required : Any;
+        static string? Word(bool? isRequired, string required) => isRequired is null ? null : isRequired.Value ? required : Any;
 
         void Add(string name, string? value)
         {
@@ -82,14 +81,14 @@ internal static class PolicyText
     /// <summary>The policy with one more rule; null if the value is invalid.</summary>
     private static TopicPolicy? With(TopicPolicy policy, string name, string text) => name switch
     {
-        TopicPolicy.AllAcksRule when text is "all" or "any" => policy with { AllAcks = text == "all" },
-        TopicPolicy.IdempotenceRule when text is "required" or "any" => policy with { Idempotence = text == "required" },
+        TopicPolicy.AllAcksRule when IsRequired(text, "all") is { } required => policy with { AllAcks = required },
+        TopicPolicy.IdempotenceRule when IsRequired(text, "required") is { } required => policy with { Idempotence = required },
         TopicPolicy.MaxBatchRule when Quantity.TryParse(text, isRate: false, out var bytes, out _) => policy with { MaxBatchBytes = bytes },
         TopicPolicy.MaxRecordRule when Quantity.TryParse(text, isRate: false, out var bytes, out _) => policy with { MaxRecordBytes = bytes },
         TopicPolicy.MaxRetentionRule when Milliseconds(text) is { } ms => policy with { MaxRetentionMs = ms },
         TopicPolicy.NamesRule => policy with { Names = text },
-        TopicPolicy.KeySchemaRule when text is Registered or Any => policy with { KeySchema = text == Registered },
-        TopicPolicy.ValueSchemaRule when text is Registered or Any => policy with { ValueSchema = text == Registered },
+        TopicPolicy.KeySchemaRule when IsRequired(text, Registered) is { } required => policy with { KeySchema = required },
+        TopicPolicy.ValueSchemaRule when IsRequired(text, Registered) is { } required => policy with { ValueSchema = required },
         _ => null,
     };
 
@@ -103,15 +102,10 @@ internal static class PolicyText
         _ => "names of topics, as orders-*,billing-*",
     };
 
-    /// <summary>Reads a number of days or hours, or `any`. Null if the text is something else.</summary>
-    private static long? Milliseconds(string text)
-    {
-        if (text == Any)
-        {
-            return TopicPolicy.AnyRetention;
-        }
+    /// <summary>True for the word of a rule, false for `any`, and null for other texts.</summary>
+    private static bool? IsRequired(string text, string word) => Choice.Find(text, word, Any) is { } found ? found == word : null;
 
-        var unit = text.EndsWith('d') ? DayMs : text.EndsWith('h') ? HourMs : 0;
-        return unit > 0 && int.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number * unit : null;
-    }
+    /// <summary>Reads a duration, or `any`. Null if the text is something else.</summary>
+    private static long? Milliseconds(string text) =>
+        Choice.Find(text, Any) is not null ? TopicPolicy.AnyRetention : Durations.TryParse(text, out var ms, out _) ? ms : null;
 }

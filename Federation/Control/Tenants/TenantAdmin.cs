@@ -101,6 +101,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             Name = name,
             Principal = principal,
             Bootstrap = reachable.ToDictionary(r => r.Region.Name, r => r.SignIn!.Bootstrap),
+            DefaultRegion = reachable.FirstOrDefault()?.Region.Name,
             SecurityProtocol = reachable.FirstOrDefault()?.SignIn!.SecurityProtocol ?? "SASL_PLAINTEXT",
             Mechanism = SaslMechanisms.ScramSha512,
             Username = $"{tenant}.{name}",

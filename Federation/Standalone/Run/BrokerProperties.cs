@@ -1,4 +1,5 @@
 using Broker.Core.Configs;
+using Federation.Control.Topics;
 using Kernel;
 
 namespace Federation.Standalone.Run;
@@ -15,13 +16,14 @@ internal static class BrokerProperties
         var all = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var name in properties.Names)
         {
-            if (properties.Text(name) is not { } value)
+            if (properties.Text(name) is not { } text)
             {
                 continue;
             }
 
+            var (value, wrongUnit) = SettingUnits.Convert(name, text);
             all[name] = value;
-            if (WhyRefused(name, value) is { } why)
+            if (WhyRefused(name, value, wrongUnit) is { } why)
             {
                 properties.Mistake(name, why, preventsStart: isUsed);
             }
@@ -34,7 +36,7 @@ internal static class BrokerProperties
         return all;
     }
 
-    private static string? WhyRefused(string name, string value)
+    private static string? WhyRefused(string name, string value, string? wrongUnit)
     {
         if (BrokerConfigs.Find(name) is not { } property)
         {
@@ -52,6 +54,11 @@ internal static class BrokerProperties
             return null;
         }
 
+        if (wrongUnit is not null)
+        {
+            return wrongUnit;
+        }
+
         // Without a canonical form, the value is not of the property's type.
         return canonical.Length > 0 ? $"'{value}' is not possible: {property.Rule.WhyIllegal(canonical)}" : property.Type switch
         {
@@ -62,5 +69,5 @@ internal static class BrokerProperties
     }
 
     private static string UnitOf(string name) =>
-        Array.Find(Units, known => name.EndsWith($".{known}", StringComparison.Ordinal)) is { } unit ? $" of {unit}, without the unit" : "";
+        Array.Find(Units, known => name.EndsWith($".{known}", StringComparison.Ordinal)) is { } unit ? $" of {unit}" : "";
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Kernel;
+using QuotaService.Core.Quotas;
 using YamlDotNet.RepresentationModel;
 
 namespace Federation.Standalone.Run;
@@ -107,12 +108,9 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
             return otherwise;
         }
 
-        foreach (var (allowed, value) in choices)
+        if (Kernel.Choice.Find(text, choices.Select(static choice => choice.Text)) is { } word)
         {
-            if (allowed == text)
-            {
-                return value;
-            }
+            return Array.Find(choices, choice => choice.Text == word).Value;
         }
 
         Mistake(name, $"'{text}' is not possible; write {string.Join(" or ", choices.Select(static choice => choice.Text))}");
@@ -133,6 +131,35 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
         }
 
         Mistake(name, $"'{text}' is not a number from {min} to {max}");
+        return otherwise;
+    }
+
+    /// <summary>A duration in whole seconds, which a number without a unit means too; zero if the setting is missing.</summary>
+    public TimeSpan Seconds(string name)
+    {
+        if (Durations.TryParse(Text(name) ?? "0", unitMs: 1000, out var seconds, out var why) && seconds <= int.MaxValue)
+        {
+            return TimeSpan.FromSeconds(seconds);
+        }
+
+        Mistake(name, why.Length > 0 ? why : $"is longer than {int.MaxValue} seconds");
+        return TimeSpan.Zero;
+    }
+
+    /// <summary>A number per second, as `500` or `2k/s`, from 1.</summary>
+    public int Rate(string name, int otherwise)
+    {
+        if (Text(name) is not { } text)
+        {
+            return otherwise;
+        }
+
+        if (Quantity.TryParse(text, isRate: true, out var rate, out _) && rate is >= 1 and <= int.MaxValue)
+        {
+            return (int)rate;
+        }
+
+        Mistake(name, $"'{text}' is not a number from 1 to {int.MaxValue}");
         return otherwise;
     }
 

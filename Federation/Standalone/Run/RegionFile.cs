@@ -264,8 +264,8 @@ internal sealed class RegionFile
             Number = gateway.Number("number", 0, 0, 99),
             Listeners = listeners,
             Tokens = TokenReader.Read(gateway.Section("oauth"), listeners),
-            MaxSession = TimeSpan.FromSeconds(gateway.Number("max-session-seconds", 0, 0, int.MaxValue)),
-            MaxConnectionRate = gateway.Number("max-connection-rate", Gateway.GatewayOptions.DefaultMaxConnectionRate, 1, int.MaxValue),
+            MaxSession = gateway.Seconds("max-session-seconds"),
+            MaxConnectionRate = gateway.Rate("max-connection-rate", Gateway.GatewayOptions.DefaultMaxConnectionRate),
         };
     }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Broker.Node;
 using Federation.Cli;
+using Federation.Control.Topics;
 using Federation.Standalone.Run;
 using Kernel.Ids;
 
@@ -36,11 +37,11 @@ internal static class UpCommand
 
     private static readonly Option<int> PortOffset = new("--port-offset") { Description = "A number that is added to every port", CustomParser = NumberOption.Read };
 
-    private static readonly Option<string> Flush = new("--flush")
+    private static readonly Option<string> Flush = new Option<string>("--flush")
     {
         Description = "When a record counts as stored. batch: when it is on disk. os: when the operating system has it, as in Apache Kafka",
         DefaultValueFactory = _ => "batch",
-    };
+    }.OneOf("batch", "os");
 
     private static readonly Option<string[]> Set = new("--set") { Description = "A broker property with Kafka's name, as name=value. Repeatable" };
 
@@ -56,7 +57,6 @@ internal static class UpCommand
 
     private static Command Build()
     {
-        Flush.AcceptOnlyFromAmong("batch", "os");
         var up = new Command("up", "Runs several regions in one process. Each has brokers, a gateway for Kafka clients, a schema registry and an HTTP address")
         {
             Regions, Brokers, Data, PortOffset, Flush, Set, Tenants, Verbose,
@@ -134,7 +134,12 @@ internal static class UpCommand
                 return null;
             }
 
-            properties[pair[..at]] = pair[(at + 1)..];
+            (properties[pair[..at]], var why) = SettingUnits.Convert(pair[..at], pair[(at + 1)..]);
+            if (why is not null)
+            {
+                wrong = $"--set {pair[..at]}: {why}";
+                return null;
+            }
         }
 
         return new UpOptions

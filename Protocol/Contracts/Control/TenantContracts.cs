@@ -130,6 +130,9 @@ public sealed record IssuedCredential
     /// <summary>bootstrap.servers by region.</summary>
     public required Dictionary<string, string> Bootstrap { get; init; }
 
+    /// <summary>The region of <see cref="Bootstrap"/> that clients use unless they choose another one. Absent in credentials of older versions.</summary>
+    public string? DefaultRegion { get; init; }
+
     /// <summary>Kafka's security.protocol: SASL_PLAINTEXT or SASL_SSL.</summary>
     public required string SecurityProtocol { get; init; }
 

@@ -4,7 +4,7 @@ namespace QuotaService.Core.Quotas;
 
 /// <summary>
 /// Sizes and rates as people write them: `10 MB`, `10mb/s`, `1.5 GiB`, `10_000_000`. k, M, G and T are powers of 1000, Ki, Mi, Gi and Ti
-/// powers of 1024. The result is a whole number of bytes (or requests, or connections), at most <see cref="Max"/>.
+/// powers of 1024. The result is a whole number of bytes (or requests, or connections), at most <see cref="Max"/>. Units that can mean bits, such as `Mb`, are refused.
 /// </summary>
 public static class Quantity
 {
@@ -20,6 +20,9 @@ public static class Quantity
         ("kb", 1_000), ("mb", 1_000_000), ("gb", 1_000_000_000), ("tb", 1_000_000_000_000),
         ("k", 1_000), ("m", 1_000_000), ("g", 1_000_000_000), ("t", 1_000_000_000_000), ("b", 1),
     ];
+
+    private static readonly (string Prefix, long Factor)[] DecimalPrefixes = [("G", 1_000_000_000), ("M", 1_000_000), ("k", 1_000), ("", 1)];
+    private static readonly (string Prefix, long Factor)[] BytePrefixes = [.. DecimalPrefixes, ("Ti", 1L << 40), ("Gi", 1L << 30), ("Mi", 1L << 20), ("Ki", 1L << 10)];
 
     /// <summary>Reads an amount. If the text is not an amount, returns false with the reason and an example.</summary>
     /// <param name="isRate">Whether `/s` may follow.</param>
@@ -43,6 +46,12 @@ public static class Quantity
             }
 
             rest = withoutSlash;
+        }
+
+        if (CanMeanBits(rest))
+        {
+            why = $"'{text}' could mean bits; write the number of bytes with a capital B, as 10MB{(isRate ? "/s" : "")} (8 bits are 1 byte)";
+            return false;
         }
 
         var factor = 1L;
@@ -86,19 +95,11 @@ public static class Quantity
         return true;
     }
 
-    /// <summary>The shortest text that means exactly this amount: 2000000 is `2MB`, 1500 is `1500B`.</summary>
+    /// <summary>A text that means exactly this amount, in the largest unit that divides it: 2000000 is `2MB`, 2097152 is `2MiB`, 1500 is `1500B`.</summary>
     public static string Text(long amount, bool isBytes, bool isRate)
     {
-        var unit = isBytes ? "B" : "";
-        var text = amount switch
-        {
-            0 => "0" + unit,
-            _ when amount % 1_000_000_000 == 0 => $"{amount / 1_000_000_000}G{unit}",
-            _ when amount % 1_000_000 == 0 => $"{amount / 1_000_000}M{unit}",
-            _ when amount % 1_000 == 0 => $"{amount / 1_000}k{unit}",
-            _ => $"{amount}{unit}",
-        };
-        return isRate ? text + "/s" : text;
+        var (prefix, factor) = amount == 0 ? ("", 1) : (isBytes ? BytePrefixes : DecimalPrefixes).Where(unit => amount % unit.Factor == 0).MaxBy(static unit => unit.Factor);
+        return $"{amount / factor}{prefix}{(isBytes ? "B" : "")}{(isRate ? "/s" : "")}";
     }
 
     /// <summary>A measured number of bytes, rounded: 1234567 is `1.2MB`.</summary>
@@ -113,6 +114,11 @@ public static class Quantity
         };
         return string.Create(CultureInfo.InvariantCulture, $"{bytes / divisor:0.#}{unit}");
     }
+
+    /// <summary>Whether the unit is one of bits, or has a small b behind a capital letter. A unit in small letters only says nothing about that, and means bytes.</summary>
+    private static bool CanMeanBits(string text) =>
+        text is [.., >= 'A' and <= 'Z', 'b'] or [.., >= 'A' and <= 'Z', 'i', 'b']
+        || text.EndsWith("bps", StringComparison.Ordinal) || text.TrimEnd('s').EndsWith("bit", StringComparison.OrdinalIgnoreCase);
 
     private static string TooMuch(string text) => $"'{text}' is more than {Max / 1_000_000_000_000}TB";
 

@@ -35,7 +35,8 @@ public sealed class UsageErrorsTests
 
     [Fact]
     public void A_wrong_value_is_named_without_a_type_of_the_program() =>
-        Assert.Equal("fed: Cannot parse argument '1d' for option '--overlap'", CommandTree.ErrorsIn(["credential", "rotate", "app", "--tenant", "acme", "--overlap", "1d"])[0]);
+        Assert.StartsWith(
+            "fed: --overlap: 'long' is not a duration", CommandTree.ErrorsIn(["credential", "rotate", "app", "--tenant", "acme", "--overlap", "long"])[0], StringComparison.Ordinal);
 
     [Theory]
     [InlineData("topic create flights --mirror us ap --partitions 6")]

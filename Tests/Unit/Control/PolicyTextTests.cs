@@ -31,4 +31,12 @@ public sealed class PolicyTextTests
     [InlineData("max-retention", "d", "write a time, as 7d or 12h")]
     public void A_mistake_is_explained(string rule, string value, string says) =>
         Assert.Contains(says, PolicyText.Read("acme", "", new Dictionary<string, string> { [rule] = value }).Why, StringComparison.Ordinal);
+
+    [Fact]
+    public void Words_may_be_in_capitals_and_times_in_any_unit()
+    {
+        var (command, _) = PolicyText.Read("acme", "", new Dictionary<string, string> { ["ACKS"] = "ALL", ["max_retention"] = "90 min", ["idempotence"] = "None" });
+        Assert.Equal(new Dictionary<string, string> { ["acks"] = "all", ["max-retention"] = "90m" }, PolicyText.Describe(command!.Rules));
+        Assert.Equal(["idempotence"], command.Removed);
+    }
 }

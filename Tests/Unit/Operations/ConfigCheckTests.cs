@@ -272,10 +272,10 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         Property + "log.dirs: /data",
         "region.yaml:4: broker.properties.log.dirs follows from other settings; remove it, and write `data`, `broker.id`, `broker.rack` and `broker.listeners` instead")]
     [InlineData(
-        Property + "log.segment.bytes: 1GB",
-        "region.yaml:4: broker.properties.log.segment.bytes '1GB' is not possible; write a whole number of bytes, without the unit")]
+        Property + "log.segment.bytes: 1Gb",
+        "region.yaml:4: broker.properties.log.segment.bytes '1Gb' could mean bits; write the number of bytes with a capital B, as 10MB (8 bits are 1 byte)")]
     [InlineData(Property + "log.segment.bytes: 1000", "region.yaml:4: broker.properties.log.segment.bytes '1000' is not possible: Value must be at least 1048576")]
-    [InlineData(Property + "log.retention.ms: 7d", "region.yaml:4: broker.properties.log.retention.ms '7d' is not possible; write a whole number of ms, without the unit")]
+    [InlineData(Property + "log.retention.ms: 7M", "region.yaml:4: broker.properties.log.retention.ms '7M' could mean minutes or months; write m for minutes, or a number of days, as 30d")]
     [InlineData(Property + "auto.create.topics.enable: yes", "region.yaml:4: broker.properties.auto.create.topics.enable 'yes' is not possible; write true or false")]
     [InlineData(
         Property + "default.replication.factor: 3",

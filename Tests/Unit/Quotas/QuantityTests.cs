@@ -30,6 +30,10 @@ public class QuantityTests
     [InlineData("1.5", false, "whole number")]
     [InlineData("10MB/s", false, "an amount at any time")]
     [InlineData("99999999 TB", false, "more than")]
+    [InlineData("100Mb/s", true, "could mean bits")]
+    [InlineData("1 Gib", false, "could mean bits")]
+    [InlineData("100Mbps", true, "could mean bits")]
+    [InlineData("100 Mbit/s", true, "could mean bits")]
     [InlineData("1e9", false, "not an amount")]
     public void What_is_none_is_refused_with_the_fix(string text, bool isRate, string expected)
     {
@@ -40,6 +44,13 @@ public class QuantityTests
     [Fact]
     public void Every_amount_is_read_back_from_its_text() => Gen.Long[0, Quantity.Max].Select(Gen.Bool, Gen.Bool).Sample((amount, isBytes, isRate) =>
         Quantity.TryParse(Quantity.Text(amount, isBytes, isRate), isRate, out var read, out _) && read == amount);
+
+    [Fact]
+    public void An_amount_is_shown_in_the_unit_in_which_it_was_written() => Gen.Int[1, 124].Select(Gen.OneOf("kB", "MB", "GB", "KiB", "MiB", "GiB", "TiB")).Sample((number, unit) =>
+        Quantity.TryParse($"{number}{unit}", isRate: false, out var amount, out _) && (Quantity.Text(amount, isBytes: true, isRate: false) == $"{number}{unit}"));
+
+    [Fact]
+    public void A_binary_amount_is_not_shown_in_kilobytes() => Assert.Equal("500GiB", Quantity.Text(500L << 30, isBytes: true, isRate: false));
 
     [Theory]
     [InlineData(999, "999B")]

@@ -295,7 +295,13 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             }
 
             var present = PolicyText.Describe(account?.Policies.GetValueOrDefault(topic) ?? TopicPolicy.None);
-            var rules = new Dictionary<string, string>(wanted);
+            var rules = new Dictionary<string, string>();
+            foreach (var (rule, value) in wanted.Where(rule => !rules.TryAdd(Choice.Find(rule.Key, TopicPolicy.Rules)!, rule.Value)))
+            {
+                Problem($"{path}/{rule}", $"{rule} is set twice, here to {value}");
+                return;
+            }
+
             foreach (var rule in present.Keys)
             {
                 rules.TryAdd(rule, PolicyText.None);

@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using Federation.Cli.Machines;
 using Federation.Cli.Schemas;
 using Federation.Cli.Tenants;
+using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
@@ -135,7 +136,13 @@ internal static class CommandTree
             using var client = new ControlClient(HttpAddress.Parse(UrlOf(parsed)));
             try
             {
-                return await action(client, parsed, parsed.GetValue(Format)!, cancel).ConfigureAwait(false);
+                var code = await action(client, parsed, parsed.GetValue(Format)!, cancel).ConfigureAwait(false);
+                if (client.Unconfirmed is { } regions)
+                {
+                    await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: {UnconfirmedAccess.Describe(regions)}").ConfigureAwait(false);
+                }
+
+                return code;
             }
             catch (CliException e) when (e.ExitCode == ExitCode.NotFound && ListFor(parsed.CommandResult.Command) is { } list)
             {

@@ -25,6 +25,9 @@ internal sealed class ControlClient(Uri address) : IDisposable
 {
     private readonly HttpClient _http = OperatorToken.Add(new(OperatorToken.NewHandler()) { BaseAddress = address, Timeout = TimeSpan.FromSeconds(60) });
 
+    /// <summary>The regions that have not confirmed the last change of access; null if all have.</summary>
+    public string? Unconfirmed { get; private set; }
+
     public Task<ControlAnswer<T>> GetAsync<T>(string path, JsonTypeInfo<T> type, CancellationToken cancel) =>
         SendAsync(new HttpRequestMessage(HttpMethod.Get, path), type, cancel);
 
@@ -84,6 +87,7 @@ internal sealed class ControlClient(Uri address) : IDisposable
                     throw new CliException(await WhyAsync(answer, cancel).ConfigureAwait(false), ExitCode.Of(status));
                 }
 
+                Unconfirmed = answer.Headers.TryGetValues(UnconfirmedAccess.Header, out var regions) ? string.Join(", ", regions) : null;
                 var tolerant = Tolerant(type);
                 var value = await answer.Content.ReadFromJsonAsync(tolerant, cancel).ConfigureAwait(false);
                 return new(AnswerShape.Check(value ?? throw new CliException($"{address} sent an empty answer", ExitCode.Error), tolerant), ExitCode.Of(status));

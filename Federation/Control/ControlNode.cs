@@ -33,6 +33,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Tenants and their credentials.</summary>
     public TenantAdmin Tenants { get; } = new(ledger, options.Regions, options.Clock);
 
+    /// <summary>Checks that changes of access have reached all regions.</summary>
+    internal AccessChanges Access { get; } = new(ledger, options);
+
     /// <summary>Consumer groups in all regions.</summary>
     public Groups.GroupAdmin Groups { get; } = new(options.Regions, options.PeerOf, options.Clock);
 

@@ -19,7 +19,7 @@ internal static class CredentialCommands
         credential.Add(new Command("revoke", "Removes a credential and closes its connections in all regions") { Name, Tenant }.Does(async (client, parsed, _, cancel) =>
         {
             var (_, code) = await client.DeleteAsync(PathOf(parsed), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
-            Output.Say($"credential {parsed.GetValue(Name)} of tenant {parsed.GetValue(Tenant)} is revoked");
+            Output.Say($"credential {parsed.GetValue(Name)} of tenant {parsed.GetValue(Tenant)} is revoked{(code == ExitCode.Partial ? ", but not yet in all regions" : "")}");
             return code;
         }));
         return credential;

@@ -159,6 +159,15 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
     }
 
+    public override async Task<LaggingNodes> AwaitLedger(LedgerVersion request, ServerCallContext context) =>
+        new() { Nodes = { await RegionOf(request.Region).AwaitLedgerAsync(request.Version, context.CancellationToken).ConfigureAwait(false) } };
+
+    public override async Task<ClientsNoted> NoteLedger(LedgerVersion request, ServerCallContext context)
+    {
+        await RegionOf(request.Region).NoteLedgerAsync(request.Node, request.Version, context.CancellationToken).ConfigureAwait(false);
+        return new();
+    }
+
     public override async Task<MirrorReply> AwaitMirror(MirrorRequest request, ServerCallContext context)
     {
         var region = RegionOf(request.Region);

@@ -262,6 +262,41 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         }
     }
 
+    public async Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        try
+        {
+            var deadline = Deadline(ReportedVersions.Timeout + ReportLimit);
+            return (await channel.Client.AwaitLedgerAsync(new() { Region = region.Name, Version = version }, deadline: deadline, cancellationToken: cancel).ConfigureAwait(false)).Nodes;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // During an upgrade, an answer is all that an older region can give.
+            return [];
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(channel.Explain(e), e);
+        }
+    }
+
+    public async Task NoteLedgerAsync(string node, long version, CancellationToken cancel)
+    {
+        try
+        {
+            var note = new LedgerVersion { Region = region.Name, Node = node, Version = version };
+            await channel.Client.NoteLedgerAsync(note, deadline: Deadline(ReportLimit), cancellationToken: cancel).ConfigureAwait(false);
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(channel.Explain(e), e);
+        }
+    }
+
     public async Task WaitUntilMirroredAsync(FederatedTopic topic, CancellationToken cancel)
     {
         await ThrowIfSilentAsync(cancel).ConfigureAwait(false);

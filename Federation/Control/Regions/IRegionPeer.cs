@@ -106,6 +106,15 @@ public interface IRegionPeer
     Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel);
 
     /// <summary>
+    /// Waits until the region's processes that clients connect to have a version of the ledger, and returns the names of those that have not confirmed it in time. Throws
+    /// <see cref="IOException"/> when the region does not answer.
+    /// </summary>
+    Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel);
+
+    /// <summary>Tells the region which version of the ledger another of its processes has. Throws <see cref="IOException"/> when the region does not answer.</summary>
+    Task NoteLedgerAsync(string node, long version, CancellationToken cancel);
+
+    /// <summary>
     /// Returns when the region's mirror of the topic is open. Throws <see cref="MirrorFailedException"/> when that needs an operator, and
     /// <see cref="IOException"/> when the region does not answer.
     /// </summary>

@@ -56,6 +56,7 @@ public interface IRegionLink
 public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 {
     private readonly IControlLedger _ledger;
+    private readonly ReportedVersions _versions;
     private readonly ClusterAdmin _cluster;
     private readonly IRegionLink _link;
     private readonly TopicReconciler _reconciler;
@@ -69,6 +70,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     {
         Region = region;
         _ledger = ledger;
+        _versions = new(region, link.Node, ledger, Clock.System);
         _cluster = cluster;
         _link = link;
         _reconciler = new TopicReconciler(region, ledger, cluster, logger);
@@ -166,6 +168,14 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             }
         }
 
+        return Task.CompletedTask;
+    }
+
+    public Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel) => _versions.AwaitAsync(version, cancel);
+
+    public Task NoteLedgerAsync(string node, long version, CancellationToken cancel)
+    {
+        _versions.Note(node, version);
         return Task.CompletedTask;
     }
 

@@ -13,14 +13,18 @@ namespace Federation.Control.Tenants;
 /// <summary>`/v1/tenants/{tenant}/acls`: ACLs for operators. Kafka's own tools manage the same ACLs.</summary>
 internal static class AclEndpoints
 {
-    public static void Map(WebApplication app, IControlLedger ledger)
+    public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
     {
         app.MapMethods("/v1/tenants/{tenant}/acls", Reads.Methods, (string tenant) =>
             ledger.Image.Tenants.Find(tenant) is { State: not TenantState.Deleted } account
                 ? Results.Json(ListOf(account), TenantJson.Default.AclList)
                 : Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}"));
-        app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel));
-        app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel));
+
+        // An ACL that allows takes access away too: a resource without ACLs is open to all principals.
+        app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel))
+            .AddEndpointFilter(access);
+        app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel))
+            .AddEndpointFilter(access);
     }
 
     private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)

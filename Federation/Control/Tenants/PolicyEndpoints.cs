@@ -11,10 +11,10 @@ namespace Federation.Control.Tenants;
 /// <summary>`/v1/tenants/{tenant}/policies`: the operator's rules for a tenant's topics.</summary>
 internal static class PolicyEndpoints
 {
-    public static void Map(WebApplication app, IControlLedger ledger)
+    public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
     {
         app.MapMethods("/v1/tenants/{tenant}/policies", Reads.Methods, (string tenant) => Show(ledger, tenant));
-        app.MapPost("/v1/tenants/{tenant}/policies", (string tenant, SetPolicyBody body, CancellationToken cancel) => SetAsync(ledger, tenant, body, cancel));
+        app.MapPost("/v1/tenants/{tenant}/policies", (string tenant, SetPolicyBody body, CancellationToken cancel) => SetAsync(ledger, tenant, body, cancel)).AddEndpointFilter(access);
     }
 
     private static async Task<IResult> SetAsync(IControlLedger ledger, string tenant, SetPolicyBody body, CancellationToken cancel)

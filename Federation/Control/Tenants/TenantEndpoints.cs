@@ -26,9 +26,9 @@ internal static class TenantEndpoints
         app.MapPost("/v1/tenants", async (CreateTenantBody body, CancellationToken cancel) => body.Name is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "a tenant needs a name")
             : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(body.Name, body.Regions ?? [], body.Plan), cancel).ConfigureAwait(false), StatusCodes.Status201Created));
-        Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant));
+        Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant)).AddEndpointFilter(control.Access);
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));
-        Map("refuse-writes", static tenant => new FederationCommand.RefuseWrites(tenant));
+        Map("refuse-writes", static tenant => new FederationCommand.RefuseWrites(tenant)).AddEndpointFilter(control.Access);
         app.MapDelete("/v1/tenants/{tenant}", async (string tenant, string? topics, CancellationToken cancel) =>
         {
             var outcome = await TenantRemoval.RunAsync(tenants.Ledger, tenant, topics == "delete", tenants.Clock, cancel).ConfigureAwait(false);
@@ -41,14 +41,14 @@ internal static class TenantEndpoints
             ? Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name")
             : Answer(await tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false), StatusCodes.Status201Created));
         app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (string tenant, string name, RotateCredentialBody body, CancellationToken cancel) =>
-            Answer(await tenants.RotateCredentialAsync(tenant, name, body.OverlapSeconds, cancel).ConfigureAwait(false)));
+            Answer(await tenants.RotateCredentialAsync(tenant, name, body.OverlapSeconds, cancel).ConfigureAwait(false))).AddEndpointFilter(control.Access);
         app.MapDelete("/v1/tenants/{tenant}/credentials/{name}", async (string tenant, string name, CancellationToken cancel) =>
-            Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false)));
+            Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false))).AddEndpointFilter(control.Access);
 
-        AclEndpoints.Map(app, tenants.Ledger);
-        PolicyEndpoints.Map(app, tenants.Ledger);
+        AclEndpoints.Map(app, tenants.Ledger, control.Access);
+        PolicyEndpoints.Map(app, tenants.Ledger, control.Access);
 
-        void Map(string verb, Func<string, FederationCommand.OfTenant> command) =>
+        RouteHandlerBuilder Map(string verb, Func<string, FederationCommand.OfTenant> command) =>
             app.MapPost($"/v1/tenants/{{tenant}}/{verb}", async (string tenant, CancellationToken cancel) => Answer(await tenants.ExecuteAsync(command(tenant), cancel).ConfigureAwait(false)));
     }
 

@@ -76,6 +76,11 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(new CertificatePart(certificates, context.Clock));
             }
 
+            if (context.Federation.Node is { } name)
+            {
+                host.Add(new LedgerReporter(context, name));
+            }
+
             return host;
         }
         catch

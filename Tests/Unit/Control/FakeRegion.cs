@@ -86,6 +86,21 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     public Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel) =>
         NoFork is null ? Task.FromResult((Fork, offset)) : Task.FromException<(byte[] Records, long From)>(new IOException(NoFork));
 
+    /// <summary>Its processes that do not confirm changes of the ledger; null: the region does not answer.</summary>
+    public string[]? Lagging { get; init; } = [];
+
+    /// <summary>The versions of the ledger that other processes have reported.</summary>
+    public Dictionary<string, long> Versions { get; } = [];
+
+    public Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel) =>
+        Lagging is null ? Task.FromException<IReadOnlyList<string>>(new IOException("no answer")) : Task.FromResult<IReadOnlyList<string>>(Lagging);
+
+    public Task NoteLedgerAsync(string node, long version, CancellationToken cancel)
+    {
+        Versions[node] = version;
+        return Task.CompletedTask;
+    }
+
     public Task WaitUntilMirroredAsync(FederatedTopic topic, CancellationToken cancel) =>
         IsSlow ? Task.Delay(Timeout.Infinite, cancel) : Failure is null ? Task.CompletedTask : Task.FromException(new MirrorFailedException(Failure));
 }

@@ -86,6 +86,13 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             Note(await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false), tenant, "change", pending);
         }
 
+        // No client knows a new tenant yet.
+        if (tenant.Start is null && tenant.Commands.Any(static command => command is FederationCommand.ChangeAcls or FederationCommand.ChangeTenant or FederationCommand.SetPolicy)
+            && await control.Access.UnconfirmedAsync(cancel).ConfigureAwait(false) is { } unconfirmed)
+        {
+            pending.Add($"tenant {tenant.Name}: {UnconfirmedAccess.Describe(unconfirmed)}");
+        }
+
         var unreachable = await onboarder.TestNewRegionsAsync(tenant.NewRegions, cancel).ConfigureAwait(false);
         pending.AddRange(unreachable.Select(problem => $"tenant {tenant.Name}: {problem}"));
 

@@ -42,7 +42,7 @@ internal static class TopicCommands
         };
         var config = new Option<string[]>("--config", "-c") { Description = "A setting of the topic, such as retention.ms=7d or retention.bytes=10GiB; repeatable", AllowMultipleArgumentsPerToken = true };
         var failover = Failover();
-        var adopt = new Option<bool>("--adopt") { Description = "Take over a topic that the home's cluster already has, with its records and partitions" };
+        var adopt = new Option<bool>("--adopt") { Description = "Take over a topic that the home's cluster already has, with its records and partitions, and wait until the mirrors have them" };
         return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, Tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
@@ -187,7 +187,9 @@ internal static class TopicCommands
                 Output.PrintJson(topic, ControlJson.Default.TopicResource, parsed.InvocationConfiguration.Output);
             }
 
-            Output.Say(code == ExitCode.Partial ? $"fed: {topic.Name} is deleted, but some regions still have to remove it"
+            var name = parsed.GetValue(Name);
+            Output.Say(code == ExitCode.Partial ? $"fed: {name} is deleted, but some regions still have to remove it"
+                : topic.RegionalTopics is { } parts ? $"{name} is deleted in all regions: {string.Join(", ", parts.Select(static part => part.Name))}"
                 : topic.Mirrors.Length == 0 ? $"{topic.Name} is deleted"
                 : $"{topic.Name} is deleted, and so are its mirrors in {string.Join(", ", topic.Mirrors)}");
             return code;
@@ -281,5 +283,5 @@ internal static class TopicCommands
         return code;
     }
 
-    private static void Print(TopicResource topic, string format) => PrintTable(topic, ControlJson.Default.TopicResource, [topic], format);
+    private static void Print(TopicResource topic, string format) => PrintTable(topic, ControlJson.Default.TopicResource, topic.RegionalTopics ?? [topic], format);
 }

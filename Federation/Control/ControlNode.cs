@@ -151,7 +151,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// Creates a federated topic, and waits until its home and its mirrors exist. If a region's cluster refuses the topic or its mirror, the ledger does not change.
     /// </summary>
     /// <param name="adopt">Take over a topic that already exists on the home's cluster, with its number of partitions.</param>
-    public async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, CancellationToken cancel)
+    public Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, CancellationToken cancel) =>
+        CreateTopicAsync(command, adopt, mustExist: false, cancel);
+
+    /// <summary>Takes over a topic that exists on the home's cluster, and waits until its mirrors have its records and its groups' offsets.</summary>
+    public Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel) => CreateTopicAsync(command, adopt: true, mustExist: true, cancel);
+
+    private async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, CancellationToken cancel)
     {
         if (Preview(command) is { Error: FederationError.None, Topic: { } wanted })
         {
@@ -171,6 +177,10 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             {
                 return Refused(wanted, wanted.Home, verdict);
             }
+            else if (mustExist)
+            {
+                return new(FederationError.NotFound, $"tenant {wanted.Tenant} has no topic {wanted.Name} in {wanted.Home} to adopt; without --adopt, the command creates one", null, true);
+            }
 
             if (await mirrors.ConfigureAwait(false) is { } refusal)
             {
@@ -184,7 +194,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             return new(reply.Error, reply.Message, null, true);
         }
 
-        return await CompleteAsync(topic, cancel).ConfigureAwait(false);
+        return await CompleteAsync(topic, cancel, hasRecords: mustExist).ConfigureAwait(false);
     }
 
     /// <summary>Decides a command on the present image, without changing the ledger.</summary>
@@ -239,10 +249,15 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     }
 
     /// <summary>Waits until a topic that was written to the ledger has its home and its mirrors.</summary>
-    internal async Task<ControlOutcome> CompleteAsync(FederatedTopic topic, CancellationToken cancel)
+    /// <param name="hasRecords">Whether the topic existed before these mirrors. Then they are complete when they have caught up.</param>
+    internal async Task<ControlOutcome> CompleteAsync(FederatedTopic topic, CancellationToken cancel, bool hasRecords = false)
     {
-        var isReady = await IsReadyInTimeAsync(topic, cancel).ConfigureAwait(false);
-        return new(FederationError.None, null, await DescribeAsync(topic, cancel).ConfigureAwait(false), isReady);
+        var catchUp = hasRecords ? new MirrorCatchUp(topic, options.PeerOf, options.Clock) : null;
+        var isReady = await IsReadyInTimeAsync(topic, catchUp, cancel).ConfigureAwait(false);
+        var description = await DescribeAsync(topic, cancel).ConfigureAwait(false);
+        return new(
+            FederationError.None, null, description.State == "ready" && catchUp?.Missing is { } missing ? description with { State = TopicStates.CatchingUp, Reason = missing } : description,
+            isReady);
     }
 
     /// <summary>Gives a topic more partitions, and waits until its home and its mirrors have them.</summary>
@@ -266,7 +281,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
                 }
             },
             cancel).ConfigureAwait(false);
-        return new(FederationError.None, null, description ?? await DescribeAsync(topic, cancel).ConfigureAwait(false), isReady && description!.State == "ready");
+        return new(FederationError.None, null, description ?? await DescribeAsync(topic, cancel).ConfigureAwait(false), isReady && description!.State is "ready" or TopicStates.CatchingUp);
     }
 
     /// <summary>Deletes a topic, and waits until no cluster has it.</summary>
@@ -294,7 +309,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid,
         $"{region} refuses the topic: {verdict.Message ?? verdict.Error.ToString()}".Replace(topic.Tenant.Name + ".", "", StringComparison.Ordinal), null, true);
 
-    private Task<bool> IsReadyInTimeAsync(FederatedTopic topic, CancellationToken cancel) => InTimeAsync(
+    private Task<bool> IsReadyInTimeAsync(FederatedTopic topic, MirrorCatchUp? catchUp, CancellationToken cancel) => InTimeAsync(
         async c =>
         {
             // The ledger has the home's topic id as soon as the home exists. A topic that is deleted in the meantime has no home to wait for. If the topic has a new
@@ -302,6 +317,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             await ledger.UntilAsync(
                 image => !image.Topics.TryGetValue(topic.ClusterName, out var now) || now is { HomeId: not null, Move: not { IsCancelled: true } }, c).ConfigureAwait(false);
             await UntilMirroredAsync(topic, c).ConfigureAwait(false);
+            await (catchUp?.WaitAsync(c) ?? Task.CompletedTask).ConfigureAwait(false);
         },
         cancel);
 

@@ -69,7 +69,8 @@ internal sealed class LedgerAccess : IAsyncDisposable
 
     /// <summary>The HTTP address of a region, which this or another process of the region serves; null if none does.</summary>
     public static Uri? HttpOf(RegionOptions region, IFederationView ledger) =>
-        region.Http?.Listener.LocalUrl ?? RegionAddresses.Of(ledger.Image).FirstOrDefault(known => known.Region == region.Region)?.Http;
+        region.Http?.Listener.LocalUrl
+            ?? RegionAddresses.Of(ledger.Image).Where(known => known.Region == region.Region).Select(static known => known.HttpInside ?? known.Http).FirstOrDefault();
 
     private static async Task<LedgerAccess> OpenQuorumAsync(
         string folder, FederationOptions options, MachineTls? tls, Clock clock, ILogger logger, CancellationToken cancel)

@@ -107,7 +107,8 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         foreach (var topic in Topics)
         {
             await regions.FedAsync(
-                topic.Home, "topic", "create", topic.Name, "--adopt", "--partitions", $"{RegionsLoad.Partitions}", "--home", topic.Home, "--mirror", string.Join(',', topic.Regions.Skip(1)));
+                topic.Home, "topic", "create", topic.Name, topic.Home == "eu-west" ? "--adopt" : $"--partitions={RegionsLoad.Partitions}", "--home", topic.Home,
+                "--mirror", string.Join(',', topic.Regions.Skip(1)));
         }
     }
 }

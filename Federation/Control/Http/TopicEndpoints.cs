@@ -73,7 +73,7 @@ internal static class TopicEndpoints
 
         var command = new FederationCommand.CreateTopic(
             tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
-        var outcome = await options.Control.CreateTopicAsync(command, body.Adopt, cancel).ConfigureAwait(false);
+        var outcome = await (body.Adopt ? options.Control.AdoptTopicAsync(command, cancel) : options.Control.CreateTopicAsync(command, adopt: false, cancel)).ConfigureAwait(false);
         return Answer(outcome, StatusCodes.Status201Created);
     }
 

@@ -37,7 +37,8 @@ internal static class RegistryCheck
         var url = $"{registry.AbsoluteUri.TrimEnd('/')}/tenants/{tenant}";
 
         // Clients use the region's HTTP address. This check sends their password to another region, so it is encrypted if possible.
-        var subjects = $"{(region.Schemas ?? registry).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}/subjects";
+        var inside = region.HttpInside is { } other ? new Uri(other, "/registry") : registry;
+        var subjects = $"{(region.Schemas ?? inside).AbsoluteUri.TrimEnd('/')}/tenants/{tenant}/subjects";
         using var late = new CancellationTokenSource(patience);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         var problem = $"no answer within {patience.TotalSeconds:0} s";

@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
 using Kernel.Ids;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.Topics;
 
@@ -65,7 +66,8 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
         var image = ledger.Image;
         var opening = image.ActiveActive[$"{tenant}.{name}"].RegionalNames.Reverse().Select(part => image.Topics[$"{tenant}.{part}"])
             .Select(part => command.Regions.Contains(part.Home.Name) ? part : part with { Mirrors = part.Mirrors.RemoveAll(region => !command.Regions.Contains(region.Name)) });
-        return First(await Task.WhenAll(opening.Select(part => control.CompleteAsync(part, cancel))).ConfigureAwait(false));
+        var completing = opening.Select(part => control.CompleteAsync(part, cancel, hasRecords: !command.Regions.Contains(part.Home.Name)));
+        return First(await Task.WhenAll(completing).ConfigureAwait(false));
     }
 
     /// <summary>Deletes the topics of all regions. Null: there is no active-active topic of this name.</summary>
@@ -86,6 +88,13 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
     /// <summary>The topic's real name in a region. It differs from the given name only for active-active topics.</summary>
     public string NameIn(RegionId region, string tenant, string name) => ActiveActiveTopic.NameIn(region, ledger.Image, new(tenant), name) ?? name;
 
-    /// <summary>The outcome for the caller: that of an incomplete part if there is one.</summary>
-    internal static ControlOutcome First(ControlOutcome[] outcomes) => Array.Find(outcomes, outcome => !outcome.IsComplete) ?? outcomes[0];
+    /// <summary>The outcome for the caller: that of an incomplete part if there is one. If there are several parts, its topic lists all of them.</summary>
+    internal static ControlOutcome First(ControlOutcome[] outcomes)
+    {
+        var first = Array.Find(outcomes, outcome => !outcome.IsComplete) ?? outcomes[0];
+        return outcomes.Length == 1 || first.Topic is null ? first : first with
+        {
+            Topic = first.Topic with { RegionalTopics = [.. outcomes.Select(static part => part.Topic).OfType<TopicResource>().OrderBy(static part => part.Name, StringComparer.Ordinal)] },
+        };
+    }
 }

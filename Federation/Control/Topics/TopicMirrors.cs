@@ -8,7 +8,7 @@ namespace Federation.Control.Topics;
 public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
 {
     /// <summary>
-    /// Adds mirrors in the given regions, and waits until they are open. An active-active topic gets them for the topics of all its regions. Regions that already have the
+    /// Adds mirrors in the given regions, and waits until they have caught up. An active-active topic gets them for the topics of all its regions. Regions that already have the
     /// topic are left as they are. If one of the regions refuses, nothing is changed. Throws <see cref="IOException"/> when one does not answer.
     /// </summary>
     public async Task<ControlOutcome> AddAsync(string tenant, string name, IReadOnlyList<string> regions, CancellationToken cancel)
@@ -37,7 +37,7 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
 
         // Wait only for the new mirrors: those in a lost region do not open.
         var opening = topics.Values.Select(topic => topic with { Mirrors = topic.Mirrors.RemoveAll(region => !regions.Contains(region.Name)) });
-        return ActiveActiveTopics.First(await Task.WhenAll(opening.Select(topic => control.CompleteAsync(topic, cancel))).ConfigureAwait(false));
+        return ActiveActiveTopics.First(await Task.WhenAll(opening.Select(topic => control.CompleteAsync(topic, cancel, hasRecords: true))).ConfigureAwait(false));
     }
 
     /// <summary>Why a region cannot have the mirror: the ledger refuses it, or the region's cluster has another topic with this name or is Apache Kafka.</summary>

@@ -9,6 +9,9 @@ namespace Federation.Control.Topics;
 /// <summary>Describes topics and mirrors for the API, from the ledger and the regions' reports. Pure.</summary>
 internal static class TopicStates
 {
+    /// <summary>The state of a topic whose mirrors are open, but still lack records or committed offsets.</summary>
+    public const string CatchingUp = "catching-up";
+
     /// <summary>The problem of a region that is in the ledger but not running. Only its topics wait for it.</summary>
     public static string NotHere(RegionId region) => $"region {region} is in the ledger but not among the regions that run here; start with it";
 
@@ -85,6 +88,7 @@ internal static class TopicStates
             return reason is null ? ("creating", "the home is being made") : ("failed", reason);
         }
 
+        string? behind = null;
         foreach (var region in topic.Mirrors)
         {
             var report = reports.GetValueOrDefault(region);
@@ -98,8 +102,13 @@ internal static class TopicStates
             {
                 return ("creating", report is { SilentSinceMs: null } ? $"{region} is creating its mirror" : $"{region} does not answer");
             }
+
+            if (mirrors.Exists(static m => m is { State: MirrorState.CatchingUp, LagRecords: > 0 }))
+            {
+                behind ??= $"{region} still has to mirror {mirrors.Sum(static m => Math.Max(0, m.LagRecords))} records";
+            }
         }
 
-        return ("ready", null);
+        return behind is null ? ("ready", null) : (CatchingUp, behind);
     }
 }

@@ -48,6 +48,9 @@ public sealed record RegionAddresses(RegionId Region)
     /// <summary>The region's HTTP address.</summary>
     public Uri? Http { get; init; }
 
+    /// <summary>The HTTP address for the federation's own machines; null if they use <see cref="Http"/> too.</summary>
+    public Uri? HttpInside { get; init; }
+
     /// <summary>The control API itself, without the HTTP front end.</summary>
     public Uri? Control { get; init; }
 
@@ -84,6 +87,7 @@ public sealed record RegionAddresses(RegionId Region)
         Broker = Broker ?? other.Broker,
         Controller = Controller ?? other.Controller,
         Http = Http ?? other.Http,
+        HttpInside = Http is null ? other.HttpInside : HttpInside,
         Control = Control ?? other.Control,
         Registry = Registry ?? other.Registry,
         Schemas = Schemas ?? other.Schemas,
@@ -98,6 +102,7 @@ public sealed record RegionAddresses(RegionId Region)
         {
             ("kafka", Kafka), ("broker", Broker), ("controller", Controller), ("http", Http?.OriginalString), ("control", Control?.OriginalString),
             ("sign-in", SignIn?.Address), ("sign-in-protocol", SignIn?.SecurityProtocol), ("sign-in-ca", SignIn?.Ca), ("sign-in-inside", SignIn?.Inside),
+            ("http-inside", HttpInside?.OriginalString),
             ("registry", Registry?.OriginalString), ("schemas", Schemas?.AbsoluteUri), ("link", Link?.OriginalString), ("quota", Quota?.OriginalString), ("peers", Peers?.OriginalString),
         }.Where(static pair => pair.Value is not null).ToDictionary(static pair => pair.Name, static pair => pair.Value!, StringComparer.Ordinal);
 
@@ -117,6 +122,7 @@ public sealed record RegionAddresses(RegionId Region)
                     Inside = Text("sign-in-inside"), Bootstrap = string.Join(',', nodes.Select(static node => node.Addresses.GetValueOrDefault("sign-in")).OfType<string>().Distinct()),
                 }
                 : null,
+            HttpInside = Url("http-inside"),
             Kafka = Text("kafka"), Broker = Text("broker"), Controller = Text("controller"), Http = Url("http"), Control = Url("control"), Registry = Url("registry"), Schemas = Url("schemas"), Link = Url("link"), Quota = Url("quota"), Peers = Url("peers"),
         };
     }

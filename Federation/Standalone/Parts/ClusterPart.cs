@@ -6,6 +6,7 @@ using Broker.Node.Listening;
 using Federation.Core.Health;
 using Federation.Standalone.Regions;
 using Hosting.Durability;
+using Microsoft.Extensions.Logging;
 
 namespace Federation.Standalone.Parts;
 
@@ -26,7 +27,13 @@ internal sealed class ClusterPart : IRegionPart
         var starting = roles.Select(role => BrokerNode.StartAsync(OptionsOf(context, role, clusterId), cancel)).ToList();
         try
         {
-            return new ClusterPart(await Task.WhenAll(starting).ConfigureAwait(false));
+            var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
+            if (SingleReplicas.Describe(brokers[0].Metadata.Image.Topics.Values, brokers[0].Settings.Long("default.replication.factor")) is { } warning)
+            {
+                context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
+            }
+
+            return new ClusterPart(brokers);
         }
         catch
         {

@@ -216,6 +216,7 @@ public sealed record RegionOptions
         Broker = Brokers.FirstOrDefault(static broker => !broker.IsOnlyController)?.Listeners[0].Address,
         Controller = Brokers.FirstOrDefault(static broker => broker.IsController)?.Listeners[0].Address,
         Http = Http?.Listener.Url,
+        HttpInside = Http?.Listener.InsideAddress is { } inside ? new($"http://{inside}") : null,
         Control = Control?.Api.Url,
         Registry = Registry?.Listener.Url,
         Schemas = Control?.Peers is { Security: not ListenerSecurity.Open } peers ? new(peers.Url, SchemaRelay.Prefix) : null,

@@ -30,7 +30,7 @@ public sealed record CreateTopicBody
     /// <summary>manual or auto: who decides that the home is lost, an operator or the control nodes. Absent: manual.</summary>
     public string? Failover { get; init; }
 
-    /// <summary>Take over a topic that the home's cluster has already, with its records; its own number of partitions counts.</summary>
+    /// <summary>Take over a topic that the home's cluster has already, with its records; its own number of partitions counts. 404 if there is none.</summary>
     public bool Adopt { get; init; }
 }
 
@@ -70,7 +70,8 @@ public sealed record TopicResource
     public string? Failover { get; init; }
 
     /// <summary>
-    /// "creating" until the home serves the topic and every mirror is open, then "ready"; "failed" with a reason; "deleting" and "deleted" after a deletion.
+    /// "creating" until the home serves the topic and every mirror is open, then "ready"; "catching-up" while a mirror lacks older records; "failed" with a reason;
+    /// "deleting" and "deleted" after a deletion.
     /// </summary>
     public required string State { get; init; }
 
@@ -79,6 +80,9 @@ public sealed record TopicResource
 
     /// <summary>The partitions in one region's cluster, from `GET /v1/topics/NAME/partitions`. `fed topic describe` adds them to its output.</summary>
     public PartitionResource[]? Layout { get; init; }
+
+    /// <summary>In the answer to a change of an active-active topic: the topics of all its regions, including this one.</summary>
+    public TopicResource[]? RegionalTopics { get; init; }
 }
 
 /// <summary>Answer of `GET /v1/topics`.</summary>

@@ -1,6 +1,7 @@
 using Federation.Control;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
@@ -86,7 +87,8 @@ public sealed class ControlNodeTests
     public async Task A_topic_gets_another_mirror_while_a_region_with_a_mirror_is_lost()
     {
         var store = OpenWithTopics();
-        var options = new ControlOptions { Regions = () => [], PeerOf = region => new FakeRegion(region.Name) { IsSlow = region.Name == "eu" }, Clock = Clock.System };
+        PartitionMirrorStatus[] mirrors = [.. store.Image.Topics.Keys.Select(static topic => new PartitionMirrorStatus(topic, 0, "us", "ap", MirrorState.Following, 0, 0, 0, null))];
+        var options = new ControlOptions { Regions = () => [], PeerOf = region => new FakeRegion(region.Name) { IsSlow = region.Name == "eu", Mirrors = mirrors }, Clock = Clock.System };
         var node = new ControlNode(options, store);
         var outcome = await node.Mirrors.AddAsync("demo", "t", ["ap"], CancellationToken.None);
         Assert.True(outcome.IsComplete);

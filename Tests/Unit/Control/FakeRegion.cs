@@ -27,10 +27,16 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>Its mirrors never open.</summary>
     public bool IsSlow { get; init; }
 
+    /// <summary>Its mirrors, unless it has a <see cref="Failure"/>.</summary>
+    public PartitionMirrorStatus[] Mirrors { get; set; } = [];
+
+    /// <summary>The partitions of the topic that its cluster has under any name; 0 if it has none.</summary>
+    public int Existing { get; init; }
+
     public RegionId Region => new(name);
 
     public RegionReport Latest => new(
-        Failure is null ? [] : [new("demo.t", 0, "eu", name, MirrorState.Failed, -1, -1, -1, Failure)], new Dictionary<string, string?>(),
+        Failure is null ? Mirrors : [new("demo.t", 0, "eu", name, MirrorState.Failed, -1, -1, -1, Failure)], new Dictionary<string, string?>(),
         Trouble is null ? [] : RegionReport.Unreachable(Trouble).Findings)
     {
         Gateways = Gateways,
@@ -46,6 +52,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         }
 
         OnTry(topic);
+        if (Existing > 0)
+        {
+            return Task.FromResult(new TopicVerdict(ErrorCode.TopicAlreadyExists, null, Existing));
+        }
+
         return Task.FromResult(new TopicVerdict(NoMirrors is null || topic.Home == Region ? ErrorCode.None : ErrorCode.UnsupportedVersion, NoMirrors, 0));
     }
 
@@ -59,7 +70,7 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         : Task.FromException<IReadOnlyList<BucketUsage>>(new IOException("no quota service"));
 
     /// <summary>The consumer groups of its cluster.</summary>
-    public GroupResource[] Groups { get; init; } = [];
+    public GroupResource[] Groups { get; set; } = [];
 
     public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) =>
         Task.FromResult(new GroupList([.. Groups.Where(group => (tenant ?? group.Tenant) == group.Tenant && (name ?? group.Name) == group.Name)], []));

@@ -28,6 +28,11 @@ public sealed class TopicStatesTests
     [Fact]
     public void A_lost_region_does_not_open_its_mirror() => Assert.Equal(("creating", "us does not answer"), StateOf(eu: Running, us: Silent));
 
+    [Fact]
+    public void A_topic_is_not_ready_while_a_mirror_catches_up() => Assert.Equal(
+        ("catching-up", "us still has to mirror 4 records"),
+        StateOf(eu: Running, us: Running with { Mirrors = [Running.Mirrors[0] with { State = MirrorState.CatchingUp, CopyLogEnd = 1 }] }));
+
     private static (string State, string? Reason) StateOf(RegionReport eu, RegionReport us)
     {
         var topic = TopicStates.Describe(Topic, new Dictionary<RegionId, RegionReport> { [Eu] = eu, [Us] = us });

@@ -90,12 +90,26 @@ public sealed class TenantPlannerTests
         Assert.Equal("there is no plan 'smal'; did you mean small?", planner.Problems[0].Message);
     }
 
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("us", false)]
+    [InlineData("eu", false)]
+    [InlineData(null, false)]
+    public void A_file_without_an_existing_mirror_is_refused_unless_the_home_has_moved(string? mirrors, bool isRefused)
+    {
+        var ledger = Accounts.Ledger();
+        Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
+        var planner = Plan(ledger, Acme with { Topics = [new() { Name = "orders", Mirrors = mirrors?.Split(',', StringSplitOptions.RemoveEmptyEntries) }] });
+        Assert.Equal(
+            isRefused ? "topic orders has a mirror in us, and mirrors cannot be removed. Write [us], or leave out `mirrors`" : null, planner.Problems.SingleOrDefault()?.Message);
+    }
+
     [Fact]
     public void Null_in_a_list_is_not_possible_and_has_its_place()
     {
         var ledger = Accounts.Ledger();
         Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
-        var topic = new TopicWish { Name = "orders", Mirrors = [null!] };
+        var topic = new TopicWish { Name = "orders", Mirrors = ["us", null!] };
         var planner = Plan(ledger, null!, new TenantWish { Name = "acme", Quotas = new() { ["produce"] = null! }, Topics = [topic], Acls = [null!], Credentials = [null!] });
         Assert.Equal(
             [(0, ""), (1, "quotas/produce"), (1, "topics/orders/mirrors"), (1, "acls/0"), (1, "credentials/")], planner.Problems.Select(p => (p.Tenant, p.Path)));

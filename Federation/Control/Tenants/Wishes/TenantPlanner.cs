@@ -234,6 +234,15 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
                 Problem($"{path}/home", $"the home of topic {topic.Name} is {existing.Home}. Write {existing.Home}, or move it first: `fed topic move {topic.Name} --tenant {name} --to {home}`");
             }
 
+            // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.
+            var unlisted = existing.Mirrors.Select(static region => region.Name).Except(topic.Mirrors ?? []).Where(region => region != topic.Home).ToList();
+            if (topic.Mirrors is { } listed && unlisted.Count > (topic.Home is null && listed.Contains(existing.Home.Name) ? 1 : 0))
+            {
+                Problem(
+                    $"{path}/mirrors",
+                    $"topic {topic.Name} has a mirror in {string.Join(", ", unlisted)}, and mirrors cannot be removed. Write [{string.Join(", ", existing.Mirrors)}], or leave out `mirrors`");
+            }
+
             foreach (var mirror in (topic.Mirrors ?? []).Select(static region => region ?? "").Where(region => !existing.IsIn(new RegionId(region))))
             {
                 var add = new FederationCommand.AddMirror(name, existing.Name, mirror);

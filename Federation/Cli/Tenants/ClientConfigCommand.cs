@@ -1,5 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
+using Federation.Cli.Schemas;
+using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -7,6 +9,8 @@ namespace Federation.Cli.Tenants;
 /// <summary>`fed client-config`: a client's configuration for a credential, ready to be pasted.</summary>
 internal static class ClientConfigCommand
 {
+    private const int MaxBytes = 1024 * 1024;
+
     public static Command Build()
     {
         var kind = new Option<string>("--for") { Description = $"The client that the configuration is for: {string.Join(", ", ClientConfigs.Names)}", Required = true };
@@ -72,13 +76,16 @@ internal static class ClientConfigCommand
 
         try
         {
-            var text = file is null ? await Console.In.ReadToEndAsync(cancel).ConfigureAwait(false) : await File.ReadAllTextAsync(file.FullName, cancel).ConfigureAwait(false);
+            await using var input = file?.OpenRead() ?? Console.OpenStandardInput();
+            var bytes = new byte[MaxBytes + 1];
+            var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
+            var text = length <= MaxBytes ? FileText.Decode(bytes.AsSpan(0, length), file?.Name ?? "standard input") : throw new JsonException($"it has more than {MaxBytes} bytes");
             var type = TenantJson.Default.IssuedCredential;
-            return AnswerShape.Check(JsonSerializer.Deserialize(text.TrimStart('\uFEFF'), type) ?? throw new JsonException("it is null"), type);
+            return AnswerShape.Check(JsonSerializer.Deserialize(text, type) ?? throw new JsonException("it is null"), type);
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {
-            throw new CliException($"this is not what `fed credential create … -o json` prints: {e.Message}", ExitCode.Usage);
+            throw new CliException($"this is not what `fed credential create … -o json` prints: {(e is JsonException json ? JsonProblem.Of(json) : e.Message)}", ExitCode.Usage);
         }
     }
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Federation.Cli.Schemas;
 using Kernel;
 using Protocol.Contracts.Control;
 using YamlDotNet.Core;
@@ -70,7 +71,7 @@ internal sealed class TenantFile
                     throw new CliException($"{file} has {length} bytes, and at most {MaxBytes} are read: does it describe tenants?", ExitCode.Usage);
                 }
 
-                reader.Parse(Path.GetRelativePath(Directory.GetCurrentDirectory(), file), File.ReadAllText(file));
+                reader.Parse(Path.GetRelativePath(Directory.GetCurrentDirectory(), file), FileText.Decode(File.ReadAllBytes(file), file));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -109,10 +110,11 @@ internal sealed class TenantFile
     private void Parse(string name, string text)
     {
         _file = name;
+        var parser = new Parser(new StringReader(text));
         try
         {
             var yaml = new YamlStream();
-            yaml.Load(new StringReader(text));
+            yaml.Load(parser);
             foreach (var document in yaml.Documents)
             {
                 if (document.RootNode is YamlMappingNode file && RegistryTenantsFile.IsIn(file))
@@ -135,9 +137,11 @@ internal sealed class TenantFile
                 }
             }
         }
-        catch (YamlException e)
+        catch (Exception e) when (e is YamlException or InvalidOperationException)
         {
-            _mistakes.Add(new(name, (int)e.Start.Line, $"not valid YAML: {e.InnerException?.Message ?? e.Message} Check the indentation, and put texts with ':' or '#' in quotes"));
+            // For some brackets that are not closed, the library throws InvalidOperationException.
+            var line = (e as YamlException)?.Start.Line ?? parser.Current?.End.Line ?? 1;
+            _mistakes.Add(new(name, (int)line, $"not valid YAML: {e.InnerException?.Message ?? e.Message} Check the indentation, and put texts with ':' or '#' in quotes"));
         }
     }
 
@@ -195,7 +199,7 @@ internal sealed class TenantFile
         string? home = null;
         string[]? mirrors = null;
         Dictionary<string, string>? policies = null;
-        if (node is not YamlScalarNode { Value: null or "" })
+        if (node is not YamlScalarNode { Value: null or "" } && !IsNull(node))
         {
             Each(node, $"topics/{name}/", new()
             {
@@ -291,7 +295,12 @@ internal sealed class TenantFile
         {
             foreach (var (key, value) in mapping.Children)
             {
-                var name = (key as YamlScalarNode)?.Value ?? "";
+                if (key is not YamlScalarNode { Value: { } name })
+                {
+                    Mistake(key, "a name is expected before ':'; is a template not filled in?");
+                    continue;
+                }
+
                 _lines[path.Length == 0 ? name : $"{path}/{name}"] = (int)key.Start.Line;
                 entries.Add((name, value));
             }
@@ -315,7 +324,7 @@ internal sealed class TenantFile
         string[] items;
         switch (node)
         {
-            case YamlSequenceNode sequence when sequence.Children.All(static child => child is YamlScalarNode { Value.Length: > 0 }):
+            case YamlSequenceNode sequence when sequence.Children.All(static child => child is YamlScalarNode { Value.Length: > 0 } && !IsNull(child)):
                 items = [.. sequence.Children.Select(static child => ((YamlScalarNode)child).Value!).Select(read)];
                 for (var i = 0; i < items.Length; i++)
                 {
@@ -323,7 +332,7 @@ internal sealed class TenantFile
                 }
 
                 return items;
-            case YamlScalarNode { Value: { } text }:
+            case YamlScalarNode { Value: { } text } when !IsNull(node):
                 return [.. text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(read)];
             default:
                 Mistake(node, "takes a list, as [a, b]");
@@ -331,7 +340,10 @@ internal sealed class TenantFile
         }
     }
 
-    private string? Text(YamlNode node, string what) => node is YamlScalarNode { Value: { Length: > 0 } text } ? text : Mistake<string>(node, $"write {what}");
+    private string? Text(YamlNode node, string what) => node is YamlScalarNode { Value: { Length: > 0 } text } && !IsNull(node) ? text : Mistake<string>(node, $"write {what}");
+
+    /// <summary>Whether a value is the null of YAML and JSON, which tools write for a missing value. It is not a name.</summary>
+    private static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain, Value: "null" or "Null" or "NULL" or "~" };
 
     private bool IsTrue(YamlNode node)
     {

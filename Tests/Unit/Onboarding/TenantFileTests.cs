@@ -85,6 +85,21 @@ public sealed class TenantFileTests
     }
 
     [Fact]
+    public void A_principal_in_another_encoding_is_refused_and_not_changed()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(file, "tenant: acme\nacls: [{ principal: Müller, operation: all, topic: orders, deny: true }]", System.Text.Encoding.Latin1);
+            Assert.Contains("line 2: byte 0xFC is not UTF-8", Assert.Throws<CliException>(() => TenantFile.Read(file)).Message, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+    }
+
+    [Fact]
     public void A_file_without_a_tenant_is_refused()
     {
         var file = Path.GetTempFileName();
@@ -107,6 +122,10 @@ public sealed class TenantFileTests
     [InlineData("tenant: acme\nquotas: 10MB/s", "f:2: takes settings of its own, on indented lines below it")]
     [InlineData("tenant: acme\nregions: { eu: us }", "f:2: takes a list, as [a, b]")]
     [InlineData("tenant: acme\nacls:\n- { principal: a, operation: read }", "f:3: an ACL is about one of topic, group, transactional-id, cluster")]
+    [InlineData("tenant: acme\ncredentials: null", "f:2: takes a list, as [a, b]")]
+    [InlineData("{ \"tenant\": null }", "f:1: write a name")]
+    [InlineData("tenant: acme\nquotas: {{ limits }}", "f:2: a name is expected before ':'")]
+    [InlineData("tenant: acme\nregions: [eu, us\nplan: small\n", "f:")]
     [InlineData("tenant: acme\n  plan: small", "f:2: not valid YAML")]
     public void A_mistake_has_its_line_and_the_fix(string text, string says)
     {

@@ -41,6 +41,7 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         Clients + "\n    advertise: eu.example:9092",
         "region.yaml:5: gateway.listeners.advertise is not known here, but in gateway.listeners.clients; check the indentation")]
     [InlineData(Region + "data: a\ndata: b", "region.yaml:3: data is in line 2 already; write it once")]
+    [InlineData(Region + "control: {admin-token: null}", "region.yaml:2: control.admin-token has no value; write one, or remove the line")]
     [InlineData(Region + "data:", "region.yaml:2: data has no value; write one, or remove the line")]
     [InlineData(Region + "FED_BROKER_FLUHS=os", "FED_BROKER_FLUHS: this variable sets nothing; did you mean FED_BROKER_FLUSH?")]
     [InlineData(Region + "FED_BROKER_FLUSH=always", "FED_BROKER_FLUSH: broker.flush 'always' is not possible; write batch or os")]

@@ -25,6 +25,7 @@ public sealed class HeldConnections
     // The part of every quota that the process may use without an answer, from 0 to 1.
     private double _alone = 1;
     private Instant? _askedAt;
+    private volatile bool _isCutOff;
 
     /// <summary>Whether the allocator answers. Then there may soon be room for a connection that was not counted.</summary>
     public bool IsShared
@@ -36,6 +37,13 @@ public sealed class HeldConnections
                 return _alone == 0;
             }
         }
+    }
+
+    /// <summary>Whether the last request to the allocator failed. Then a connection can be refused although the quota is not used up.</summary>
+    public bool IsCutOff
+    {
+        get => _isCutOff;
+        set => _isCutOff = value;
     }
 
     /// <summary>Counts a new connection. If there is no room for it, does not count it, and returns the limit that was reached and how much this process uses of it.</summary>

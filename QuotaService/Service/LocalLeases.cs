@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Hosting;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using QuotaService.Core.Leases;
 using QuotaService.Core.Quotas;
@@ -8,13 +9,13 @@ using QuotaService.Service.Api;
 
 namespace QuotaService.Service;
 
+/// <summary>An amount that a request wants to use. With 0, the request only checks that something remains.</summary>
+internal readonly record struct QuotaUse(QuotaEntity Who, QuotaDimension Dimension, long Amount);
+
 /// <summary>The service's own leases. With them it decides for callers that hold no leases, without a call to the store. Thread-safe.</summary>
 internal sealed class LocalLeases : IAsyncDisposable
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(5);
-
-    /// <summary>How long a caller may wait for tokens that the store has, but this instance has not leased yet.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Callers choose client ids freely, so the number of remembered ones is limited.</summary>
     private const int MaxFound = 10_000;
@@ -32,14 +33,17 @@ internal sealed class LocalLeases : IAsyncDisposable
         _buckets = new ClientBuckets(_holder.Buckets);
     }
 
-    /// <summary>Takes an amount from every bucket that a request counts against, or from none. Returns null on success, else the exhausted bucket.</summary>
-    /// <param name="counted">The buckets that the same request has already been counted against. It is not counted there again, and its further buckets are added.</param>
-    public ValueTask<HeldBucket?> TryTakeAsync(QuotaEntity who, QuotaDimension dimension, long amount, HashSet<QuotaKey>? counted = null)
+    /// <summary>
+    /// Counts a request against all buckets of all its uses, or against none. Returns the buckets that lack tokens; none if the request is admitted. If uses share a bucket,
+    /// the largest amount counts against it.
+    /// </summary>
+    /// <param name="maxWait">How long the caller can wait for tokens that the store has, but this instance has not leased yet.</param>
+    public ValueTask<IReadOnlyList<HeldBucket>> TryTakeAsync(IReadOnlyList<QuotaUse> uses, TimeSpan maxWait)
     {
-        var reached = TryTake(who, dimension, amount, counted);
-
-        // The store may have more tokens, for example after a pause. Then it is worth waiting for one round trip.
-        return reached is { MayGrow: true } ? RetryAsync(who, dimension, amount, counted) : new(reached);
+        var until = _clock.Monotonic + maxWait;
+        var renewed = _holder.Renewed;
+        var (lacking, mayBeCovered) = TryTake(uses, until);
+        return mayBeCovered ? RetryAsync(uses, renewed, maxWait, until) : new(lacking);
     }
 
     /// <summary>Counts an amount that was already used. Returns the longest time until it is paid off, and the bucket.</summary>
@@ -66,48 +70,60 @@ internal sealed class LocalLeases : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _holder.DisposeAsync();
 
-    private async ValueTask<HeldBucket?> RetryAsync(QuotaEntity who, QuotaDimension dimension, long amount, HashSet<QuotaKey>? counted)
+    private async ValueTask<IReadOnlyList<HeldBucket>> RetryAsync(IReadOnlyList<QuotaUse> uses, Task renewed, TimeSpan maxWait, Instant until)
     {
-        var until = _clock.Monotonic + Patience;
-        HeldBucket? reached;
-        do
+        var late = Task.Delay(maxWait, _clock.Provider);
+        while (true)
         {
-            await Task.WhenAny(_holder.Renewed, Task.Delay(Patience)).ConfigureAwait(false);
-            reached = TryTake(who, dimension, amount, counted);
+            await Task.WhenAny(renewed, late).ConfigureAwait(false);
+            renewed = _holder.Renewed;
+            var (lacking, mayBeCovered) = TryTake(uses, until);
+            if (!mayBeCovered || late.IsCompleted)
+            {
+                return lacking;
+            }
         }
-        while (reached is { MayGrow: true } && _clock.Monotonic < until);
-
-        return reached;
     }
 
-    private HeldBucket? TryTake(QuotaEntity who, QuotaDimension dimension, long amount, HashSet<QuotaKey>? counted)
+    /// <summary>Returns the buckets that lack tokens, and whether there are some and all of them may get enough in time.</summary>
+    private (IReadOnlyList<HeldBucket> Lacking, bool MayBeCovered) TryTake(IReadOnlyList<QuotaUse> uses, Instant until)
     {
-        var buckets = Find(who, dimension);
-        if (counted is { Count: > 0 })
+        var amounts = new Dictionary<HeldBucket, long>();
+        foreach (var (who, dimension, amount) in uses)
         {
-            buckets = [.. buckets.ExceptBy(counted, static bucket => bucket.Key)];
-        }
-
-        for (var i = 0; i < buckets.Length; i++)
-        {
-            if (!buckets[i].TryTake(amount) && !buckets[i].TryTakeInAdvance(amount))
+            foreach (var bucket in Find(who, dimension))
             {
-                for (var taken = 0; taken < i; taken++)
-                {
-                    buckets[taken].GiveBack(amount);
-                }
-
-                buckets[i].Expect(amount);
-                return buckets[i];
+                amounts[bucket] = Math.Max(amounts.GetValueOrDefault(bucket), amount);
             }
         }
 
-        counted?.UnionWith(buckets.Select(static bucket => bucket.Key));
-        return null;
+        List<HeldBucket> lacking = [];
+        var mayBeCovered = true;
+        foreach (var (bucket, amount) in amounts)
+        {
+            // Taking makes the balance negative for a moment. If the store saw that, it would charge an amount above the burst, and block the tenant for long.
+            var needed = Math.Max(1, amount);
+            if (needed > Math.Max(bucket.Limit.Burst, bucket.Balance) || !(bucket.TryTake(needed) || bucket.TryTakeInAdvance(needed)))
+            {
+                bucket.Expect(needed);
+                lacking.Add(bucket);
+                mayBeCovered &= bucket.MayCover(needed, until);
+            }
+        }
+
+        foreach (var (bucket, amount) in amounts)
+        {
+            if ((lacking.Count > 0 || amount == 0) && !lacking.Contains(bucket))
+            {
+                bucket.GiveBack(Math.Max(1, amount));
+            }
+        }
+
+        return (lacking, lacking.Count > 0 && mayBeCovered);
     }
 
     /// <summary>The buckets that a request counts against. They are looked up only when they have changed, because every decision needs them.</summary>
-    private HeldBucket[] Find(QuotaEntity who, QuotaDimension dimension)
+    public HeldBucket[] Find(QuotaEntity who, QuotaDimension dimension)
     {
         var table = _holder.Buckets.Table;
         if (_found.TryGetValue((who, dimension), out var found) && found.Table == table && !HeldBucket.HaveEnded(found.Buckets))

@@ -10,7 +10,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using QuotaService.Service.Api;
-using QuotaService.Service.Regions;
 using QuotaService.Service.Store;
 
 namespace QuotaService.Service;
@@ -22,18 +21,24 @@ namespace QuotaService.Service;
 public sealed class QuotaNode : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly ILeaseStore _store;
+    private readonly Enforcement _enforcement;
     private readonly LeaseBatcher _batcher;
     private readonly LocalLeases _leases;
-    private readonly RegionShares? _shares;
 
-    private QuotaNode(WebApplication app, ILeaseStore store, LeaseBatcher batcher, LocalLeases leases, RegionShares? shares)
+    private QuotaNode(QuotaNodeOptions options, ILogger log)
     {
-        _app = app;
-        _store = store;
-        _batcher = batcher;
-        _leases = leases;
-        _shares = shares;
+        var usage = new UsageBook(options.Clock, options.Amounts);
+        _enforcement = new Enforcement(options, usage, log);
+        var seen = options with
+        {
+            Limits = _enforcement,
+            ArePartsKnown = () => _enforcement.Shares?.AreKnown ?? options.ArePartsKnown(),
+            RegionPart = (key, limit) => _enforcement.Shares?.PartOf(key, limit) ?? options.RegionPart(key, limit),
+            SoonRate = limit => _enforcement.Shares?.SoonRate(limit) ?? options.SoonRate(limit),
+        };
+        _batcher = new LeaseBatcher(_enforcement, seen);
+        _leases = new LocalLeases(seen, _batcher, usage, log);
+        _app = Build(seen, _batcher, _leases, usage, () => _enforcement.Exchange);
     }
 
     /// <summary>The address that the service listens on.</summary>
@@ -46,36 +51,58 @@ public sealed class QuotaNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Whether the service applies the limits.</summary>
+    public bool IsEnforcing => _enforcement.IsStarted;
+
     /// <summary>Whether the store answers in time. If not, gateways use their shares.</summary>
     public bool IsReady => _batcher.IsInTime;
 
     /// <summary>
     /// Returns once the service accepts requests, which may be before the store is reachable. Throws <see cref="IOException"/> if it cannot listen.
     /// </summary>
-    public static async Task<QuotaNode> StartAsync(QuotaNodeOptions options, CancellationToken cancel = default)
+    public static Task<QuotaNode> StartAsync(QuotaNodeOptions options, CancellationToken cancel = default) => StartAsync(options, enforces: true, cancel);
+
+    /// <summary>Like <see cref="StartAsync(QuotaNodeOptions, CancellationToken)"/>, but the service has no store and allows every request until <see cref="EnforceAsync"/>.</summary>
+    public static Task<QuotaNode> ListenAsync(QuotaNodeOptions options, CancellationToken cancel = default) => StartAsync(options, enforces: false, cancel);
+
+    /// <summary>Starts the store, and applies the limits from then on. Not thread-safe.</summary>
+    public Task EnforceAsync() => IsEnforcing ? Task.CompletedTask : _enforcement.StartAsync(() => _batcher.Waited);
+
+    /// <summary>Writes metrics in Prometheus' text format.</summary>
+    /// <param name="labels">Added to every metric, for example `region="eu"`; empty: none.</param>
+    public void WriteMetrics(TextWriter writer, string labels = "")
+    {
+        var metrics = new MetricWriter(writer, labels);
+        metrics.Write("fed_quota_store_calls_total", "counter", "Calls of the quota store.", _batcher.Calls);
+        metrics.Write("fed_quota_store_failures_total", "counter", "Calls that the quota store did not answer in time.", _batcher.Failures);
+        metrics.Write("fed_quota_leases_total", "counter", "Leases that were renewed.", _batcher.Buckets);
+        metrics.Write("fed_quota_store_up", "gauge", "1 while the quota store answers.", IsReady ? 1 : 0);
+        if (_enforcement.Shares is { } shares)
+        {
+            metrics.Write("fed_quota_allocator_up", "gauge", "1 while the region shares the quotas by demand; 0: it uses its equal part.", shares.IsInContact ? 1 : 0);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _app.StopAsync().ConfigureAwait(false);
+        await _app.DisposeAsync().ConfigureAwait(false);
+        await _leases.DisposeAsync().ConfigureAwait(false);
+        await _enforcement.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private static async Task<QuotaNode> StartAsync(QuotaNodeOptions options, bool enforces, CancellationToken cancel)
     {
         var log = options.Loggers.CreateLogger("quotas");
-        ILeaseStore store = options.Store is { } connection
-            ? await RedisLeaseStore.ConnectAsync(connection, options.Times, log).ConfigureAwait(false)
-            : await EmbeddedStore.StartAsync(options.Times, log).ConfigureAwait(false);
-        var usage = new UsageBook(options.Clock, options.Amounts);
-        var limits = options.Limits;
-        var exchange = store is RedisLeaseStore redis ? await redis.ExchangeAsync(tenant => usage.Of(tenant, limits.Table)).ConfigureAwait(false) : null;
-        LeaseBatcher? batcher = null;
-        var shares = options.Regions is { } link ? new RegionShares(options, link, usage, () => batcher?.Waited ?? TimeSpan.Zero, log) : null;
-        if (shares is not null)
-        {
-            await shares.StartAsync().ConfigureAwait(false);
-            options = options with { ArePartsKnown = () => shares.AreKnown, RegionPart = shares.PartOf, SoonRate = shares.SoonRate };
-        }
-
-        batcher = new LeaseBatcher(store, options);
-        var leases = new LocalLeases(options, batcher, usage, log);
-        var app = Build(options, batcher, leases, usage, exchange);
-        var node = new QuotaNode(app, store, batcher, leases, shares);
+        var node = new QuotaNode(options, log);
         try
         {
-            await app.StartAsync(cancel).ConfigureAwait(false);
+            if (enforces)
+            {
+                await node.EnforceAsync().ConfigureAwait(false);
+            }
+
+            await node._app.StartAsync(cancel).ConfigureAwait(false);
         }
         catch
         {
@@ -87,35 +114,7 @@ public sealed class QuotaNode : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Writes metrics in Prometheus' text format.</summary>
-    /// <param name="labels">Added to every metric, for example `region="eu"`; empty: none.</param>
-    public void WriteMetrics(TextWriter writer, string labels = "")
-    {
-        var metrics = new MetricWriter(writer, labels);
-        metrics.Write("fed_quota_store_calls_total", "counter", "Calls of the quota store.", _batcher.Calls);
-        metrics.Write("fed_quota_store_failures_total", "counter", "Calls that the quota store did not answer in time.", _batcher.Failures);
-        metrics.Write("fed_quota_leases_total", "counter", "Leases that were renewed.", _batcher.Buckets);
-        metrics.Write("fed_quota_store_up", "gauge", "1 while the quota store answers.", IsReady ? 1 : 0);
-        if (_shares is not null)
-        {
-            metrics.Write("fed_quota_allocator_up", "gauge", "1 while the region shares the quotas by demand; 0: it uses its equal part.", _shares.IsInContact ? 1 : 0);
-        }
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        await _app.StopAsync().ConfigureAwait(false);
-        await _app.DisposeAsync().ConfigureAwait(false);
-        await _leases.DisposeAsync().ConfigureAwait(false);
-        if (_shares is not null)
-        {
-            await _shares.DisposeAsync().ConfigureAwait(false);
-        }
-
-        await _store.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private static WebApplication Build(QuotaNodeOptions options, LeaseBatcher batcher, LocalLeases leases, UsageBook usage, UsageExchange? exchange)
+    private static WebApplication Build(QuotaNodeOptions options, LeaseBatcher batcher, LocalLeases leases, UsageBook usage, Func<UsageExchange?> exchange)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddRoutingCore();

@@ -27,7 +27,7 @@ public sealed record QuotaNodeOptions
     public required IQuotaTableSource Limits { get; init; }
 
     /// <summary>
-    /// The region's Redis in StackExchange.Redis' format: `host:port,ssl=true,password=…`. Null: a store inside this process, for a region with one instance.
+    /// The region's Redis, see <see cref="Service.Store.RedisAddress"/>. Null: a store inside this process, for a region with one instance.
     /// </summary>
     public string? Store { get; init; }
 

@@ -101,11 +101,14 @@ internal sealed class ConnectionQuota(LeasedQuotas quotas, string tenant, string
     }
 
     /// <summary>Counts the connection. Returns the reason if there is no room for it.</summary>
-    private static string? Count(LeasedQuotas quotas, string tenant, string principal) =>
-        quotas.Connections.Open(quotas.Buckets.Table, tenant, principal) is (var entity, var open, var limit)
-            ? $"{entity} has used up its quota of {limit} connections ({open} at this gateway). "
-                + FederatedQuota.HowToChange($"{entity}", QuotaDimensions.NameOf(QuotaDimension.Connections))
-            : null;
+    private static string? Count(LeasedQuotas quotas, string tenant, string principal) => quotas.Connections.Open(quotas.Buckets.Table, tenant, principal) switch
+    {
+        null => null,
+        var (entity, open, limit) when open < limit && quotas.Connections.IsCutOff =>
+            $"{entity} has a quota of {limit} connections, but this gateway can accept only {open} now: it cannot reach the first region, which divides the quotas. Try again.",
+        var (entity, open, limit) =>
+            $"{entity} has used up its quota of {limit} connections ({open} at this gateway). " + FederatedQuota.HowToChange($"{entity}", QuotaDimensions.NameOf(QuotaDimension.Connections)),
+    };
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 

@@ -141,8 +141,8 @@ internal sealed class ControlPart : IRegionPart
             host.WriteMetrics(writer);
             RuntimeMetrics.Write(writer);
         },
-        Quotas = host.Find<QuotaPart>() is { } quotas
-            ? new QuotaControl(context.Ledger, context.Region, () => quotas.Address)
+        Quotas = host.Find<QuotaPart>() is not null
+            ? new QuotaControl(context.Ledger, context.Region, host.QuotaAddress)
             {
                 Regions = context.Federation.Regions,
                 PeerOf = context.Federation.Peers.Find,

@@ -15,12 +15,15 @@ using QuotaService.Service.Regions;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>The region's quota service. It starts when the ledger has a limit. Until then, it uses neither memory nor a port.</summary>
+/// <summary>
+/// The quotas in a process with the role quota or control. Both measure the tenants' storage, and the control process divides the quotas between the regions. The role
+/// quota adds the quota service, whose store starts when the ledger has a limit.
+/// </summary>
 internal sealed class QuotaPart : IRegionPart
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
     private readonly RegionContext _context;
-    private readonly QuotaRole _role;
+    private readonly QuotaRole? _role;
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
@@ -28,12 +31,14 @@ internal sealed class QuotaPart : IRegionPart
     // The holders of leases in this process, which know what tenants use of the limits without leases.
     private readonly ConcurrentBag<LeasedQuotas> _holders = [];
     private readonly HeldConnections _connections = new();
-    private Task? _starting;
+    private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Task _starting;
     private volatile QuotaNode? _node;
     private volatile StorageMeter? _storage;
     private volatile string? _trouble;
 
-    public QuotaPart(RegionContext context, QuotaRole role)
+    /// <param name="role">Null: the process has no quota service.</param>
+    public QuotaPart(RegionContext context, QuotaRole? role)
     {
         _context = context;
         _role = role;
@@ -42,6 +47,7 @@ internal sealed class QuotaPart : IRegionPart
         Allocator = new RegionAllocator(() => [.. context.Federation.Regions().Select(static region => region.Region.Name)], Limits, context.Clock);
         Limits.Changed += StartWhenNeeded;
         StartWhenNeeded();
+        _starting = role is null ? Task.CompletedTask : Task.Run(() => StartAsync(role));
     }
 
     /// <summary>The limits in the ledger.</summary>
@@ -53,8 +59,11 @@ internal sealed class QuotaPart : IRegionPart
     /// <summary>The bytes that tenants with a quota for storage store in the region, as far as they are known.</summary>
     public IReadOnlyDictionary<string, long> Stored => _storage?.Stored ?? ReadOnlyDictionary<string, long>.Empty;
 
-    /// <summary>The service's address for this process; null while it is not running.</summary>
-    public Uri? Address => _node is null ? null : _role.Listener.LocalUrl;
+    /// <summary>The service's address for this process; null while it does not apply the limits.</summary>
+    public Uri? Address => _node is { IsEnforcing: true } ? _role?.Listener.LocalUrl : null;
+
+    /// <summary>Whether the process has the role quota.</summary>
+    public bool HasService => _role is not null;
 
     /// <summary>The name of this process for quotas, unique in the region and the same after a restart. Names of nodes may be too long for it.</summary>
     public string Name => _context.Options.Gateways switch
@@ -64,10 +73,15 @@ internal sealed class QuotaPart : IRegionPart
         _ => _context.Region.Name,
     };
 
-    /// <summary>The tenants' quotas for a part of the region that serves clients. The caller disposes them.</summary>
+    /// <summary>The tenants' quotas for a part of the region that serves clients. The caller disposes them. Null without the role quota.</summary>
     /// <param name="holder">The part's name, see <see cref="LeasedQuotasOptions.Gateway"/>.</param>
-    public LeasedQuotas Open(string holder)
+    public LeasedQuotas? Open(string holder)
     {
+        if (!HasService)
+        {
+            return null;
+        }
+
         var quotas = new LeasedQuotas(new LeasedQuotasOptions
         {
             Gateway = holder,
@@ -92,12 +106,15 @@ internal sealed class QuotaPart : IRegionPart
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
-        if (!Limits.Table.IsEmpty)
+        if (HasService && !Limits.Table.IsEmpty)
         {
-            new MetricWriter(writer, labels).Write("fed_quota_service_up", "gauge", "1 while the quota service runs.", _node is null ? 0 : 1);
+            new MetricWriter(writer, labels).Write("fed_quota_service_up", "gauge", "1 while the quota service runs.", Address is null ? 0 : 1);
         }
 
-        _node?.WriteMetrics(writer, labels);
+        if (_node is { IsEnforcing: true } node)
+        {
+            node.WriteMetrics(writer, labels);
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -105,11 +122,7 @@ internal sealed class QuotaPart : IRegionPart
         Limits.Changed -= StartWhenNeeded;
         Limits.Dispose();
         await _stop.CancelAsync().ConfigureAwait(false);
-        if (_starting is { } starting)
-        {
-            await starting.ConfigureAwait(false);
-        }
-
+        await _starting.ConfigureAwait(false);
         if (_storage is { } storage)
         {
             await storage.DisposeAsync().ConfigureAwait(false);
@@ -129,7 +142,7 @@ internal sealed class QuotaPart : IRegionPart
         {
             if (!Limits.Table.IsEmpty && !_stop.IsCancellationRequested)
             {
-                _starting ??= Task.Run(StartAsync);
+                _needed.TrySetResult();
                 _storage ??= new StorageMeter(_context.Options.Cluster, Limits, _context.Ledger, _context.Clock, _log);
             }
         }
@@ -141,38 +154,34 @@ internal sealed class QuotaPart : IRegionPart
         return _context.Federation.Peers.Find(first)?.ShareQuotasAsync(request, cancel) ?? throw new IOException($"region {first} does not run");
     }
 
-    private async Task StartAsync()
+    /// <summary>Opens the port at once, so that Envoy gets answers also without limits. The store starts with the first limit.</summary>
+    private async Task StartAsync(QuotaRole role)
     {
-        while (!await TryStartAsync().ConfigureAwait(false) && !_stop.IsCancellationRequested)
+        while (!_stop.IsCancellationRequested)
         {
-            await Task.Delay(RetryDelay, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var isNeeded = _needed.Task.IsCompleted;
+            var hasStarted = await TryStartAsync(role, isNeeded).ConfigureAwait(false);
+            if (hasStarted && isNeeded)
+            {
+                return;
+            }
+
+            var pause = hasStarted ? Task.Delay(Timeout.Infinite, _stop.Token) : Task.Delay(RetryDelay, _context.Clock.Provider, _stop.Token);
+            await (isNeeded ? Task.WhenAny(pause) : Task.WhenAny(pause, _needed.Task)).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Whether the service runs.</summary>
-    private async Task<bool> TryStartAsync()
+    /// <summary>Whether the service listens, and applies the limits if there are any.</summary>
+    private async Task<bool> TryStartAsync(QuotaRole role, bool isNeeded)
     {
         try
         {
-            _node = await QuotaNode.StartAsync(
-                new QuotaNodeOptions
-                {
-                    Name = Name,
-                    Bind = _role.Listener.Bind,
-                    Secure = _role.Listener.Secure(_log),
-                    Limits = Limits,
-                    Store = _role.Store,
-                    Connections = _connections,
+            _node ??= await (isNeeded ? QuotaNode.StartAsync(OptionsOf(role), _stop.Token) : QuotaNode.ListenAsync(OptionsOf(role), _stop.Token)).ConfigureAwait(false);
+            if (isNeeded)
+            {
+                await _node.EnforceAsync().ConfigureAwait(false);
+            }
 
-                    // The gateways of this process count their connections together, so each of them reports all.
-                    Amounts = () => _holders.SelectMany(static holder => holder.Amounts()).GroupBy(static amount => amount.Key, static amount => amount.Used)
-                        .Select(static amount => (amount.Key, amount.Max())),
-                    Gateways = () => Math.Max(_context.Options.Gateways.Count, GatewayAddresses.Of(_context.Ledger.Image, _context.Region).Count),
-                    Regions = new RegionLink(_context.Region.Name, () => _context.Federation.Regions().Count, AskAsync),
-                    Clock = _context.Clock,
-                    Loggers = _context.Federation.Loggers,
-                },
-                _stop.Token).ConfigureAwait(false);
             if (_trouble is not null)
             {
                 _trouble = null;
@@ -185,6 +194,10 @@ internal sealed class QuotaPart : IRegionPart
         {
             _log.LogDebug("the quota service was stopped while it started: {Problem}", e.Message);
         }
+        catch (Exception e) when (!isNeeded)
+        {
+            _log.LogDebug("the quota service cannot listen; no quota is set, so the gateways do not need it: {Problem}", e.Message);
+        }
         catch (Exception e)
         {
             _trouble = $"each gateway applies the quotas alone, their service cannot start: {e.Message}";
@@ -194,4 +207,22 @@ internal sealed class QuotaPart : IRegionPart
 
         return false;
     }
+
+    private QuotaNodeOptions OptionsOf(QuotaRole role) => new()
+    {
+        Name = Name,
+        Bind = role.Listener.Bind,
+        Secure = role.Listener.Secure(_log),
+        Limits = Limits,
+        Store = role.Store,
+        Connections = _connections,
+
+        // The gateways of this process count their connections together, so each of them reports all.
+        Amounts = () => _holders.SelectMany(static holder => holder.Amounts()).GroupBy(static amount => amount.Key, static amount => amount.Used)
+            .Select(static amount => (amount.Key, amount.Max())),
+        Gateways = () => Math.Max(_context.Options.Gateways.Count, GatewayAddresses.Of(_context.Ledger.Image, _context.Region).Count),
+        Regions = new RegionLink(_context.Region.Name, () => _context.Federation.Regions().Count, AskAsync),
+        Clock = _context.Clock,
+        Loggers = _context.Federation.Loggers,
+    };
 }

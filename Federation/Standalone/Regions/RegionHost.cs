@@ -48,7 +48,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             }
 
             var maxIdle = host.Find<ClusterPart>()?.Settings.Milliseconds("connections.max.idle.ms");
-            var quotas = options.Quotas is { } quotaRole ? new QuotaPart(context, quotaRole) : null;
+            var quotas = options.Quotas is not null || options.Control is not null ? new QuotaPart(context, options.Quotas) : null;
             if (quotas is not null)
             {
                 host.Add(quotas);
@@ -124,7 +124,9 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public byte[] ShareQuotas(byte[] request) => Find<QuotaPart>() is { } quotas ? quotas.Allocator.Take(request) : throw new IOException($"region {Region} has no quota service here");
 
-    public Uri? QuotaAddress() => (Find<QuotaPart>() ?? throw new IOException($"the process of {Region} with the role control lacks the role quota")).Address;
+    /// <summary>The quota service in this process, or else the one that another process of the region advertises.</summary>
+    public Uri? QuotaAddress() => Find<QuotaPart>() is { HasService: true } own ? own.Address
+        : _context.Federation.Regions().FirstOrDefault(region => region.Region == Region)?.Quota ?? throw new IOException($"no process of {Region} has the role quota");
 
     public IReadOnlyDictionary<string, long> Stored() => Find<QuotaPart>()?.Stored ?? ReadOnlyDictionary<string, long>.Empty;
 

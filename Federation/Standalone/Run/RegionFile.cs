@@ -5,6 +5,7 @@ using Federation.Control.Peers;
 using Federation.Standalone.Regions;
 using Kernel.Ids;
 using Kernel;
+using QuotaService.Service.Store;
 
 namespace Federation.Standalone.Run;
 
@@ -78,7 +79,12 @@ internal sealed class RegionFile
         var (registry, tenants) = ReadRegistry();
         var (http, https) = _listeners.ReadHttp(_root.Section("http"));
         var quota = _root.Section("quota");
-        var store = quota.Secret("store", static text => text.Contains("password=", StringComparison.OrdinalIgnoreCase));
+        var store = quota.Secret("store", RedisAddress.HasPassword);
+        if (store is not null && RedisAddress.WhyInvalid(store) is { } why)
+        {
+            quota.Mistake("store", why);
+        }
+
         var quotas = _listeners.Read(quota, ("quota", 8083));
         var cluster = ReadClusterSection();
         var region = new RegionOptions

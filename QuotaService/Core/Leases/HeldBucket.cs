@@ -116,6 +116,9 @@ public sealed partial class HeldBucket
     /// <summary>Whether the store may have tokens that this holder has not requested yet.</summary>
     public bool MayGrow => !Volatile.Read(ref _hasAnswer) || Volatile.Read(ref _left) >= 1;
 
+    /// <summary>Whether a lease may cover an amount by some time. If not, a caller gains nothing by waiting for one.</summary>
+    public bool MayCover(long amount, Instant at) => MayGrow && amount <= _limit.Burst && (!Volatile.Read(ref _hasAnswer) || Remaining(at) >= amount);
+
     /// <summary>Takes the whole amount or nothing.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryTake(long amount)

@@ -8,8 +8,8 @@ using QuotaService.Service.Store;
 namespace QuotaService.Service.Api;
 
 /// <summary>`federation.quota.v1.Quota`: leases for gateways, decisions for other services.</summary>
-/// <param name="exchange">The region's other instances; null if there are none.</param>
-internal sealed class QuotaApi(QuotaNodeOptions options, LeaseBatcher batcher, LocalLeases leases, UsageBook usage, UsageExchange? exchange) : Quota.QuotaBase
+/// <param name="exchange">Returns the connection to the region's other instances; null if there are none.</param>
+internal sealed class QuotaApi(QuotaNodeOptions options, LeaseBatcher batcher, LocalLeases leases, UsageBook usage, Func<UsageExchange?>? exchange) : Quota.QuotaBase
 {
     /// <summary>The largest number of buckets in a request. Gateways send only active ones.</summary>
     private const int MaxBuckets = 10_000;
@@ -18,25 +18,16 @@ internal sealed class QuotaApi(QuotaNodeOptions options, LeaseBatcher batcher, L
 
     public override async Task<CheckResponse> Check(CheckRequest request, ServerCallContext context)
     {
-        var (who, uses) = (Read(request.Entity), Read(request.Uses));
-        for (var i = 0; i < uses.Count; i++)
+        var who = Read(request.Entity);
+        var amounts = Read(request.Uses).AggregateBy(static use => use.Dimension, 0L, static (sum, use) => Math.Min(sum + use.Amount, Quantity.Max)).ToDictionary();
+        var uses = amounts.Where(static use => use.Value > 0).Select(use => new QuotaUse(who, use.Key, use.Value));
+        if (await leases.TryTakeAsync([.. uses], LeaseWait.Of(context, options.Clock)).ConfigureAwait(false) is not [var reached, ..])
         {
-            var (dimension, amount) = uses[i];
-            if (await leases.TryTakeAsync(who, dimension, amount).ConfigureAwait(false) is not { } reached)
-            {
-                continue;
-            }
-
-            for (var taken = 0; taken < i; taken++)
-            {
-                leases.Take(who, uses[taken].Dimension, -uses[taken].Amount);
-            }
-
-            var wait = reached.WaitFor(reached.Balance - amount, options.Clock.Monotonic);
-            return Reached(reached.Key, wait, allowed: false, reached.Remaining(options.Clock.Monotonic));
+            return new CheckResponse { Allowed = true };
         }
 
-        return new CheckResponse { Allowed = true };
+        var wait = reached.WaitFor(reached.Balance - amounts[reached.Key.Dimension], options.Clock.Monotonic);
+        return Reached(reached.Key, wait, allowed: false, reached.Remaining(options.Clock.Monotonic));
     }
 
     public override Task<CheckResponse> Report(CheckRequest request, ServerCallContext context)
@@ -106,7 +97,7 @@ internal sealed class QuotaApi(QuotaNodeOptions options, LeaseBatcher batcher, L
     public override async Task<UsageResponse> Usage(UsageRequest request, ServerCallContext context)
     {
         var response = new UsageResponse();
-        response.Buckets.AddRange(exchange is null ? usage.Of(request.Tenant, options.Limits.Table) : await exchange.AskAsync(request.Tenant).ConfigureAwait(false));
+        response.Buckets.AddRange(exchange?.Invoke() is { } others ? await others.AskAsync(request.Tenant).ConfigureAwait(false) : usage.Of(request.Tenant, options.Limits.Table));
         return response;
     }
 

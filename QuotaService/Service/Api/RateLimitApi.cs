@@ -20,23 +20,22 @@ internal sealed class RateLimitApi(QuotaNodeOptions options, LocalLeases leases)
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"a request has 1 to {MaxDescriptors} descriptors"));
         }
 
-        var response = new RateLimitResponse { OverallCode = RateLimitResponse.Types.Code.Ok };
-        var amount = Math.Max(1, request.HitsAddend);
-        var longest = TimeSpan.Zero;
-
         // Envoy sends a descriptor for each of its own limits, for example one for the tenant and one for the client id. Here, the second one also counts
         // against the tenant's limits.
-        var counted = request.Descriptors.Count > 1 ? new HashSet<QuotaKey>() : null;
-        foreach (var descriptor in request.Descriptors)
+        var uses = request.Descriptors.Select(descriptor => Read(descriptor, request.HitsAddend)).ToList();
+        var lacking = await leases.TryTakeAsync([.. uses.OfType<QuotaUse>()], LeaseWait.Of(context, options.Clock, LeaseWait.EnvoyTimeout)).ConfigureAwait(false);
+        var response = new RateLimitResponse { OverallCode = lacking.Count == 0 ? RateLimitResponse.Types.Code.Ok : RateLimitResponse.Types.Code.OverLimit };
+        var longest = TimeSpan.Zero;
+        foreach (var use in uses)
         {
             var status = new RateLimitResponse.Types.DescriptorStatus { Code = RateLimitResponse.Types.Code.Ok };
             response.Statuses.Add(status);
-            if (Read(descriptor) is not var (who, dimension) || !options.Limits.Table.Limits(who.Tenant))
+            if (use is not var (who, dimension, amount))
             {
                 continue;
             }
 
-            var reached = await leases.TryTakeAsync(who, dimension, amount, counted).ConfigureAwait(false);
+            var reached = leases.Find(who, dimension).FirstOrDefault(lacking.Contains);
             if ((reached ?? leases.Scarcest(who, dimension)) is { } limit)
             {
                 status.CurrentLimit = new()
@@ -48,8 +47,8 @@ internal sealed class RateLimitApi(QuotaNodeOptions options, LocalLeases leases)
 
             if (reached is not null)
             {
-                var wait = reached.WaitFor(reached.Balance - amount, options.Clock.Monotonic);
-                response.OverallCode = status.Code = RateLimitResponse.Types.Code.OverLimit;
+                var wait = reached.WaitFor(reached.Balance - Math.Max(1, amount), options.Clock.Monotonic);
+                status.Code = RateLimitResponse.Types.Code.OverLimit;
                 status.DurationUntilReset = Duration.FromTimeSpan(wait);
                 if (wait >= longest)
                 {
@@ -63,7 +62,8 @@ internal sealed class RateLimitApi(QuotaNodeOptions options, LocalLeases leases)
         return response;
     }
 
-    private static (QuotaEntity Who, QuotaDimension Dimension)? Read(RateLimitDescriptor descriptor)
+    /// <summary>What a descriptor counts; null if no quota applies to it.</summary>
+    private QuotaUse? Read(RateLimitDescriptor descriptor, uint hitsOfRequest)
     {
         string tenant = "", application = "", client = "";
         var dimension = QuotaDimension.Requests;
@@ -89,6 +89,8 @@ internal sealed class RateLimitApi(QuotaNodeOptions options, LocalLeases leases)
             }
         }
 
-        return tenant.Length > 0 ? (new QuotaEntity(tenant, QuotaEntity.Shorten(application), QuotaEntity.Shorten(client)), dimension) : null;
+        var amount = (long)Math.Min(descriptor.HitsAddend ?? Math.Max(1, hitsOfRequest), Quantity.Max);
+        return tenant.Length > 0 && options.Limits.Table.Limits(tenant)
+            ? new QuotaUse(new QuotaEntity(tenant, QuotaEntity.Shorten(application), QuotaEntity.Shorten(client)), dimension, amount) : null;
     }
 }

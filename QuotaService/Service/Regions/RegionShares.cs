@@ -76,6 +76,7 @@ internal sealed class RegionShares : IAsyncDisposable
 
         // If the quota service cannot start, the gateways apply the quotas alone.
         _options.Connections?.UseAlone(1);
+        NoteFailure(false);
         _stop.Dispose();
     }
 
@@ -91,6 +92,12 @@ internal sealed class RegionShares : IAsyncDisposable
 
             await AskAsync().ConfigureAwait(false);
         }
+    }
+
+    private void NoteFailure(bool hasFailed)
+    {
+        _hasFailed = hasFailed;
+        _options.Connections?.IsCutOff = hasFailed;
     }
 
     /// <summary>Never throws: whatever goes wrong, the next request may succeed.</summary>
@@ -126,7 +133,7 @@ internal sealed class RegionShares : IAsyncDisposable
             }
 
             _answeredAt = _options.Clock.Monotonic;
-            _hasFailed = false;
+            NoteFailure(false);
             if (_isSilent)
             {
                 _isSilent = false;
@@ -135,7 +142,7 @@ internal sealed class RegionShares : IAsyncDisposable
         }
         catch (Exception e)
         {
-            _hasFailed = true;
+            NoteFailure(true);
             if (IsAlone)
             {
                 _options.Connections?.UseAlone(_partOfProcess);

@@ -33,7 +33,7 @@ public sealed class EmbeddedStore : ILeaseStore
         {
             var options = new ConfigurationOptions { Password = password };
             options.EndPoints.Add(IPAddress.Loopback, port);
-            return new EmbeddedStore(server, await RedisLeaseStore.ConnectAsync(options, times, log).ConfigureAwait(false));
+            return new EmbeddedStore(server, await RedisLeaseStore.ConnectAsync(options, times, log, mayBeSharded: false).ConfigureAwait(false));
         }
         catch
         {

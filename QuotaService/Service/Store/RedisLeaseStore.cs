@@ -8,8 +8,8 @@ using StackExchange.Redis;
 namespace QuotaService.Service.Store;
 
 /// <summary>
-/// Stores the buckets in Redis 6 or later, or in a compatible server. One call of a script renews many buckets. All buckets of a tenant are in one hash slot,
-/// and in a cluster the script runs once for each slot. The connection is restored automatically, also after a failover. A replica that takes over may lack the last
+/// Stores the buckets in Redis 6 or later, or in a compatible server. One call of a script renews several buckets. All buckets of a tenant are in one hash slot,
+/// and the script runs once for each tenant. The connection is restored automatically, also after a failover. A replica that takes over may lack the last
 /// changes. Then the store leases at most the burst of each bucket once more, and charges it when the holders ask again.
 /// </summary>
 public sealed class RedisLeaseStore : ILeaseStore
@@ -25,15 +25,19 @@ public sealed class RedisLeaseStore : ILeaseStore
 
     private static readonly string Script = ReadScript();
     private readonly ConnectionMultiplexer _redis;
-    private readonly IDatabase _database;
+    private readonly PrimaryScript _script;
+    private readonly string _regionSuffix;
+    private readonly bool _mayBeSharded;
     private readonly string _times;
     private readonly ILogger _log;
     private volatile bool _isReachable = true;
 
-    private RedisLeaseStore(ConnectionMultiplexer redis, LeaseTimes times, ILogger log)
+    private RedisLeaseStore(ConnectionMultiplexer redis, LeaseTimes times, ILogger log, string? region, bool mayBeSharded)
     {
         _redis = redis;
-        _database = redis.GetDatabase();
+        _script = new PrimaryScript(redis, Script);
+        _regionSuffix = region is null ? "" : $":{region}";
+        _mayBeSharded = mayBeSharded;
         _log = log;
         _times = string.Create(
             CultureInfo.InvariantCulture,
@@ -41,13 +45,12 @@ public sealed class RedisLeaseStore : ILeaseStore
     }
 
     /// <summary>Connects. If the server is unreachable, the client keeps trying in the background.</summary>
-    /// <param name="connection">
-    /// In StackExchange.Redis' format: `host:port,host:port,ssl=true,user=…,password=…`. Names all replicas, or the sentinels with `serviceName=…`.
-    /// </param>
+    /// <param name="connection">See <see cref="RedisAddress"/>.</param>
     public static async Task<RedisLeaseStore> ConnectAsync(string connection, LeaseTimes times, ILogger log) =>
-        await ConnectAsync(ConfigurationOptions.Parse(connection), times, log).ConfigureAwait(false);
+        await ConnectAsync(RedisAddress.Parse(connection), times, log).ConfigureAwait(false);
 
-    internal static async Task<RedisLeaseStore> ConnectAsync(ConfigurationOptions options, LeaseTimes times, ILogger log)
+    /// <param name="region">The region whose buckets this store keeps; null: there are no regions.</param>
+    internal static async Task<RedisLeaseStore> ConnectAsync(ConfigurationOptions options, LeaseTimes times, ILogger log, string? region = null, bool mayBeSharded = true)
     {
         options.AbortOnConnectFail = false;
         options.AsyncTimeout = PatienceMs;
@@ -55,14 +58,15 @@ public sealed class RedisLeaseStore : ILeaseStore
         options.ConfigCheckSeconds = RoleCheckSeconds;
         options.BacklogPolicy = BacklogPolicy.FailFast;
         options.ClientName = "federation-quotas";
-        return new RedisLeaseStore(await ConnectionMultiplexer.ConnectAsync(options).ConfigureAwait(false), times, log);
+        return new RedisLeaseStore(await ConnectionMultiplexer.ConnectAsync(options).ConfigureAwait(false), times, log, region, mayBeSharded);
     }
 
     public Task<IReadOnlyList<LeaseAnswer>> TakeAsync(IReadOnlyList<StoreAsk> asks) => TakeAsync(asks, 0);
 
     /// <summary>Connects this instance of the service to the region's other ones.</summary>
     /// <param name="own">Returns a tenant's usage at this instance.</param>
-    internal Task<UsageExchange> ExchangeAsync(Func<string, IReadOnlyList<BucketUsage>> own) => UsageExchange.StartAsync(_redis.GetSubscriber(), own);
+    internal Task<UsageExchange> ExchangeAsync(Func<string, IReadOnlyList<BucketUsage>> own) =>
+        UsageExchange.StartAsync(_redis.GetSubscriber(), own, _regionSuffix);
 
     /// <param name="now">The time in microseconds, for tests; 0: the server's own.</param>
     internal async Task<IReadOnlyList<LeaseAnswer>> TakeAsync(IReadOnlyList<StoreAsk> asks, long now)
@@ -95,18 +99,20 @@ public sealed class RedisLeaseStore : ILeaseStore
     public async ValueTask DisposeAsync() => await _redis.DisposeAsync().ConfigureAwait(false);
 
     /// <summary>
-    /// The bucket's key. The part in braces selects the hash slot. All versions use the same key, so that a region's processes can be upgraded one after the other.
+    /// The bucket's key. The part in braces selects the hash slot. Regions may share a Redis, and each has its own part of a limit. While a region's processes
+    /// use different keys, a tenant gets its quota once for each key, so a change of this format needs an upgrade note.
     /// </summary>
-    internal static string KeyOf(QuotaKey key) =>
-        $"fed:quota:{{{key.Entity.Tenant}}}:{(int)key.Dimension}:{Uri.EscapeDataString(key.Entity.Application)}:{Uri.EscapeDataString(key.Entity.Client)}";
+    private string KeyOf(QuotaKey key) =>
+        $"fed:quota{_regionSuffix}:{{{key.Entity.Tenant}}}:{(int)key.Dimension}:{Uri.EscapeDataString(key.Entity.Application)}:{Uri.EscapeDataString(key.Entity.Client)}";
 
-    /// <summary>In a Redis cluster, one call can only have keys of one hash slot, and the tenant selects the slot.</summary>
+    /// <summary>
+    /// In a sharded Redis, one call can only have keys of one hash slot, and the tenant selects the slot. Behind a proxy, such a Redis looks like a single server, and some
+    /// proxies send a call to the shard of its first key without an error. The calls are pipelined.
+    /// </summary>
     private IEnumerable<int[]> Groups(IReadOnlyList<StoreAsk> asks)
     {
         var all = Enumerable.Range(0, asks.Count);
-        return _redis.GetServers().Any(s => s.ServerType == ServerType.Cluster)
-            ? all.GroupBy(i => asks[i].Key.Entity.Tenant).Select(g => g.ToArray())
-            : [all.ToArray()];
+        return _mayBeSharded ? all.GroupBy(i => asks[i].Key.Entity.Tenant).Select(g => g.ToArray()) : [all.ToArray()];
     }
 
     private async Task CallAsync(IReadOnlyList<StoreAsk> asks, int[] group, long now, LeaseAnswer[] answers)
@@ -123,7 +129,7 @@ public sealed class RedisLeaseStore : ILeaseStore
                 $"{limit.Rate:R} {limit.Burst:R} {ask.Holder} {ask.Incarnation} {ask.Sequence} {ask.Known} {ask.Held} {ask.Wanted} {ask.Returned} {ask.Share:R} {ask.Minted:R} {(ask.IsBusy ? 1 : 0)} {ask.Slowest:R} {ask.Answered}");
         }
 
-        var results = (RedisResult[]?)await _database.ScriptEvaluateAsync(Script, keys, values).ConfigureAwait(false);
+        var results = (RedisResult[]?)await _script.RunAsync(keys, values).ConfigureAwait(false);
         for (var i = 0; i < group.Length; i++)
         {
             answers[group[i]] = Read(results![i].ToString(), asks[group[i]].Limit.Rate);

@@ -11,27 +11,28 @@ namespace QuotaService.Service.Store;
 /// </summary>
 internal sealed class UsageExchange
 {
-    private static readonly RedisChannel Questions = RedisChannel.Literal("fed:usage");
-
     /// <summary>How long an instance collects answers. It does not know how many instances there are, so it always waits this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
     private readonly ISubscriber _channels;
+    private readonly RedisChannel _questions;
     private readonly Func<string, IReadOnlyList<BucketUsage>> _own;
 
-    private UsageExchange(ISubscriber channels, Func<string, IReadOnlyList<BucketUsage>> own)
+    private UsageExchange(ISubscriber channels, Func<string, IReadOnlyList<BucketUsage>> own, string regionSuffix)
     {
         _channels = channels;
+        _questions = RedisChannel.Literal($"fed:usage{regionSuffix}");
         _own = own;
     }
 
     /// <param name="own">Returns a tenant's usage at this instance.</param>
-    public static async Task<UsageExchange> StartAsync(ISubscriber channels, Func<string, IReadOnlyList<BucketUsage>> own)
+    /// <param name="regionSuffix">Separates the regions that share a Redis.</param>
+    public static async Task<UsageExchange> StartAsync(ISubscriber channels, Func<string, IReadOnlyList<BucketUsage>> own, string regionSuffix = "")
     {
-        var exchange = new UsageExchange(channels, own);
+        var exchange = new UsageExchange(channels, own, regionSuffix);
         try
         {
-            await channels.SubscribeAsync(Questions, exchange.Answer).ConfigureAwait(false);
+            await channels.SubscribeAsync(exchange._questions, exchange.Answer).ConfigureAwait(false);
         }
         catch (Exception e) when (e is RedisException or TimeoutException)
         {
@@ -51,7 +52,7 @@ internal sealed class UsageExchange
             try
             {
                 await _channels.SubscribeAsync(RedisChannel.Literal(name), Take).ConfigureAwait(false);
-                await _channels.PublishAsync(Questions, $"{name} {tenant}").ConfigureAwait(false);
+                await _channels.PublishAsync(_questions, $"{name} {tenant}").ConfigureAwait(false);
                 await Task.Delay(Patience).ConfigureAwait(false);
             }
             finally

@@ -142,6 +142,7 @@ public class ConnectionAllocatorTests
         await using var shares = new RegionShares(options, link, new UsageBook(options.Clock), static () => TimeSpan.Zero, NullLogger.Instance);
         await shares.StartAsync();
         await Wait.UntilAsync(() => !held.IsShared);
+        Assert.True(held.IsCutOff);
         Assert.Null(held.Open(limits.Table, "acme", "app"));
     }
 

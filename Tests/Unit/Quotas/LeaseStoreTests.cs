@@ -39,6 +39,36 @@ public class LeaseStoreTests
         }
     }
 
+    /// <summary>The client is kept from finding out that the server is a cluster, as by a proxy.</summary>
+    [Fact]
+    public async Task A_sharded_Redis_that_looks_like_one_server_renews_the_buckets_of_several_tenants()
+    {
+        var port = Ports.Block(2);
+        await using var redis = await RedisServer.StartAsync(port, "--cluster-enabled", "yes", "--cluster-port", $"{port + 1}");
+        await JoinAsync([redis]);
+        await using var store = await RedisLeaseStore.ConnectAsync($"{redis.Connection},$CLUSTER=,$INFO=,$HELLO=", LeaseTimes.Default, NullLogger.Instance);
+        await Wait.UntilAsync(() => AnswersAsync(store, Probe, Probe with { Key = new QuotaKey(new QuotaEntity("acme"), QuotaDimension.Produce) }));
+    }
+
+    /// <summary>Such a user may not send INFO or ROLE, with which clients find the primary.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_user_without_dangerous_commands_follows_a_failover(bool isPrimaryLost)
+    {
+        string[] options = ["--masterauth", "secret", "--repl-diskless-sync-delay", "0", "--user", "quotas", "on", ">word", "~*", "&*", "+@all", "-@dangerous"];
+        await using var first = await RedisServer.StartAsync(Ports.Free(), options);
+        await using var second = await RedisServer.StartAsync(Ports.Free(), [.. options, "--replicaof", "127.0.0.1", $"{first.Port}"]);
+        var connection = $"127.0.0.1:{first.Port},127.0.0.1:{second.Port},user=quotas,password=word";
+        await using var store = await RedisLeaseStore.ConnectAsync(connection, LeaseTimes.Default, NullLogger.Instance);
+        await Wait.UntilAsync(() => AnswersAsync(store, Probe));
+
+        await (isPrimaryLost ? first.KillAsync() : first.SendAsync($"REPLICAOF 127.0.0.1 {second.Port}"));
+        await second.SendAsync("REPLICAOF NO ONE");
+        await Wait.UntilAsync(() => AnswersAsync(store, Probe));
+        await CompareAsync(store.TakeAsync);
+    }
+
     /// <summary>A private authority is trusted as docs/settings.md describes it.</summary>
     [Fact]
     public async Task Redis_with_TLS_is_used_only_if_its_certificate_is_trusted()
@@ -101,7 +131,7 @@ public class LeaseStoreTests
         await master.KillAsync();
         await Assert.ThrowsAsync<StoreException>(() => store.TakeAsync([Probe]));
         await replica.SendAsync("REPLICAOF NO ONE");
-        await Wait.UntilAsync(AnswersAsync);
+        await Wait.UntilAsync(() => AnswersAsync(store, Probe));
         bucket = LeaseBucket.Parse(replicated, LeaseTimes.Default);
         var again = await TakeAsync("b", default, 1000, Later);
         Assert.InRange(again.Total, 990, limit.Burst);
@@ -117,19 +147,6 @@ public class LeaseStoreTests
             Assert.Equal(expected, Assert.Single(await store.TakeAsync([new StoreAsk(new QuotaKey(new QuotaEntity("acme"), QuotaDimension.Produce), limit, ask)], now)));
             return expected;
         }
-
-        async Task<bool> AnswersAsync()
-        {
-            try
-            {
-                await store.TakeAsync([Probe]);
-                return true;
-            }
-            catch (StoreException)
-            {
-                return false;
-            }
-        }
     }
 
     [Fact]
@@ -141,6 +158,19 @@ public class LeaseStoreTests
 
     /// <summary>A request that no other request depends on.</summary>
     private static StoreAsk Probe => new(new QuotaKey(new QuotaEntity("probe"), QuotaDimension.Produce), BucketLimit.Of(1000), new LeaseAsk("g", 1, 1, 0, 0, 0, 0, 0, 0, false, 0));
+
+    private static async Task<bool> AnswersAsync(RedisLeaseStore store, params StoreAsk[] asks)
+    {
+        try
+        {
+            await store.TakeAsync(asks);
+            return true;
+        }
+        catch (StoreException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Starts a server for a cluster. The servers talk to each other on the next port.</summary>
     private static Task<RedisServer> StartNodeAsync()

@@ -1,4 +1,5 @@
 using System.Net;
+using Google.Protobuf;
 using Grpc.Core;
 using Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -17,6 +18,7 @@ namespace Tests.Unit.Quotas;
 /// <summary>How the quota service decides for callers that hold no leases. Its clock stands still, so it renews no leases.</summary>
 public sealed class LocalLeasesTests : IAsyncDisposable
 {
+    private readonly FakeTimeProvider _time = new();
     private readonly TestLimits _limits = new();
     private readonly QuotaNodeOptions _options;
     private readonly LeaseBatcher _batcher;
@@ -25,7 +27,7 @@ public sealed class LocalLeasesTests : IAsyncDisposable
 
     public LocalLeasesTests()
     {
-        _options = new() { Name = "q", Bind = new IPEndPoint(IPAddress.Loopback, 0), Limits = _limits, Clock = new Clock(new FakeTimeProvider()) };
+        _options = new() { Name = "q", Bind = new IPEndPoint(IPAddress.Loopback, 0), Limits = _limits, Clock = new Clock(_time) };
         _batcher = new LeaseBatcher(new NoStore(), _options);
         _usage = new UsageBook(_options.Clock);
         _leases = new LocalLeases(_options, _batcher, _usage, NullLogger.Instance);
@@ -70,13 +72,68 @@ public sealed class LocalLeasesTests : IAsyncDisposable
         Assert.Null(status.CurrentLimit);
     }
 
-    /// <summary>Sets a limit for the tenant, of which nothing has been used.</summary>
-    private void Allow(QuotaDimension dimension, long amount)
+    [Fact]
+    public async Task The_amount_of_a_descriptor_replaces_that_of_the_request()
+    {
+        Allow((QuotaDimension.Requests, 10), (QuotaDimension.Produce, 1000));
+
+        // As Envoy encodes it: field 3 is a message with the number in field 1.
+        var bytes = RateLimitDescriptor.Parser.ParseFrom([.. Descriptor("produce").ToByteArray(), 0x1a, 2, 0x08, 100]);
+        var response = await AskAsync(new RateLimitRequest { HitsAddend = 2, Descriptors = { Descriptor("requests"), bytes } });
+        Assert.Equal([8u, 900u], response.Statuses.Select(status => status.LimitRemaining));
+    }
+
+    [Fact]
+    public async Task An_amount_of_zero_only_checks_that_something_remains()
+    {
+        Allow(QuotaDimension.Requests, 10);
+        var check = new RateLimitRequest { Descriptors = { Descriptor("requests", 0) } };
+        var response = await AskAsync(check);
+        Assert.Equal((RateLimitResponse.Types.Code.Ok, 10u), (response.OverallCode, response.Statuses[0].LimitRemaining));
+
+        // Envoy waits 20 ms for an answer.
+        await AskAsync(new RateLimitRequest { Descriptors = { Descriptor("requests", 10), Descriptor("requests", 0) } });
+        var refusing = AskAsync(check);
+        _time.Advance(TimeSpan.FromMilliseconds(10));
+        Assert.Equal(RateLimitResponse.Types.Code.OverLimit, (await refusing.WaitAsync(TimeSpan.FromSeconds(30))).OverallCode);
+    }
+
+    /// <summary>No lease can cover more than the burst, so the answer does not wait for one.</summary>
+    [Theory]
+    [InlineData(1001UL)]
+    [InlineData(ulong.MaxValue)]
+    public async Task A_request_above_the_burst_is_refused_at_once_and_counts_against_no_limit(ulong bytes)
+    {
+        Allow((QuotaDimension.Requests, 10), (QuotaDimension.Produce, 1000), (QuotaDimension.Fetch, 1000));
+        var refusing = AskAsync(new RateLimitRequest { Descriptors = { Descriptor("requests"), Descriptor("produce", bytes), Descriptor("fetch", 5) } });
+        Assert.True(refusing.IsCompleted);
+        var response = await refusing;
+        Assert.Equal(RateLimitResponse.Types.Code.OverLimit, response.OverallCode);
+        Assert.Equal(
+            [(RateLimitResponse.Types.Code.Ok, 10u), (RateLimitResponse.Types.Code.OverLimit, 1000u), (RateLimitResponse.Types.Code.Ok, 1000u)],
+            response.Statuses.Select(status => (status.Code, status.LimitRemaining)));
+    }
+
+    private static RateLimitDescriptor Descriptor(string dimension, ulong? hits = null) => new()
+    {
+        Entries = { new RateLimitDescriptor.Types.Entry { Key = "tenant", Value = "acme" }, new RateLimitDescriptor.Types.Entry { Key = "dimension", Value = dimension } },
+        HitsAddend = hits,
+    };
+
+    private void Allow(QuotaDimension dimension, long amount) => Allow((dimension, amount));
+
+    /// <summary>Sets limits for the tenant, of which nothing has been used.</summary>
+    private void Allow(params (QuotaDimension Dimension, long Amount)[] limits)
     {
         var tenant = new QuotaEntity("acme");
-        _limits.Set(new QuotaRule(new QuotaKey(tenant, dimension), amount));
-        _leases.Take(tenant, dimension, -amount);
+        _limits.Set([.. limits.Select(limit => new QuotaRule(new QuotaKey(tenant, limit.Dimension), limit.Amount))]);
+        foreach (var (dimension, amount) in limits)
+        {
+            _leases.Take(tenant, dimension, -amount);
+        }
     }
+
+    private Task<RateLimitResponse> AskAsync(RateLimitRequest request) => new RateLimitApi(_options, _leases).ShouldRateLimit(request, null!);
 
     private Task<RateLimitResponse> AskAsync(params (string Key, string Value)[][] descriptors)
     {
@@ -88,7 +145,7 @@ public sealed class LocalLeasesTests : IAsyncDisposable
             request.Descriptors.Add(descriptor);
         }
 
-        return new RateLimitApi(_options, _leases).ShouldRateLimit(request, null!);
+        return AskAsync(request);
     }
 
     private sealed class NoStore : ILeaseStore

@@ -10,6 +10,7 @@ using Protocol.Contracts.RateLimits;
 using Protocol.Wire;
 using QuotaService.Core.Quotas;
 using QuotaService.Service;
+using QuotaService.Service.Regions;
 using Tests.Harness;
 
 namespace Tests.Unit.Quotas;
@@ -72,6 +73,39 @@ public class QuotaNodeTests
             }
 
             return (await new Quota.QuotaClient(toFirst).UsageAsync(new UsageRequest { Tenant = "acme" })).Buckets is [{ Used: 7 }];
+        });
+    }
+
+    [Fact]
+    public async Task Regions_that_share_a_Redis_have_their_own_buckets_and_usage()
+    {
+        await using var redis = await RedisServer.StartAsync(Ports.Free());
+        var limits = new TestLimits();
+        limits.Set(Rule("acme", "", QuotaDimension.Fetch, 1000));
+        await using var eu = await StartInAsync("eu");
+        await using var us = await StartInAsync("us");
+        using var toEu = GrpcChannel.ForAddress($"http://{eu.EndPoint}");
+        using var toUs = GrpcChannel.ForAddress($"http://{us.EndPoint}");
+        var sequence = 0;
+        await Wait.UntilAsync(async () =>
+        {
+            foreach (var (channel, used) in new[] { (toEu, 3), (toUs, 4) })
+            {
+                var report = new BucketAsk { Entity = new Entity { Tenant = "acme" }, Dimension = Dimension.Fetch, Used = used };
+                await new Quota.QuotaClient(channel).LeaseAsync(new LeaseRequest { Holder = $"gateway/{used}", Incarnation = 1, Sequence = ++sequence, Buckets = { report } });
+            }
+
+            return (await redis.SendAsync("DBSIZE")).Contains("\n:2\r\n", StringComparison.Ordinal)
+                && (await new Quota.QuotaClient(toEu).UsageAsync(new UsageRequest { Tenant = "acme" })).Buckets is [{ Used: 3 }];
+        });
+
+        Task<QuotaNode> StartInAsync(string region) => QuotaNode.StartAsync(new QuotaNodeOptions
+        {
+            Name = "q",
+            Bind = new IPEndPoint(IPAddress.Loopback, 0),
+            Limits = limits,
+            Store = $"redis://:secret@127.0.0.1:{redis.Port}",
+            Regions = new RegionLink(region, static () => 1, static (_, _) => throw new IOException("a single region needs no allocator")),
         });
     }
 

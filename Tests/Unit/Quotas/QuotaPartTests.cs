@@ -1,18 +1,26 @@
 using System.Net;
 using System.Net.Sockets;
 using Federation.Control.Ledger;
+using Federation.Control.Quotas;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
+using Grpc.Core;
+using Grpc.Net.Client;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Contracts.RateLimits;
+using QuotaService.Holder;
+using QuotaService.Service;
+using QuotaService.Service.Regions;
 using Tests.Unit.Control;
 
 namespace Tests.Unit.Quotas;
 
-/// <summary>A region's quota service whose port is in use at first. The test frees the port when the region logs the error.</summary>
+/// <summary>When a region's quota service starts. One port is in use at first, and is freed when the region logs an error.</summary>
 public sealed class QuotaPartTests : IDisposable, ILoggerProvider, ILogger
 {
     private static readonly RegionId Eu = new("eu");
@@ -43,6 +51,54 @@ public sealed class QuotaPartTests : IDisposable, ILoggerProvider, ILogger
         Assert.DoesNotContain(part.Findings(), finding => finding.Code == "quota-service-down");
     }
 
+    [Fact]
+    public async Task Envoy_gets_answers_before_the_first_quota_is_set_and_that_quota_applies()
+    {
+        var ledger = new MemoryLedger(Clock.System);
+        var role = new QuotaRole(ListenerOptions.Loopback("quotas", Ports.Free()));
+        await using var part = new QuotaPart(new RegionContext(new RegionOptions { Region = Eu, Cluster = [] }, 0, FederationOf(ledger, Clock.System, NullLoggerFactory.Instance)), role);
+        await Wait.UntilAsync(async () => await AskAsync() == RateLimitResponse.Types.Code.Ok);
+        Assert.Null(part.Address);
+
+        ledger.Execute(new FederationCommand.SetQuotas("acme", "", "", [new("requests", 1)]));
+        await Wait.UntilAsync(async () => await AskAsync() == RateLimitResponse.Types.Code.OverLimit);
+        Assert.NotNull(part.Address);
+
+        async Task<RateLimitResponse.Types.Code> AskAsync()
+        {
+            using var channel = GrpcChannel.ForAddress(role.Listener.Url);
+            var request = new RateLimitRequest { Descriptors = { new RateLimitDescriptor { Entries = { new RateLimitDescriptor.Types.Entry { Key = "tenant", Value = "acme" } } } } };
+            try
+            {
+                return (await new RateLimitService.RateLimitServiceClient(channel).ShouldRateLimitAsync(request)).OverallCode;
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+            {
+                return RateLimitResponse.Types.Code.Unknown;
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_control_process_without_the_role_quota_divides_the_quotas_for_the_gateways_that_have_it()
+    {
+        var ledger = new MemoryLedger(Clock.System);
+        ledger.Execute(new FederationCommand.SetQuotas("acme", "", "", [new("connections", 1000)]));
+        var control = new ControlRole(ListenerOptions.Loopback("api", Ports.Free()), ListenerOptions.Loopback("peers", Ports.Free()));
+        var context = new RegionContext(new RegionOptions { Region = Eu, Cluster = [], Control = control }, 0, FederationOf(ledger, Clock.System, NullLoggerFactory.Instance));
+        await using var host = await RegionHost.StartAsync(context, CancellationToken.None);
+
+        var held = new HeldConnections();
+        using var limits = new LedgerQuotas(ledger);
+        var options = new QuotaNodeOptions { Name = "gateway", Bind = new IPEndPoint(IPAddress.Loopback, 0), Limits = limits, Connections = held };
+        var link = new RegionLink(Eu.Name, static () => 1, (request, _) => Task.FromResult(host.ShareQuotas(request)));
+        await using var shares = new RegionShares(options, link, new UsageBook(options.Clock), static () => TimeSpan.Zero, NullLogger.Instance);
+        await shares.StartAsync();
+        await Wait.UntilAsync(() => held.Open(limits.Table, "acme", "app") is null);
+        Assert.True(held.IsShared);
+        Assert.False(held.IsCutOff);
+    }
+
     /// <summary>A federation with one region, eu, as far as its quota service needs it.</summary>
     internal static FederationContext FederationOf(IControlLedger ledger, Clock clock, ILoggerFactory loggers) => new()
     {
@@ -58,7 +114,7 @@ public sealed class QuotaPartTests : IDisposable, ILoggerProvider, ILogger
         Tenants = null!,
     };
 
-    ILogger ILoggerProvider.CreateLogger(string categoryName) => categoryName == "eu.quotas" ? this : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
+    ILogger ILoggerProvider.CreateLogger(string categoryName) => categoryName == "eu.quotas" ? this : NullLogger.Instance;
 
     IDisposable? ILogger.BeginScope<TState>(TState state) => null;
 

@@ -15,7 +15,7 @@ namespace Federation.Control.Quotas;
 
 /// <summary>Sets the tenants' limits in the ledger, and reads their usage from the regions' quota services. Thread-safe.</summary>
 /// <param name="region">The region of this control node.</param>
-/// <param name="service">The region's quota service; null while it is not running because nothing is limited.</param>
+/// <param name="service">The region's quota service; null while it is not running because nothing is limited. Throws <see cref="IOException"/> if the region has none.</param>
 public sealed class QuotaControl(IControlLedger ledger, RegionId region, Func<Uri?> service)
 {
     private const string None = "none";
@@ -33,6 +33,15 @@ public sealed class QuotaControl(IControlLedger ledger, RegionId region, Func<Ur
     /// <summary>Sets limits. If one of them is invalid, none is changed.</summary>
     public async ValueTask<FederationReply> SetAsync(QuotaEntity entity, IReadOnlyDictionary<string, string> limits, CancellationToken cancel)
     {
+        try
+        {
+            _ = service();
+        }
+        catch (IOException e)
+        {
+            return Invalid($"the quotas would have no effect: {e.Message}");
+        }
+
         var (changes, why) = Read(limits);
         return changes is null ? Invalid(why!)
             : changes.Count == 0 ? Invalid("no limit is named; write for example produce=2MB/s")

@@ -68,6 +68,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Quotas.
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
     public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");
+    public static readonly FindingKind StorageNotMeasured = new(
+        "storage-not-measured", Severity.Warning, "Let Federation's user send DescribeLogDirs to the region's brokers. If the cluster cannot allow that, remove the quotas for storage.");
 
     /// <summary>A finding of this kind.</summary>
     /// <param name="remedy">Replaces the usual remedy.</param>

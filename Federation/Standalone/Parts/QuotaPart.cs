@@ -100,9 +100,14 @@ internal sealed class QuotaPart : IRegionPart
     }
 
     public IReadOnlyList<Finding> Findings() =>
-        _trouble is { } problem ? [FindingKind.QuotaServiceDown.About(FindingSubject.OwnRegion, problem)]
-        : _node is { IsReady: false } ? [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "the quota store does not answer; gateways use their shares of the quotas")]
-        : [];
+    [
+        .. new (FindingKind Kind, string? Evidence)[]
+        {
+            (FindingKind.QuotaServiceDown, _trouble),
+            (FindingKind.QuotaStoreDown, _node is { IsReady: false } ? "the quota store does not answer; gateways use their shares of the quotas" : null),
+            (FindingKind.StorageNotMeasured, _storage?.Problem is { } why ? $"the quotas for storage have no effect on new data, because it cannot be measured: {why}" : null),
+        }.Where(static check => check.Evidence is not null).Select(static check => check.Kind.About(FindingSubject.OwnRegion, check.Evidence!)),
+    ];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {

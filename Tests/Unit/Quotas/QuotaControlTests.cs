@@ -37,4 +37,14 @@ public sealed class QuotaControlTests : IDisposable
         Assert.Equal(("eu", 60L), (Assert.Single(usage.Usage).Region, usage.Usage[0].Used));
         Assert.Equal("the usage in us is unknown: no quota service", Assert.Single(usage.Troubles!));
     }
+
+    [Fact]
+    public async Task A_region_without_a_quota_service_refuses_to_set_quotas()
+    {
+        var ledger = new MemoryLedger(Clock.System);
+        var quotas = new QuotaControl(ledger, new("eu"), static () => throw new IOException("no process of eu has the role quota"));
+        var reply = await quotas.SetAsync(new("acme"), new Dictionary<string, string> { ["produce"] = "1MB/s" }, CancellationToken.None);
+        Assert.Equal((FederationError.Invalid, "the quotas would have no effect: no process of eu has the role quota"), (reply.Error, reply.Message));
+        Assert.Empty(ledger.Image.Quotas);
+    }
 }

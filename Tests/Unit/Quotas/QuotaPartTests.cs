@@ -13,10 +13,13 @@ using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.RateLimits;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
 using QuotaService.Holder;
 using QuotaService.Service;
 using QuotaService.Service.Regions;
 using Tests.Unit.Control;
+using Tests.Unit.Gateway;
 
 namespace Tests.Unit.Quotas;
 
@@ -97,6 +100,22 @@ public sealed class QuotaPartTests : IDisposable, ILoggerProvider, ILogger
         await Wait.UntilAsync(() => held.Open(limits.Table, "acme", "app") is null);
         Assert.True(held.IsShared);
         Assert.False(held.IsCutOff);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_denies_DescribeLogDirs_is_a_finding_while_storage_is_limited()
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : new DescribeLogDirsResponse { ErrorCode = (short)ErrorCode.ClusterAuthorizationFailed });
+        var ledger = new MemoryLedger(Clock.System);
+        ledger.Execute(new FederationCommand.SetQuotas("acme", "", "", [new("storage", 1000)]));
+        var options = new RegionOptions { Region = Eu, Cluster = [new("127.0.0.1", broker.EndPoint.Port)] };
+        await using var part = new QuotaPart(new RegionContext(options, 0, FederationOf(ledger, Clock.System, NullLoggerFactory.Instance)), role: null);
+        await Wait.UntilAsync(() => part.Findings().Count > 0);
+        Assert.Equal("storage-not-measured", Assert.Single(part.Findings()).Code);
+
+        ledger.Execute(new FederationCommand.SetQuotas("acme", "", "", [new("storage", null)]));
+        await Wait.UntilAsync(() => part.Findings().Count == 0);
     }
 
     /// <summary>A federation with one region, eu, as far as its quota service needs it.</summary>

@@ -27,8 +27,8 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
 
-    /// <summary>The cluster's findings. If no broker answers, that is the finding.</summary>
-    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
+    /// <summary>The cluster's findings, and the names of its topics. If no broker answers, that is the finding, and the names are null.</summary>
+    public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(ExamineLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
@@ -39,7 +39,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
             var why = late.IsCancellationRequested ? $"No broker of the cluster answers within {ExamineLimit.TotalSeconds:0} s." : e.Message;
-            return [FindingKind.ClusterUnreachable.About(FindingSubject.OwnRegion, why)];
+            return ([FindingKind.ClusterUnreachable.About(FindingSubject.OwnRegion, why)], null);
         }
     }
 
@@ -135,7 +135,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             moves.Length == 0 ? null : moves);
     }
 
-    private static async Task<IReadOnlyList<Finding>> ExamineAsync(ClusterCalls calls, CancellationToken cancel)
+    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(ClusterCalls calls, CancellationToken cancel)
     {
         var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
         if (described.ErrorCode != 0)
@@ -143,12 +143,14 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             throw new IOException($"it does not describe the cluster: {(ErrorCode)described.ErrorCode}");
         }
 
-        var partitions = await FactsAsync(calls, await TopicsAsync(calls, null, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        var topics = await TopicsAsync(calls, null, cancel).ConfigureAwait(false);
+        var partitions = await FactsAsync(calls, topics, cancel).ConfigureAwait(false);
         var moves = (partitions.Exists(p => p.IsUnderReplicated) ? await ReplicaMoves.ListAsync(calls, cancel).ConfigureAwait(false) : [])
             .ToDictionary(move => (move.Topic, move.Partition), move => move.Adding);
-        return FindingSummary.Of(ClusterChecks.Of(
+        var findings = FindingSummary.Of(ClusterChecks.Of(
             [.. described.Brokers.Select(b => new BrokerFacts(b.BrokerId, $"{b.Host}:{b.Port}", b.IsFenced))],
             partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p)));
+        return (findings, topics.Select(t => t.Name!).ToHashSet());
     }
 
     /// <summary>Reads min.insync.replicas only for topics with a replica that is not in sync: for the others, it decides nothing.</summary>

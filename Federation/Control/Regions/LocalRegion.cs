@@ -86,11 +86,17 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(Report());
 
-    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel) => FindingSummary.Of(
-    [
-        .. await _cluster.Inspector.ExamineAsync(cancel).ConfigureAwait(false),
-        .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
-    ]);
+    public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
+    {
+        var (before, mirrors) = (_ledger.Image, _link.Mirrors());
+        var (findings, topics) = await _cluster.Inspector.ExamineAsync(cancel).ConfigureAwait(false);
+        return FindingSummary.Of(
+        [
+            .. findings,
+            .. topics is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, topics, _ledger.Image),
+            .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
+        ]);
+    }
 
     public Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) =>
         request.IsValid && _ledger.Image.Topics.GetValueOrDefault(request.Topic)?.IsIn(Region) == true

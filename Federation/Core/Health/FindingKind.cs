@@ -46,12 +46,16 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind MirrorNameTaken = new("mirror-name-taken", Severity.Critical, "Save the records of the other topic, and then delete it on this cluster only.");
     public static readonly FindingKind MirrorRefused = new(
         "mirror-refused", Severity.Critical, "Remove the reason for which the mirror's cluster refuses, and delete nothing. The mirror then continues by itself.");
+    public static readonly FindingKind MirrorUnsupported = new("mirror-unsupported", Severity.Warning, "Add a mirror in a region with Federation's brokers.");
+    public static readonly FindingKind MirrorMissing = new(
+        "mirror-missing", Severity.Critical, "Restart the region's process with the role link, or wait for the topic's next record. The link then copies the topic from its home again.");
     public static readonly FindingKind MirrorDiffers = MirrorDiverged with { Code = "mirror-differs" };
     public static readonly FindingKind RpoWaiting = new(
         "rpo-waiting", Severity.Critical, "Repair the topic's mirrors. To accept writes without them, raise or remove the topic's rpo.max: a failover can then lose records.");
 
     // Homes, moves and failovers.
     public static readonly FindingKind TopicUnavailable = new("topic-unavailable", Severity.Critical, "Repair the home's cluster. Do not delete the topic: its mirrors may have the only copy.");
+    public static readonly FindingKind TopicMissing = TopicUnavailable with { Code = "topic-missing" };
     public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
     public static readonly FindingKind HomeChangeStuck = new(
         "home-change-stuck", Severity.Critical, "Start all brokers of the region that have a replica of the topic, and the topic's home. The region then continues by itself.");

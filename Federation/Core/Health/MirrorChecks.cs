@@ -50,6 +50,12 @@ public static class MirrorChecks
             MirrorFault.Diverged => FindingKind.MirrorDiverged.About(subject, evidence, Rebuild(first.Topic, first.Region, topic)),
             MirrorFault.NameTaken => FindingKind.MirrorNameTaken.About(
                 subject, evidence, $"No other region has the records of {first.Topic} in {first.Region}. First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
+
+            // Such a region can be among a topic's mirrors if it did not answer when the topic was created. With another mirror, nothing is at risk.
+            MirrorFault.Unsupported when topic is { Mirrors.Length: > 1 } =>
+                FindingKind.MirrorUnsupported.About(subject, evidence, $"Nothing, but do not count on {first.Region} for a failover.") with { Severity = Severity.Notice },
+            MirrorFault.Unsupported => FindingKind.MirrorUnsupported.About(
+                subject, evidence, $"Add a mirror in a region with Federation's brokers: `fed topic alter {Arguments(topic)} --mirror REGION`."),
             MirrorFault.Refused => FindingKind.MirrorRefused.About(subject, evidence),
             _ when first.Error is null => FindingKind.MirrorLagging.About(subject, evidence),
             _ => FindingKind.MirrorPaused.About(
@@ -60,9 +66,11 @@ public static class MirrorChecks
     private static string Others(int partitions) => partitions == 1 ? "" : $" and {Count(partitions - 1, "other partition")}";
 
     private static string Rebuild(string clusterName, string region, FederatedTopic? topic) =>
-        $"Do not use `fed topic delete`: {region} may have the only copy of some records. `fed mirror verify {(topic is null ? "TOPIC" : Arguments(topic))}` shows from which offsets on. "
+        $"Do not use `fed topic delete`: {region} may have the only copy of some records. `fed mirror verify {Arguments(topic)}` shows from which offsets on. "
         + $"First save these records with a consumer in {region}. {DeleteLocally(clusterName, region)}";
 
+    // Kafka's tool takes a regular expression. With plain dots, it would also delete orders-eu for orders.eu.
     private static string DeleteLocally(string clusterName, string region) =>
-        $"Then run `kafka-topics.sh --delete --topic {clusterName}` against a broker of {region}, and the link copies the topic from its home again.";
+        $"Then run `kafka-topics.sh --delete --topic '{clusterName.Replace(".", "\\.", StringComparison.Ordinal)}'` against a broker of {region}. "
+        + "With the next record, the link copies the topic from its home again.";
 }

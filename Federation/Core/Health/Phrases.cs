@@ -10,6 +10,6 @@ internal static class Phrases
     public static string Count(long count, string noun) => $"{count} {noun}{(count == 1 ? "" : "s")}";
 
     /// <summary>The arguments with which `fed` finds a topic, or one of its forks.</summary>
-    public static string Arguments(FederatedTopic topic, string? name = null) =>
-        topic.Tenant == TenantId.Development ? name ?? topic.Name : $"{name ?? topic.Name} --tenant {topic.Tenant.Name}";
+    public static string Arguments(FederatedTopic? topic, string? name = null) =>
+        topic is null ? "TOPIC" : topic.Tenant == TenantId.Development ? name ?? topic.Name : $"{name ?? topic.Name} --tenant {topic.Tenant.Name}";
 }

@@ -68,7 +68,10 @@ public sealed partial class MirrorMachine
         topic.FailingSince ??= now.Monotonic;
         topic.IsFailed = !isFromSource && error is ErrorCode.TopicAlreadyExists or ErrorCode.FencedLeaderEpoch or ErrorCode.InvalidTopicException or ErrorCode.InvalidConfig
             or ErrorCode.InvalidPartitions or ErrorCode.UnsupportedVersion;
-        topic.Fault = !topic.IsFailed ? MirrorFault.Temporary : error == ErrorCode.TopicAlreadyExists ? MirrorFault.NameTaken : MirrorFault.Refused;
+        topic.Fault = !topic.IsFailed ? MirrorFault.Temporary
+            : error == ErrorCode.TopicAlreadyExists ? MirrorFault.NameTaken
+            : error == ErrorCode.UnsupportedVersion ? MirrorFault.Unsupported
+            : MirrorFault.Refused;
         topic.Error = error == ErrorCode.TopicAlreadyExists && !isFromSource
             ? $"the cluster of {region} has a topic {topic.Name} that is not a mirror of the topic in {source} (was it deleted and created again?); it is left unchanged{(text is null ? "" : $": {text}")}"
             : text ?? error.ToString();

@@ -34,6 +34,9 @@ public enum MirrorFault
     /// <summary>The mirror's cluster has another topic with this name.</summary>
     NameTaken,
 
+    /// <summary>The region's cluster cannot have mirrors, such as Apache Kafka.</summary>
+    Unsupported,
+
     /// <summary>The mirror's cluster refuses the topic for another reason that does not pass by itself.</summary>
     Refused,
 }

@@ -29,7 +29,9 @@ public class ClusterInspectorTests
         var well = await inspector.DescribeAsync(CancellationToken.None);
         Assert.Equal((3, 2, 0, 0, 0), (well.Brokers.Length, well.Partitions, well.Offline.Count, well.UnderMinIsr.Count, well.UnderReplicated.Count));
 
-        Assert.Empty(await inspector.ExamineAsync(CancellationToken.None));
+        var (findings, names) = await inspector.ExamineAsync(CancellationToken.None);
+        Assert.Empty(findings);
+        Assert.Equal(["all", "one"], names!.Order());
 
         await cluster.StopAsync(1);
         await Wait.UntilAsync(() => !cluster.Nodes[2].Metadata.Image.IsActive(1) && cluster.Nodes[2].Metadata.Image.Brokers[1].IsFenced, "broker 1 is not fenced");
@@ -41,7 +43,7 @@ public class ClusterInspectorTests
         Assert.NotEqual(1, after.Controller);
         Assert.Equal(
             ["broker-down 1", "partitions-offline one", "partitions-under-min-isr all"],
-            (await inspector.ExamineAsync(CancellationToken.None)).Select(finding => $"{finding.Code} {finding.Subject.Name}").Order());
+            (await inspector.ExamineAsync(CancellationToken.None)).Findings.Select(finding => $"{finding.Code} {finding.Subject.Name}").Order());
 
         // The metrics of all brokers together count each partition and broker once.
         string[] ones =

@@ -23,6 +23,7 @@ public sealed class HealthCheckTests
     [InlineData(MirrorFault.Temporary, "mirror-paused")]
     [InlineData(MirrorFault.Diverged, "mirror-diverged")]
     [InlineData(MirrorFault.NameTaken, "mirror-name-taken")]
+    [InlineData(MirrorFault.Unsupported, "mirror-unsupported")]
     [InlineData(MirrorFault.Refused, "mirror-refused")]
     public void The_stopped_partitions_of_a_mirror_are_one_finding(MirrorFault fault, string code)
     {
@@ -30,6 +31,38 @@ public sealed class HealthCheckTests
         var finding = Assert.Single(MirrorChecks.Of([Following, stopped with { Partition = 1 }, stopped with { Partition = 2 }], _ledger.Image));
         Assert.Equal((code, FindingSubject.Topic("demo.t"), 2), (finding.Code, finding.Subject, finding.Partitions));
         Assert.Equal("mirror of demo.t-1 from eu and 1 other partition: why", finding.Evidence);
+    }
+
+    [Fact]
+    public void The_manual_explains_every_code()
+    {
+        var manual = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "findings.md"));
+        var kinds = typeof(FindingKind).GetFields().Select(field => (FindingKind)field.GetValue(null)!).ToList();
+        Assert.Distinct(kinds.Select(kind => kind.Code));
+        Assert.All(kinds, kind => Assert.Contains($"| `{kind.Code}` | {kind.Severity.ToString().ToLowerInvariant()}", manual, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_remedy_for_a_diverged_mirror_saves_its_records_first_and_deletes_no_other_topic()
+    {
+        var remedy = Assert.Single(MirrorChecks.Of([Following with { Topic = "acme.t", Fault = MirrorFault.Diverged, Error = "why" }], _ledger.Image)).Remedy;
+        Assert.Contains("`fed mirror verify t --tenant acme`", remedy, StringComparison.Ordinal);
+        Assert.Contains(@"First save these records with a consumer in us. Then run `kafka-topics.sh --delete --topic 'acme\.t'`", remedy, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_topic_that_a_cluster_lacks_is_a_finding_unless_it_is_being_created_or_deleted()
+    {
+        var open = Following with { Topic = "acme.t" };
+        IEnumerable<string> Codes(string region, PartitionMirrorStatus mirror, FederationImage? after = null, params string[] present) =>
+            MissingTopicChecks.Of(new(region), _ledger.Image, [mirror], present.ToHashSet(), after ?? _ledger.Image).Select(finding => finding.Code);
+        Assert.Empty(Codes("eu", open));
+        _ledger.Apply(new FederationRecord.HomeMade("acme", "t", Guid.NewGuid()));
+        Assert.Equal(["topic-missing"], Codes("eu", open));
+        Assert.Equal(["mirror-missing"], Codes("us", open));
+        Assert.Empty(Codes("us", open with { CopyLogEnd = -1 }));
+        Assert.Empty(Codes("us", open, FederationImage.Empty));
+        Assert.Empty(Codes("us", open, null, "acme.t"));
     }
 
     [Fact]

@@ -54,8 +54,8 @@ public sealed class QuotaNode : IAsyncDisposable
     /// <summary>Whether the service applies the limits.</summary>
     public bool IsEnforcing => _enforcement.IsStarted;
 
-    /// <summary>Whether the store answers in time. If not, gateways use their shares.</summary>
-    public bool IsReady => _batcher.IsInTime;
+    /// <summary>Whether the store is connected, also while no client needs it, and answers in time. If not, gateways use their shares.</summary>
+    public bool IsReady => _batcher.IsInTime && _enforcement.Exchange is not { IsConnected: false };
 
     /// <summary>
     /// Returns once the service accepts requests, which may be before the store is reachable. Throws <see cref="IOException"/> if it cannot listen.

@@ -25,6 +25,9 @@ internal sealed class UsageExchange
         _own = own;
     }
 
+    /// <summary>Whether there is a connection to Redis.</summary>
+    public bool IsConnected => _channels.Multiplexer.IsConnected;
+
     /// <param name="own">Returns a tenant's usage at this instance.</param>
     /// <param name="regionSuffix">Separates the regions that share a Redis.</param>
     public static async Task<UsageExchange> StartAsync(ISubscriber channels, Func<string, IReadOnlyList<BucketUsage>> own, string regionSuffix = "")

@@ -77,6 +77,16 @@ public class QuotaNodeTests
     }
 
     [Fact]
+    public async Task A_Redis_that_dies_is_noticed_without_a_request()
+    {
+        await using var redis = await RedisServer.StartAsync(Ports.Free());
+        await using var node = await StartAsync(redis, Rule("acme", "", QuotaDimension.Fetch, 1000));
+        await Wait.UntilAsync(() => node.IsReady, "Redis is not connected");
+        await redis.KillAsync();
+        await Wait.UntilAsync(() => !node.IsReady, "the service still counts as ready");
+    }
+
+    [Fact]
     public async Task Regions_that_share_a_Redis_have_their_own_buckets_and_usage()
     {
         await using var redis = await RedisServer.StartAsync(Ports.Free());

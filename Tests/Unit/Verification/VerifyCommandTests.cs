@@ -58,7 +58,7 @@ public sealed class VerifyCommandTests : IDisposable
         var begun = new VerifiedPartition("demo", "t", "eu", "us", 0, "incomplete", 10, 40, 110, 4, 0, 1_000_000, null);
         await using var server = await Fed.ServerAsync(200, "application/json", "");
         server.Handler = http => http.Response.WriteAsJsonAsync(
-            new VerifyResult([server.Requests.Count() == 1 ? begun : begun with { State = then, From = 40, Next = 110 }]), VerifyJson.Default.VerifyResult);
+            new VerifyResult([server.Requests.Count == 1 ? begun : begun with { State = then, From = 40, Next = 110 }]), VerifyJson.Default.VerifyResult);
         Assert.Equal((code, $"{Columns}demo\tt\teu\tus\t{row}\t\n"), await RunAsync($"mirror verify{options}", $"{server.Url}"));
         Assert.All(
             server.Requests.Skip(1),

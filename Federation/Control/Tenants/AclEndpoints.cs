@@ -29,7 +29,7 @@ internal static class AclEndpoints
 
     private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)
     {
-        if (Read(body, out var problem) is not { } acls)
+        if (Read(body, out var problem, isAdded) is not { } acls)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, problem);
         }
@@ -47,7 +47,8 @@ internal static class AclEndpoints
     }
 
     /// <summary>Parses a body into one ACL for each of its operations. Returns null and the reason if a value is unknown.</summary>
-    internal static List<Acl>? Read(AclBody body, out string? problem)
+    /// <param name="isAdded">False for ACLs that are to be removed. These may be ones that apply to nothing.</param>
+    internal static List<Acl>? Read(AclBody body, out string? problem, bool isAdded = true)
     {
         var resource = Choice.Find<AclResource>(body.ResourceType);
         var operations = Choice.Split(body.Operation) is { Length: > 0 } words ? words : [""];
@@ -58,6 +59,8 @@ internal static class AclEndpoints
                 ? $"'{unknown}' is not an operation: {Names<AclOperation>()}"
             : pattern is null ? $"'{body.PatternType}' is not a pattern type: Literal, Prefixed"
             : permission is null ? $"'{body.Permission}' is not a permission: {Names<AclPermission>()}"
+            : isAdded && resource == AclResource.Topic && body.Name?.Contains(',', StringComparison.Ordinal) == true
+                ? $"no topic can have the name '{body.Name}'; write one ACL for each topic"
             : string.IsNullOrEmpty(body.Principal) ? "an ACL needs a principal"
             : null;
         if (problem is not null)

@@ -10,6 +10,7 @@ internal static class SingleReplicas
     public static string? Describe(IEnumerable<TopicImage> topics, long replicas) =>
         replicas > 1 && topics.Where(static topic => topic.Partitions.Any(static partition => partition.Replicas.Count == 1)).ToList() is [var first, ..] single
             ? $"{(single.Count == 1 ? $"topic {first.Name} has" : $"{single.Count} topics, such as {first.Name}, have")} only one replica, which is unavailable while its broker is down. "
-                + $"New topics get {replicas}. Run `fed cluster balance --replicas {replicas}` with this region's --url to add the others"
+                + $"New topics get {replicas}. Run `fed cluster balance --replicas {replicas}` with this region's --url to add the others, "
+                + "and then set min.insync.replicas as docs/installation.md describes"
             : null;
 }

@@ -193,7 +193,8 @@ internal sealed class RegionFile
 
     private HashSet<string> ReadRoles()
     {
-        var roles = _root.List("roles") ?? (_isOnKafka ? [.. AllRoles.Except(BrokerRoles)] : AllRoles);
+        IReadOnlyList<string> roles = _root.List("roles")?.Select(static role => Choice.Find(role, [.. AllRoles, Witness]) ?? role).ToArray()
+            ?? (_isOnKafka ? [.. AllRoles.Except(BrokerRoles)] : AllRoles);
         string[] known = [.. AllRoles, Witness];
         foreach (var role in roles.Where(role => !known.Contains(role)))
         {

@@ -38,6 +38,7 @@ public sealed class OrdinaryInputTests
     {
         const string text = """
             region: eu
+            roles: [Broker, GATEWAY, control, link, quota]
             broker: { flush: OS, properties: { log.retention.ms: 7d } }
             gateway: { max-session-seconds: 1h, max-connection-rate: 2k/s }
             """;

@@ -1,3 +1,5 @@
+using Xunit;
+
 namespace Tests.Tidy;
 
 /// <summary>The systemd unit in deploy/.</summary>

@@ -8,7 +8,7 @@ using Resource = Protocol.Wire.Messages.ListConfigResourcesResponse.ConfigResour
 namespace Broker.Node.Apis;
 
 /// <summary>
-/// Lists what can be configured (KIP-714, KIP-1142): all topics, this broker and its loggers, and the groups and client metrics subscriptions
+/// Lists what can be configured (KIP-714, KIP-1142): all topics, all brokers and their loggers, and the groups and client metrics subscriptions
 /// that have settings of their own.
 /// </summary>
 internal sealed class ListConfigResourcesApi(MetadataStore metadata) : Api<ListConfigResourcesRequest, ListConfigResourcesResponse>
@@ -42,7 +42,8 @@ internal sealed class ListConfigResourcesApi(MetadataStore metadata) : Api<ListC
     private IEnumerable<string> Names(ClusterImage image, ConfigResourceType type) => type switch
     {
         ConfigResourceType.Topic => image.Topics.Keys,
-        ConfigResourceType.Broker or ConfigResourceType.BrokerLogger => [metadata.Configs.NodeId.ToString(CultureInfo.InvariantCulture)],
+        ConfigResourceType.Broker or ConfigResourceType.BrokerLogger =>
+            image.Brokers.Keys.Union([metadata.Configs.NodeId]).Select(static id => id.ToString(CultureInfo.InvariantCulture)),
         _ => image.Configs.Keys.Where(resource => resource.Type == type).Select(resource => resource.Name),
     };
 }

@@ -151,7 +151,11 @@ public sealed partial class GroupCoordinator : IDisposable
     private static ValueTask<GroupReply> SubmitAsync(ShardTable table, string groupId, GroupInput input, long request)
         => table.Of(groupId) is { Log: not PartitionGroupLog { Partition.IsIsolated: true } } shard
             ? shard.SubmitAsync(input, request)
-            : new(new GroupReply.Plain(ErrorCode.NotCoordinator));
+            : new(new GroupReply.Plain(IsInvalid(groupId, input) ? ErrorCode.InvalidGroupId : ErrorCode.NotCoordinator));
+
+    /// <summary>As in Kafka, every broker refuses these requests for the empty group, not only its coordinator.</summary>
+    private static bool IsInvalid(string groupId, GroupInput input)
+        => groupId.Length == 0 && input is GroupInput.Join or GroupInput.Sync or GroupInput.Heartbeat or GroupInput.Leave or GroupInput.DeleteOffsets;
 
     private async ValueTask<ShardTable?> OpenAsync()
     {

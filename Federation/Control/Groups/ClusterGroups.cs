@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Control.Clusters;
 using Protocol.Contracts.Control;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Groups;
@@ -35,6 +36,11 @@ internal static class ClusterGroups
         foreach (var broker in (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
         {
             using var listed = await calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(broker, new(), ListVersion, cancel).ConfigureAwait(false);
+            if (listed.Message.ErrorCode != 0)
+            {
+                throw new IOException($"the broker at {broker.Host}:{broker.Port} does not list its groups yet: {(ErrorCode)listed.Message.ErrorCode}");
+            }
+
             foreach (var wanted in listed.Message.Groups.Where(group => IsWanted(group.GroupId)).Chunk(MaxGroupsPerRequest))
             {
                 groups.AddRange(await ReadAsync(calls, broker, wanted.ToDictionary(static group => group.GroupId, static group => group.GroupState), cancel).ConfigureAwait(false));

@@ -61,6 +61,12 @@ public sealed class ErrorTexts(TenantNames names, Func<string, bool>? said = nul
             return id;
         }
 
+        // Before the prefix: "min.insync.replicas" is not a topic of the tenant "min".
+        if (!followedByPort && !IsAddress(word) && (SettingNames.IsKnown(word) || said?.Invoke(word) == true))
+        {
+            return word;
+        }
+
         if (names.Owns(word))
         {
             return word[names.Prefix.Length..];
@@ -82,7 +88,7 @@ public sealed class ErrorTexts(TenantNames names, Func<string, bool>? said = nul
             return Hidden;
         }
 
-        return !TenantId.IsLegal(word[..dot]) || SettingNames.IsKnown(word) || said?.Invoke(word) == true ? word : Hidden;
+        return TenantId.IsLegal(word[..dot]) ? Hidden : word;
     }
 
     private static bool IsWordCharacter(char c) => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' || c > '\x7f';

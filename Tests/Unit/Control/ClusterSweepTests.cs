@@ -23,4 +23,15 @@ public sealed class ClusterSweepTests
         await sweep.RunAsync(default).WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
     }
+
+    /// <summary>A broker that still loads its groups lists none. A new tenant of the same name would get the old one's offsets.</summary>
+    [Fact]
+    public async Task A_broker_that_cannot_list_its_groups_fails_the_attempt()
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(
+            received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress });
+        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
+        await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
+    }
 }

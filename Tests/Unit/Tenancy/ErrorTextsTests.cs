@@ -20,6 +20,11 @@ public class ErrorTextsTests
     public void Texts_are_put_into_the_tenants_terms(string text, string expected) => Assert.Equal(expected, Demo.ToTenant(text));
 
     [Fact]
+    public void A_setting_that_begins_with_the_tenants_name_stays_whole() => Assert.Equal(
+        "Invalid min.insync.replicas and min.typo for topic orders",
+        new ErrorTexts(new TenantNames(new TenantId("min")), word => word == "min.typo").ToTenant("Invalid min.insync.replicas and min.typo for topic min.orders"));
+
+    [Fact]
     public void No_name_of_another_tenant_survives()
     {
         var tenant = Gen.Char["abcdefghijklmnopqrstuvwxyz"].Array[1, 10].Select(c => new string(c)).Where(t => t != "demo");

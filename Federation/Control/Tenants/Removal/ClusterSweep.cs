@@ -60,6 +60,11 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     private async Task RemoveGroupsAsync(ClusterCalls calls, DnsEndPoint coordinator, CancellationToken cancel)
     {
         using var listed = await calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(coordinator, new(), ListGroupsVersion, cancel).ConfigureAwait(false);
+        if (listed.Message.ErrorCode != 0)
+        {
+            throw new IOException($"the broker at {coordinator.Host}:{coordinator.Port} does not list its groups yet: {(ErrorCode)listed.Message.ErrorCode}");
+        }
+
         var groups = listed.Message.Groups.Select(static group => group.GroupId).Where(group => group.StartsWith(prefix, StringComparison.Ordinal)).ToList();
         if (groups.Count == 0)
         {

@@ -241,6 +241,9 @@ public static class Limits
     /// <summary>Topics whose leaders a gateway remembers. Kafka clusters are run up to about this many; forgetting costs a client one more Metadata request.</summary>
     public const int MaxRoutedTopics = 200_000;
 
+    /// <summary>Partitions for which a gateway remembers the unanswered and refused batches of one client connection. With more, it forgets them all.</summary>
+    public const int MaxOrderedPartitions = 10_000;
+
     /// <summary>Topic ids a gateway remembers in their encrypted form. Computing one again costs a microsecond.</summary>
     public const int MaxRememberedTopicIds = 100_000;
 

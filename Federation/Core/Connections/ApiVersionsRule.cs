@@ -1,3 +1,4 @@
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -38,6 +39,6 @@ public static class ApiVersionsRule
     {
         (null, -1) => ErrorCode.None,
         (null, _) or (_, -1) => ErrorCode.InvalidRequest,
-        var (cluster, node) => cluster == view.ClusterId && node == view.NodeId ? ErrorCode.None : ErrorCode.RebootstrapRequired,
+        var (cluster, node) => cluster == view.ClusterId && (node == view.NodeId || VirtualBrokers.IsAlias(node)) ? ErrorCode.None : ErrorCode.RebootstrapRequired,
     };
 }

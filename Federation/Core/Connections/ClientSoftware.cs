@@ -9,6 +9,12 @@ public sealed record ClientSoftware(string Name, string Version)
     public static ClientSoftware Unknown { get; } = new("", "");
 
     /// <summary>
+    /// Whether the client works with several brokers at one address. Others do not: older versions of librdkafka take them for one broker whose id keeps changing, and
+    /// librdkafka and KafkaJS would list each consumer group once for each of them.
+    /// </summary>
+    public bool AcceptsAliases => Name is "apache-kafka-java" or "sarama";
+
+    /// <summary>
     /// Whether the client, with its default settings, has to be restarted when all brokers that it knows are lost. Otherwise it connects to its bootstrap servers
     /// again. Null: not known.
     /// </summary>

@@ -47,4 +47,27 @@ public static class LeaderSplit
 
         return parts;
     }
+
+    /// <summary>Joins the entries of each topic in the answers of several brokers, at the place of the first. Some clients read only one entry for a topic.</summary>
+    /// <param name="key">A topic's name and id.</param>
+    /// <param name="add">Adds the partitions of the second entry to the first.</param>
+    public static void Join<TTopic>(List<TTopic> topics, Func<TTopic, (string Name, Guid Id)> key, Action<TTopic, TTopic> add)
+    {
+        var first = new Dictionary<(string, Guid), TTopic>(topics.Count);
+        var kept = 0;
+        for (var i = 0; i < topics.Count; i++)
+        {
+            var topic = topics[i];
+            if (first.TryAdd(key(topic), topic))
+            {
+                topics[kept++] = topic;
+            }
+            else
+            {
+                add(first[key(topic)], topic);
+            }
+        }
+
+        topics.RemoveRange(kept, topics.Count - kept);
+    }
 }

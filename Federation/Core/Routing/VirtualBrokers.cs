@@ -11,9 +11,19 @@ public readonly record struct VirtualBroker(int NodeId, string Host, int Port);
 /// A region's gateways as the clients of one tenant and listener see them. Rendezvous hashing spreads partitions and groups over them: when a gateway leaves,
 /// only its partitions and groups move. All gateways decide the same without talking to each other. Every gateway serves every request, so a client with old
 /// metadata gets no error. Immutable.
+/// <para>
+/// Partitions show their real numbers of replicas. If the gateways have too few ids for that, aliases follow them: further broker ids with the address of a gateway.
+/// An alias never leads or coordinates.
+/// </para>
 /// </summary>
 public sealed class VirtualBrokers
 {
+    /// <summary>The id of the first alias. Gateways have lower ids.</summary>
+    public const int FirstAlias = 1_000_001;
+
+    /// <summary>Aliases are listed until there are this many brokers. Admin clients open a connection to each broker.</summary>
+    private const int MaxListed = 5;
+
     private const ulong FirstHash = 0xCBF29CE484222325;
     private const ulong HashFactor = 0x100000001B3;
 
@@ -33,8 +43,21 @@ public sealed class VirtualBrokers
         _all = [.. (isLeaving && rest.Length > 0 ? rest : rest.Add(own)).OrderBy(static broker => broker.NodeId)];
     }
 
-    /// <summary>Whether clients see a broker with this id.</summary>
-    public bool Has(int nodeId) => _all.Any(broker => broker.NodeId == nodeId);
+    /// <summary>Whether clients see a gateway with this id.</summary>
+    public bool Has(int nodeId) => PositionOf(nodeId) >= 0;
+
+    /// <summary>Whether a broker id is that of an alias that clients may see as a broker.</summary>
+    public static bool IsAlias(int nodeId) => nodeId is >= FirstAlias and < FirstAlias + MaxListed;
+
+    /// <summary>
+    /// The real broker for a broker in a client's assignment of replicas; null if there is none. Different ids get different brokers, as far as the cluster has enough.
+    /// </summary>
+    public int? Place(int nodeId, RouteTable routes)
+    {
+        var real = routes.Brokers;
+        var position = IsAlias(nodeId) ? _all.Length + nodeId - FirstAlias : PositionOf(nodeId);
+        return position < 0 || real.Count == 0 || (IsAlias(nodeId) && position >= real.Count) ? null : real.Keys.ElementAt(position % real.Count);
+    }
 
     private bool IsAlone => _all.Length == 1 && _all[0].NodeId == _own.NodeId;
 
@@ -51,58 +74,54 @@ public sealed class VirtualBrokers
     public bool Lists(string topic, int partition) => LeaderOf(topic, partition).NodeId == _own.NodeId;
 
     /// <summary>Puts the gateways into an answer that has the tenant's names, and this gateway in place of every broker.</summary>
-    public void Spread(MetadataResponse answer)
+    /// <param name="brokers">How many brokers the client should see. Aliases are added if there are fewer gateways.</param>
+    public void Spread(MetadataResponse answer, int brokers = 0)
     {
-        if (IsAlone || answer.Brokers.Count == 0)
+        if (answer.Brokers.Count == 0)
         {
             return;
         }
 
         var rack = answer.Brokers[0].Rack;
-        answer.Brokers = [.. _all.Select(broker => new MetadataResponse.MetadataResponseBroker { NodeId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
+        answer.Brokers = [.. Listed(brokers).Select(broker => new MetadataResponse.MetadataResponseBroker { NodeId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
         answer.ControllerId = Controller;
         foreach (var topic in answer.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
-                partition.LeaderId = Lead(topic.Name, partition.PartitionIndex, partition.LeaderId, partition.ReplicaNodes, partition.IsrNodes, partition.OfflineReplicas);
+                partition.LeaderId = Lead(topic.Name, partition.PartitionIndex, partition.LeaderId, partition.ReplicaNodes, partition.OfflineReplicas, partition.IsrNodes);
             }
         }
     }
 
-    /// <inheritdoc cref="Spread(MetadataResponse)"/>
+    /// <summary>Puts the gateways into the partitions of an answer that has the tenant's names.</summary>
     public void Spread(DescribeTopicPartitionsResponse answer)
     {
-        if (IsAlone)
-        {
-            return;
-        }
-
         foreach (var topic in answer.Topics)
         {
             foreach (var partition in topic.Partitions)
             {
                 partition.LeaderId = Lead(
                     topic.Name, partition.PartitionIndex, partition.LeaderId,
-                    partition.ReplicaNodes, partition.IsrNodes, partition.OfflineReplicas, partition.EligibleLeaderReplicas, partition.LastKnownElr);
+                    partition.ReplicaNodes, partition.OfflineReplicas, partition.IsrNodes, partition.EligibleLeaderReplicas, partition.LastKnownElr);
             }
         }
     }
 
-    /// <inheritdoc cref="Spread(MetadataResponse)"/>
-    public void Spread(DescribeClusterResponse answer)
+    /// <inheritdoc cref="Spread(MetadataResponse, int)"/>
+    public void Spread(DescribeClusterResponse answer, int brokers = 0)
     {
-        if (IsAlone || answer.Brokers.Count == 0)
+        if (answer.Brokers.Count == 0)
         {
             return;
         }
 
         var rack = answer.Brokers[0].Rack;
-        answer.Brokers = [.. _all.Select(broker => new DescribeClusterResponse.DescribeClusterBroker { BrokerId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
+        answer.Brokers = [.. Listed(brokers).Select(broker => new DescribeClusterResponse.DescribeClusterBroker { BrokerId = broker.NodeId, Host = broker.Host, Port = broker.Port, Rack = rack })];
         answer.ControllerId = Controller;
     }
 
-    /// <inheritdoc cref="Spread(MetadataResponse)"/>
+    /// <summary>Puts the gateways in place of the coordinators, in an answer that has the tenant's names.</summary>
     /// <param name="key">The key of the request, which answers before version 4 do not have.</param>
     public void Spread(FindCoordinatorResponse answer, string key)
     {
@@ -122,12 +141,15 @@ public sealed class VirtualBrokers
         }
     }
 
-    /// <inheritdoc cref="Spread(MetadataResponse)"/>
-    public void Spread(ListConfigResourcesResponse answer)
+    /// <inheritdoc cref="Spread(MetadataResponse, int)"/>
+    public void Spread(ListConfigResourcesResponse answer, int brokers = 0)
     {
-        if (!IsAlone && answer.ConfigResources.RemoveAll(static resource => resource.ResourceType == ResourceTypes.Broker) > 0)
+        // The answer has one broker (see AnswerFilter).
+        if (answer.ConfigResources.FindIndex(static resource => resource.ResourceType == ResourceTypes.Broker) is >= 0 and var at)
         {
-            answer.ConfigResources.AddRange(_all.Select(static broker => new ListConfigResourcesResponse.ConfigResource { ResourceType = ResourceTypes.Broker, ResourceName = $"{broker.NodeId}" }));
+            answer.ConfigResources.RemoveAt(at);
+            answer.ConfigResources.InsertRange(
+                at, Listed(brokers).Select(static broker => new ListConfigResourcesResponse.ConfigResource { ResourceType = ResourceTypes.Broker, ResourceName = $"{broker.NodeId}" }));
         }
     }
 
@@ -145,19 +167,49 @@ public sealed class VirtualBrokers
         return hash;
     }
 
-    /// <summary>Returns the partition's new leader, and replaces its replicas, of which there is at most one in each list.</summary>
-    private int Lead(string? topic, int partition, int leader, params ReadOnlySpan<List<int>?> replicas)
+    /// <summary>The gateways, and then aliases until there are so many brokers.</summary>
+    private IEnumerable<VirtualBroker> Listed(int brokers) =>
+        Enumerable.Range(0, Math.Max(_all.Length, Math.Min(brokers, MaxListed))).Select(position => _all[position % _all.Length] with { NodeId = IdAt(position, first: 0) });
+
+    /// <summary>The id at a position of the list that has all gateways, beginning with the given one, and then the aliases.</summary>
+    private int IdAt(int position, int first) => position < _all.Length ? _all[(first + position) % _all.Length].NodeId : FirstAlias + position - _all.Length;
+
+    private int PositionOf(int nodeId)
+    {
+        var position = _all.Length - 1;
+        while (position >= 0 && _all[position].NodeId != nodeId)
+        {
+            position--;
+        }
+
+        return position;
+    }
+
+    /// <summary>Returns the partition's new leader, and replaces the ids in its lists. The leader is the first replica, and offline replicas are the last.</summary>
+    /// <param name="states">Lists that have no replica in common, beginning with the in-sync replicas.</param>
+    private int Lead(string? topic, int partition, int leader, List<int> replicas, List<int> offline, params ReadOnlySpan<List<int>?> states)
     {
         var broker = LeaderOf(topic ?? "", partition).NodeId;
-        foreach (var list in replicas)
+        var first = PositionOf(broker);
+        Fill(replicas, 0);
+        Fill(offline, Math.Max(leader < 0 ? 0 : 1, replicas.Count - offline.Count));
+        var next = 0;
+        foreach (var list in states)
         {
-            for (var i = 0; list is not null && i < list.Count; i++)
-            {
-                list[i] = broker;
-            }
+            var count = list?.Count ?? 0;
+            Fill(list, Math.Max(0, Math.Min(next, replicas.Count - count)));
+            next += count;
         }
 
         return leader < 0 ? leader : broker;
+
+        void Fill(List<int>? list, int from)
+        {
+            for (var i = 0; list is not null && i < list.Count; i++)
+            {
+                list[i] = IdAt(from + i, first);
+            }
+        }
     }
 
     /// <summary>The broker with the greatest weight for a key. A broker's weight does not depend on the other brokers.</summary>

@@ -44,15 +44,6 @@ public sealed class AnswerFilter(TenantView view)
         Metadata(answer);
     }
 
-    /// <summary>Replicas behind one virtual broker are one.</summary>
-    public static void JoinReplicas(MetadataResponse answer)
-    {
-        foreach (var partition in answer.Topics.SelectMany(topic => topic.Partitions))
-        {
-            JoinReplicas(partition.LeaderId, partition.ReplicaNodes, partition.IsrNodes, partition.OfflineReplicas);
-        }
-    }
-
     /// <summary>Leaves one broker, which is not fenced, and the controller.</summary>
     public void Cluster(DescribeClusterResponse answer)
     {
@@ -73,13 +64,6 @@ public sealed class AnswerFilter(TenantView view)
         if (answer.NextCursor is { } next && !view.Names.Owns(next.TopicName))
         {
             answer.NextCursor = null;
-        }
-
-        foreach (var partition in answer.Topics.SelectMany(topic => topic.Partitions))
-        {
-            JoinReplicas(partition.LeaderId, partition.ReplicaNodes, partition.IsrNodes, partition.OfflineReplicas);
-            KeepOne(partition.EligibleLeaderReplicas ?? [], node => node >= 0);
-            KeepOne(partition.LastKnownElr ?? [], node => node >= 0);
         }
     }
 
@@ -126,19 +110,6 @@ public sealed class AnswerFilter(TenantView view)
                 partition.PreferredReadReplica = -1;
             }
         }
-    }
-
-    private static void JoinReplicas(int leader, List<int> replicas, List<int> inSync, List<int> offline)
-    {
-        KeepOne(replicas, node => node >= 0);
-        KeepOne(inSync, node => node >= 0);
-        if (leader >= 0)
-        {
-            // The virtual broker is the leader, so it is never offline, even if a real follower is.
-            offline.Clear();
-        }
-
-        KeepOne(offline, node => node >= 0);
     }
 
     private bool IsForeign(string name) => name is not ("" or "." or "..") && !view.Names.Owns(name);

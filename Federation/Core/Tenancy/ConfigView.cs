@@ -39,6 +39,17 @@ public sealed class ConfigView(TenantView view)
         }
     }
 
+    /// <summary>Gives the settings of the virtual broker another broker id.</summary>
+    public static void Rename(DescribeConfigsResponse.DescribeConfigsResult result, string nodeId)
+    {
+        result.ResourceName = nodeId;
+        foreach (var config in result.Configs.Where(static config => config is { Name: "node.id" or "broker.id", Value: not null }))
+        {
+            config.Value = nodeId;
+            config.Synonyms.ForEach(synonym => synonym.Value = synonym.Value is null ? null : nodeId);
+        }
+    }
+
     private string? Shown(string name, string? value, bool isBroker)
     {
         if (value is null)

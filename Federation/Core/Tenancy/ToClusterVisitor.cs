@@ -15,9 +15,10 @@ namespace Federation.Core.Tenancy;
 /// <param name="protocolType">The group's protocol type where the request does not say it; null: unknown.</param>
 /// <param name="unknown">Keeps the brokers that are not virtual ones, for the answer's texts; null: they all become <see cref="NoBroker"/>.</param>
 /// <param name="gateways">The region's gateways, which are all virtual brokers; null: there is only this one.</param>
+/// <param name="routes">Has the brokers on which replicas are placed; null: all are placed on <paramref name="realNodeId"/>.</param>
 public sealed class ToClusterVisitor(
     TenantView view, ApiKey api, int realNodeId, Func<Guid, Guid> topicId, string? protocolType = null, UnknownBrokers? unknown = null,
-    VirtualBrokers? gateways = null) : EntityVisitor
+    VirtualBrokers? gateways = null, RouteTable? routes = null) : EntityVisitor
 {
     /// <summary>A broker id that no broker has: what a tenant must not name becomes this.</summary>
     public const int NoBroker = int.MaxValue;
@@ -29,10 +30,13 @@ public sealed class ToClusterVisitor(
 
     public override Guid TopicId(Guid id) => topicId(id);
 
-    public override string GroupId(string group) =>
+    public override string GroupId(string group) => GroupId(view.Names, api, group);
+
+    /// <summary>A tenant's group as the cluster gets it in a request. The empty group stays empty where Kafka refuses it.</summary>
+    public static string GroupId(TenantNames names, ApiKey api, string group) =>
         api is ApiKey.JoinGroup or ApiKey.SyncGroup or ApiKey.Heartbeat or ApiKey.LeaveGroup or ApiKey.OffsetDelete
-            ? view.Names.MemberGroupToCluster(group)
-            : view.Names.GroupToCluster(group);
+            ? names.MemberGroupToCluster(group)
+            : names.GroupToCluster(group);
 
     public override string TransactionalId(string id) => view.Names.TransactionalIdToCluster(id);
 
@@ -40,6 +44,7 @@ public sealed class ToClusterVisitor(
     public override int BrokerId(int id) =>
         id < 0 ? id
         : api is ApiKey.Fetch or ApiKey.ListOffsets or ApiKey.OffsetForLeaderEpoch ? NoBroker
+        : routes is not null && gateways?.Place(id, routes) is { } placed ? placed
         : id == view.NodeId || gateways?.Has(id) == true ? realNodeId
         : unknown?.ToCluster(id) ?? NoBroker;
 

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Transport;
@@ -73,15 +74,15 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         return r.Write(response);
     }
 
-    /// <summary>The coordinator, or null if it is unknown. In a cluster with one broker, that broker.</summary>
+    /// <summary>The coordinator, or null if it is unknown. In a cluster with one broker, that broker. Any broker refuses the empty key.</summary>
     internal static UpstreamBroker? Coordinator(GatewayRequest r, bool isTransaction, string key) =>
-        r.Cluster.Routes.IsSingle ? r.Connection.AnyBroker()
+        r.Cluster.Routes.IsSingle || key.Length == 0 ? r.Connection.AnyBroker()
         : r.Cluster.Coordinators.TryFind(isTransaction, key, out var node) ? r.Cluster.Broker(node)
         : null;
 
     /// <summary>The cluster's name of the group or transaction in a request that has the tenant's names; null if there is none.</summary>
     private string? ClusterKey(GatewayRequest r, TRequest request) =>
-        CoordinatorKey(request) is not { Length: > 0 } key ? null
+        CoordinatorKey(request) is not { } key ? null
         : IsTransaction ? r.Tenant.Names.TransactionalIdToCluster(key)
-        : r.Tenant.Names.GroupToCluster(key);
+        : ToClusterVisitor.GroupId(r.Tenant.Names, Key, key);
 }

@@ -38,8 +38,11 @@ internal sealed class DeleteRecordsApi : LeaderApi<DeleteRecordsRequest, DeleteR
             p => new TopicAnswer.DeleteRecordsPartitionResult { PartitionIndex = p.PartitionIndex, ErrorCode = (short)error, LowWatermark = -1 }),
     };
 
-    protected override (string Name, Guid Id, bool IsElsewhere) Outcome(TopicAnswer answer) =>
-        (answer.Name, Guid.Empty, answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode)));
+    protected override (string Name, Guid Id) TopicOf(TopicAnswer answer) => (answer.Name, Guid.Empty);
+
+    protected override bool HasMoved(TopicAnswer answer) => answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode));
+
+    protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
 
     protected override void Merge(DeleteRecordsResponse into, DeleteRecordsResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);

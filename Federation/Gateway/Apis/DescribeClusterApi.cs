@@ -21,7 +21,7 @@ internal sealed class DescribeClusterApi : GatewayApi<DescribeClusterRequest, De
 
         r.Tenant.Filter.Cluster(reply.Message);
         r.ToTenant(reply.Message);
-        r.Brokers.Spread(reply.Message);
+        r.Brokers.Spread(reply.Message, r.ListedBrokers);
         return r.Write(reply.Message);
     }
 }

@@ -1,3 +1,5 @@
+using System.Globalization;
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
@@ -33,6 +35,10 @@ internal sealed class DescribeConfigsApi : GatewayApi<DescribeConfigsRequest, De
             return r.Write(new DescribeConfigsResponse { Results = refused });
         }
 
+        // An alias has the settings of this gateway. The cluster answers in the order of the request.
+        var brokers = request.Resources.FindAll(static resource => IsOneBroker(resource.ResourceType, resource.ResourceName));
+        var ids = brokers.ConvertAll(static resource => resource.ResourceName);
+        brokers.ForEach(resource => resource.ResourceName = $"{r.Tenant.View.NodeId}");
         using var reply = await AskAsync(r, r.Connection.AnyBroker(), request).ConfigureAwait(false);
         if (reply is null)
         {
@@ -45,6 +51,11 @@ internal sealed class DescribeConfigsApi : GatewayApi<DescribeConfigsRequest, De
         }
 
         r.ToTenant(reply.Message);
+        foreach (var (result, id) in reply.Message.Results.Where(static result => IsOneBroker(result.ResourceType, result.ResourceName)).Zip(ids))
+        {
+            ConfigView.Rename(result, id);
+        }
+
         reply.Message.Results.AddRange(refused);
         return r.Write(reply.Message);
     }
@@ -60,10 +71,13 @@ internal sealed class DescribeConfigsApi : GatewayApi<DescribeConfigsRequest, De
         }),
     };
 
+    private static bool IsOneBroker(sbyte type, string name) => type == ResourceTypes.Broker && name.Length > 0;
+
     private static (ErrorCode Error, string Text) Refusal(TenantView view, Resource resource) => resource.ResourceType switch
     {
         ResourceTypes.Topic or ResourceTypes.Group or ResourceTypes.ClientMetrics => (ErrorCode.None, ""),
         ResourceTypes.Broker when resource.ResourceName.Length == 0 || resource.ResourceName == $"{view.NodeId}" => (ErrorCode.None, ""),
+        ResourceTypes.Broker when int.TryParse(resource.ResourceName, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && VirtualBrokers.IsAlias(id) => (ErrorCode.None, ""),
         ResourceTypes.Broker => (ErrorCode.InvalidRequest, $"Unexpected broker id, expected {view.NodeId} or empty string, but received {resource.ResourceName}"),
         ResourceTypes.BrokerLogger => (ErrorCode.ClusterAuthorizationFailed, "The broker's loggers are not a tenant's."),
         _ => (ErrorCode.InvalidRequest, $"Unsupported resource type: {resource.ResourceType}"),

@@ -89,8 +89,11 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
     protected override FetchResponse Refused(GatewayRequest r, FetchRequest request, ErrorCode error, string? reason) =>
         error == ErrorCode.ThrottlingQuotaExceeded ? new() : base.Refused(r, request, error, reason);
 
-    protected override (string Name, Guid Id, bool IsElsewhere) Outcome(TopicAnswer answer) =>
-        (answer.Topic, answer.TopicId, answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode)));
+    protected override (string Name, Guid Id) TopicOf(TopicAnswer answer) => (answer.Topic, answer.TopicId);
+
+    protected override bool HasMoved(TopicAnswer answer) => answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode));
+
+    protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
 
     protected override void Merge(FetchResponse into, FetchResponse part)
     {
@@ -135,6 +138,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
             Merge(merged, response);
         }
 
+        JoinTopics(merged);
         ForgetOldLeaders(r, merged);
         Clean(r, merged);
         r.ToTenant(merged);

@@ -77,6 +77,8 @@ internal sealed class ListGroupsApi : GatewayApi<ListGroupsRequest, ListGroupsRe
             merged.Groups.AddRange(part.Groups);
         }
 
+        // While a group gets another coordinator, two brokers may list it.
+        merged.Groups = [.. merged.Groups.DistinctBy(static group => group.GroupId)];
         r.Tenant.Filter.Groups(merged);
         r.ToTenant(merged);
         merged.Groups.RemoveAll(group => !r.Brokers.Lists(group.GroupId));

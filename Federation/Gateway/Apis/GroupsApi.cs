@@ -97,7 +97,7 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
 
     /// <summary>The groups without a known coordinator, by the cluster's names. The request has the tenant's.</summary>
     private List<string> UnknownGroups(GatewayRequest r, TRequest request) =>
-        [.. Groups(r, request).Select(GroupId).Where(static group => group.Length > 0).Distinct().Select(r.Tenant.Names.GroupToCluster).Where(key => !r.KnowsCoordinator(isTransaction: false, key))];
+        [.. Groups(r, request).Select(GroupId).Distinct().Select(r.Tenant.Names.GroupToCluster).Where(key => !r.KnowsCoordinator(isTransaction: false, key))];
 
     private List<(UpstreamBroker? Broker, TRequest Request)> Split(GatewayRequest r, TRequest request)
     {

@@ -36,14 +36,24 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <summary>The topic's answer with the same error for all its partitions.</summary>
     protected abstract TTopicAnswer Refused(TTopic topic, ErrorCode error);
 
-    /// <summary>The topic of an answer, by the cluster's name or id, and whether one of its partitions has an error for which <see cref="IsElsewhere"/> is true.</summary>
-    protected abstract (string Name, Guid Id, bool IsElsewhere) Outcome(TTopicAnswer answer);
+    /// <summary>The name and the id of an answer's topic.</summary>
+    protected abstract (string Name, Guid Id) TopicOf(TTopicAnswer answer);
+
+    /// <summary>Whether one of an answer's partitions has an error for which <see cref="IsElsewhere"/> is true.</summary>
+    protected abstract bool HasMoved(TTopicAnswer answer);
+
+    /// <summary>Adds the partitions of another answer for the same topic.</summary>
+    protected abstract void AddPartitions(TTopicAnswer into, TTopicAnswer more);
 
     /// <summary>Merges another part's answer into the first, except for the topics.</summary>
     protected abstract void Merge(TResponse into, TResponse part);
 
     /// <summary>Kafka's error for the cluster's internal topics; None forwards the request.</summary>
     protected virtual ErrorCode InternalTopicError => ErrorCode.None;
+
+    /// <summary>Called for each part just before it is sent; it has the cluster's names. False: nothing of the part is left to send.</summary>
+    /// <param name="broker">Null if no broker can be reached.</param>
+    protected virtual bool Sends(GatewayRequest r, UpstreamBroker? broker, TRequest part) => true;
 
     /// <summary>Removes the addresses of real brokers from a merged answer, which has the cluster's names.</summary>
     protected virtual void Clean(GatewayRequest r, TResponse response)
@@ -79,10 +89,20 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
 
         foreach (var answer in Answers(response))
         {
-            if (Outcome(answer) is (var name, var id, true))
+            if (HasMoved(answer))
             {
+                var (name, id) = TopicOf(answer);
                 r.Cluster.Forget(name, id);
             }
+        }
+    }
+
+    /// <summary>Leaves one entry for each topic in an answer that was put together from parts, as Kafka has.</summary>
+    protected void JoinTopics(TResponse response)
+    {
+        if (Answers(response).Count > 1)
+        {
+            LeaderSplit.Join(Answers(response), TopicOf, AddPartitions);
         }
     }
 
@@ -171,16 +191,17 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, TRequest request, List<TTopicAnswer>? refused)
     {
         var isEmpty = refused is not null && Topics(request).Count == 0;
-        var reply = !isEmpty && r.Connection.AnyBroker() is { } broker ? await r.AskAsync<TResponse>(broker, request).ConfigureAwait(false) : null;
-        return Finish(r, reply?.Message ?? Unreached(request), refused, reply is null ? [] : [reply]);
+        var reply = isEmpty ? null : await SendAsync(r, r.Connection.AnyBroker(), request).ConfigureAwait(false);
+        return Finish(r, reply?.Message ?? Unreached(request), refused, isSplit: false, reply is null ? [] : [reply]);
     }
+
+    private ValueTask<UpstreamReply<TResponse>?> SendAsync(GatewayRequest r, UpstreamBroker? broker, TRequest part) =>
+        Sends(r, broker, part) && broker is not null ? r.AskAsync<TResponse>(broker, part) : default;
 
     private async ValueTask<Answer> ServePartsAsync(GatewayRequest r, List<(UpstreamBroker? Broker, TRequest Request)> parts, List<TTopicAnswer>? refused)
     {
         // Send all requests before waiting for the first answer.
-        var asked = parts.ConvertAll(part => part.Broker is null
-            ? Task.FromResult<UpstreamReply<TResponse>?>(null)
-            : r.AskAsync<TResponse>(part.Broker, part.Request).AsTask());
+        var asked = parts.ConvertAll(part => SendAsync(r, part.Broker, part.Request).AsTask());
         var replies = await Task.WhenAll(asked).ConfigureAwait(false);
         TResponse? merged = null;
         for (var i = 0; i < replies.Length; i++)
@@ -197,17 +218,23 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
             }
         }
 
-        return Finish(r, merged!, refused, [.. replies.OfType<IDisposable>()]);
+        return Finish(r, merged!, refused, isSplit: parts.Count > 1, [.. replies.OfType<IDisposable>()]);
     }
 
-    private Answer Finish(GatewayRequest r, TResponse response, List<TTopicAnswer>? refused, params ReadOnlySpan<IDisposable> replies)
+    private Answer Finish(GatewayRequest r, TResponse response, List<TTopicAnswer>? refused, bool isSplit, params ReadOnlySpan<IDisposable> replies)
     {
+        var answered = Answers(response).Count;
         ForgetOldLeaders(r, response);
         Clean(r, response);
         r.ToTenant(response);
         if (refused is not null)
         {
             Answers(response).AddRange(refused);
+        }
+
+        if (isSplit || Answers(response).Count > answered)
+        {
+            JoinTopics(response);
         }
 
         return r.Write(response, replies);

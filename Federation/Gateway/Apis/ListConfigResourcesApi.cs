@@ -21,7 +21,7 @@ internal sealed class ListConfigResourcesApi : GatewayApi<ListConfigResourcesReq
 
         r.Tenant.Filter.Resources(reply.Message);
         r.ToTenant(reply.Message);
-        r.Brokers.Spread(reply.Message);
+        r.Brokers.Spread(reply.Message, r.ListedBrokers);
         return r.Write(reply.Message);
     }
 }

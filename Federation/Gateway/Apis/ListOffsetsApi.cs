@@ -29,8 +29,11 @@ internal sealed class ListOffsetsApi : LeaderApi<ListOffsetsRequest, ListOffsets
         Partitions = topic.Partitions.ConvertAll(p => new TopicAnswer.ListOffsetsPartitionResponse { PartitionIndex = p.PartitionIndex, ErrorCode = (short)error }),
     };
 
-    protected override (string Name, Guid Id, bool IsElsewhere) Outcome(TopicAnswer answer) =>
-        (answer.Name, Guid.Empty, answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode)));
+    protected override (string Name, Guid Id) TopicOf(TopicAnswer answer) => (answer.Name, Guid.Empty);
+
+    protected override bool HasMoved(TopicAnswer answer) => answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode));
+
+    protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
 
     protected override void Merge(ListOffsetsResponse into, ListOffsetsResponse part) => into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
 }

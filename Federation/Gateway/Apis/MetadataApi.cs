@@ -51,7 +51,6 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             answer.Topics.Clear();
         }
 
-        AnswerFilter.JoinReplicas(answer);
         if (isAll)
         {
             r.Tenant.Filter.MetadataOfAll(answer);
@@ -62,7 +61,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         }
 
         r.ToTenant(answer);
-        r.Brokers.Spread(answer);
+        r.Brokers.Spread(answer, r.ListedBrokers);
         if (internals is not null)
         {
             answer.Topics.AddRange(internals);
@@ -81,7 +80,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             Brokers = [new() { NodeId = r.Tenant.View.NodeId, Host = r.Tenant.View.Host, Port = r.Tenant.View.Port, Rack = r.Tenant.View.Region.Name }],
             Topics = (request.Topics ?? []).ConvertAll(topic => new TopicAnswer { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = (short)error }),
         };
-        r.Brokers.Spread(answer);
+        r.Brokers.Spread(answer, r.ListedBrokers);
         return answer;
     }
 

@@ -30,8 +30,11 @@ internal sealed class OffsetForLeaderEpochApi
         Partitions = topic.Partitions.ConvertAll(p => new TopicAnswer.EpochEndOffset { Partition = p.Partition, ErrorCode = (short)error }),
     };
 
-    protected override (string Name, Guid Id, bool IsElsewhere) Outcome(TopicAnswer answer) =>
-        (answer.Topic, Guid.Empty, answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode)));
+    protected override (string Name, Guid Id) TopicOf(TopicAnswer answer) => (answer.Topic, Guid.Empty);
+
+    protected override bool HasMoved(TopicAnswer answer) => answer.Partitions.Exists(static p => IsElsewhere(p.ErrorCode));
+
+    protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.Partitions.AddRange(more.Partitions);
 
     protected override void Merge(OffsetForLeaderEpochResponse into, OffsetForLeaderEpochResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);

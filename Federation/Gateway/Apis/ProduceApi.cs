@@ -1,3 +1,4 @@
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -11,7 +12,8 @@ namespace Federation.Gateway.Apis;
 
 /// <summary>
 /// Produce: record batches are forwarded unchanged to the leaders, as slices of the client's frame. All requests of a client connection to one broker use the
-/// same upstream connection, in their order. Idempotent producers with several requests in flight need that.
+/// same upstream connection, in their order. Idempotent producers with several requests in flight need that. <see cref="ProduceOrder"/> keeps the order when batches are
+/// refused or get another broker.
 /// </summary>
 internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, Topic, Topic.PartitionProduceData, TopicAnswer>
 {
@@ -99,13 +101,24 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             p => new TopicAnswer.PartitionProduceResponse { Index = p.Index, ErrorCode = (short)error, BaseOffset = -1 }),
     };
 
-    protected override (string Name, Guid Id, bool IsElsewhere) Outcome(TopicAnswer answer) =>
-        (answer.Name, answer.TopicId, answer.PartitionResponses.Exists(static p => IsElsewhere(p.ErrorCode)));
+    protected override (string Name, Guid Id) TopicOf(TopicAnswer answer) => (answer.Name, answer.TopicId);
+
+    protected override bool HasMoved(TopicAnswer answer) => answer.PartitionResponses.Exists(static p => IsElsewhere(p.ErrorCode));
+
+    protected override void AddPartitions(TopicAnswer into, TopicAnswer more) => into.PartitionResponses.AddRange(more.PartitionResponses);
 
     protected override void Merge(ProduceResponse into, ProduceResponse part)
     {
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
         into.NodeEndpoints.AddRange(part.NodeEndpoints);
+    }
+
+    protected override bool Sends(GatewayRequest r, UpstreamBroker? broker, ProduceRequest part)
+    {
+        lock (r.Connection.Writes)
+        {
+            return r.Connection.Writes.Forward(r.Written!, part, broker is null ? null : new ProduceTarget(broker.Region, broker.NodeId));
+        }
     }
 
     protected override void Clean(GatewayRequest r, ProduceResponse response)
@@ -122,8 +135,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
                 }
 
                 // The home has moved, but this gateway or the cluster does not know it yet. With this error, the client retries, and its next attempt goes to
-                // the new home.
-                if (partition.ErrorCode == (short)ErrorCode.PolicyViolation && (topic.Name.Length == 0 || r.Tenant.IsFederated(topic.Name)))
+                // the new home. A fork stays read-only, so its error is passed on.
+                if (partition.ErrorCode == (short)ErrorCode.PolicyViolation && r.Tenant.IsFederated(r.Connection.Homes.NameOf(topic.Name, topic.TopicId)))
                 {
                     partition.ErrorCode = (short)ErrorCode.NotLeaderOrFollower;
                     partition.ErrorMessage = "the topic's home is moving to another region";
@@ -142,6 +155,11 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
                     r.Connection.Homes.Find(home)?.Refresh();
                 }
             }
+        }
+
+        lock (r.Connection.Writes)
+        {
+            r.Connection.Writes.Answer(r.Written!, response);
         }
     }
 
@@ -172,6 +190,11 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         if (request.Acks == 0)
         {
             return r.Close(reason ?? $"{error}");
+        }
+
+        foreach (var topic in request.TopicData)
+        {
+            topic.PartitionData.ForEach(partition => r.NoteRefused(topic, partition, error));
         }
 
         r.Refusal ??= reason;

@@ -58,6 +58,7 @@ internal static class TopicPolicies
                 }
 
                 r.Refusal = refusal.ErrorMessage;
+                r.NoteRefused(topic, partition, (ErrorCode)refusal.ErrorCode);
                 answer.PartitionResponses.Add(refusal);
                 return true;
             });

@@ -54,6 +54,9 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
     /// <summary>The region's gateways as the client sees them: the brokers of its cluster.</summary>
     public VirtualBrokers Brokers { get; } = connection.Tenant.Brokers;
 
+    /// <summary>How many brokers the client should see: as many as the cluster has, so that tools offer as many replicas. 0: only the gateways.</summary>
+    public int ListedBrokers => connection.Software.AcceptsAliases ? Cluster.Routes.Brokers.Count : 0;
+
     public UpstreamCluster Cluster => connection.Cluster;
 
     public RequestHeader Header => header;
@@ -79,6 +82,9 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
 
     /// <summary>Cancelled when the client's connection is closed.</summary>
     public CancellationToken Closed { get; init; }
+
+    /// <summary>The request in <see cref="TenantConnection.Writes"/>; null if it is not Produce.</summary>
+    public ProduceOrder.Request? Written { get; init; }
 
     /// <summary>Whether a record batch is too large to be checked on the thread of an event loop (<see cref="LargeBatches"/>).</summary>
     public bool HasLargeBatch { get; set; }
@@ -172,7 +178,7 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
     /// <param name="nodeId">The real broker's id, for requests that name the virtual broker.</param>
     /// <param name="protocolType">The group's protocol type, if the request does not have it.</param>
     public void ToCluster(IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null) =>
-        request.Visit(new ToClusterVisitor(connection.View, Key, nodeId, Tenant.TopicIds.ToCluster, protocolType, _unknownBrokers, Brokers), Version);
+        request.Visit(new ToClusterVisitor(connection.View, Key, nodeId, Tenant.TopicIds.ToCluster, protocolType, _unknownBrokers, Brokers, Cluster.Routes), Version);
 
     /// <summary>Translates the cluster's answer to the tenant's names and ids. Resources of other tenants must have been removed before.</summary>
     /// <param name="protocolType">The group's protocol type, if the answer does not have it.</param>
@@ -209,24 +215,23 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
             return;
         }
 
-        var question = new MetadataRequest
+        var asked = topics.Select(topic => new MetadataRequest.MetadataRequestTopic
         {
-            Topics = topics.ConvertAll(topic => new MetadataRequest.MetadataRequestTopic
-            {
-                Name = topic.Id == Guid.Empty ? connection.View.Names.TopicToCluster(topic.Name) : null,
-                TopicId = Tenant.TopicIds.ToCluster(topic.Id),
-            }),
-            AllowAutoTopicCreation = false,
-        };
+            Name = topic.Id == Guid.Empty ? connection.View.Names.TopicToCluster(topic.Name) : null,
+            TopicId = Tenant.TopicIds.ToCluster(topic.Id),
+        });
         try
         {
-            using var reply = await AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
-            if (reply is not null)
+            foreach (var question in TopicLookUp.Requests(asked))
             {
-                Cluster.Learn(reply.Message);
-                Tenant.Filter.Metadata(reply.Message);
-                reply.Message.Visit(new ToTenantVisitor(connection.View, Tenant.TopicIds.ToTenant), MetadataVersion);
-                Tenant.TopicIds.Learn(reply.Message);
+                using var reply = await AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
+                if (reply is not null)
+                {
+                    Cluster.Learn(reply.Message);
+                    Tenant.Filter.Metadata(reply.Message);
+                    reply.Message.Visit(new ToTenantVisitor(connection.View, Tenant.TopicIds.ToTenant), MetadataVersion);
+                    Tenant.TopicIds.Learn(reply.Message);
+                }
             }
         }
         catch (IOException)
@@ -259,6 +264,16 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
         catch (IOException)
         {
             // The broker is gone. If the coordinators stay unknown, the client gets NOT_COORDINATOR and tries again.
+        }
+    }
+
+    /// <summary>Notes that the gateway itself refuses a record batch, so that later ones do not overtake it. The topic has the tenant's name or id.</summary>
+    public void NoteRefused(ProduceRequest.TopicProduceData topic, ProduceRequest.TopicProduceData.PartitionProduceData partition, ErrorCode error)
+    {
+        var (name, id) = (connection.View.Names.TopicToCluster(topic.Name), Tenant.TopicIds.ToCluster(topic.TopicId));
+        lock (connection.Writes)
+        {
+            connection.Writes.Refuse(Written!, name, id, partition, error);
         }
     }
 

@@ -1,5 +1,6 @@
 using Federation.Core.Connections;
 using Federation.Core.Homes;
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
@@ -115,6 +116,9 @@ internal sealed class TenantConnection(
 
     /// <summary>The order of requests that wait for a look-up.</summary>
     public LookUps LookUps { get; } = new();
+
+    /// <summary>The order of the connection's record batches. Lock it for each call.</summary>
+    public ProduceOrder Writes { get; } = new();
 
     /// <summary>The state of the connection's fetches.</summary>
     public FetchState Fetches { get; } = new();
@@ -245,6 +249,14 @@ internal sealed class TenantConnection(
         }
     }
 
+    private ProduceOrder.Request ReceiveWrite()
+    {
+        lock (Writes)
+        {
+            return Writes.Receive();
+        }
+    }
+
     private void Resume()
     {
         List<UpstreamLink> links;
@@ -262,7 +274,7 @@ internal sealed class TenantConnection(
     private async ValueTask<Answer> ServeAsync(IGatewayApi api, RequestHeader header, ReceivedFrame frame, ReadOnlyMemory<byte> body, CancellationToken closed)
     {
         var lease = new FrameLease(frame);
-        using var request = new GatewayRequest(this, header, lease, body) { Closed = closed };
+        using var request = new GatewayRequest(this, header, lease, body) { Closed = closed, Written = header.ApiKey == (short)ApiKey.Produce ? ReceiveWrite() : null };
         NoteUse(request.Key switch { ApiKey.Fetch => UseKind.Read, ApiKey.Produce => UseKind.Write, _ => UseKind.Other }, AclPrincipal);
         try
         {

@@ -84,16 +84,12 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
     /// Whether a topic may have got another home without this gateway knowing it: changes of the ledger do not arrive, and the topic has mirrors. Finds the topic by its
     /// name on the clusters or, if that is empty, by id.
     /// </summary>
-    public bool MayHaveMoved(string name, Guid id)
-    {
-        if (options.Directory is not { Trouble: not null, Image.Topics: var topics })
-        {
-            return false;
-        }
+    public bool MayHaveMoved(string name, Guid id) =>
+        options.Directory is { Trouble: not null, Image.Topics: var topics } && topics.GetValueOrDefault(NameOf(name, id)) is { Mirrors.IsEmpty: false };
 
-        var topic = name.Length > 0 ? topics.GetValueOrDefault(name) : topics.Values.FirstOrDefault(known => known.HomeId == id);
-        return topic is { Mirrors.IsEmpty: false };
-    }
+    /// <summary>A topic's name on the clusters: the given one or, if that is empty, that of the federated topic with the id. Empty if there is none.</summary>
+    public string NameOf(string name, Guid id) =>
+        name.Length > 0 ? name : options.Directory?.Image.Topics.Values.FirstOrDefault(known => known.HomeId == id)?.ClusterName ?? "";
 
     /// <summary>Notes that a home has acknowledged a forwarded write. If the home is lost, this proves that it had the record.</summary>
     /// <param name="topic">The topic when the write was forwarded. It may have another home by now.</param>

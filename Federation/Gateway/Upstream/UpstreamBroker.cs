@@ -20,6 +20,9 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
     private static readonly TimeSpan FirstBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan LastBackoff = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a broker that has left its cluster may take to answer. The cluster has waited for it already.</summary>
+    private static readonly TimeSpan LeftTimeout = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<FrameClient, bool> _clients = new();
     private FrameClient? _own;
@@ -43,6 +46,9 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
 
     /// <summary>Whether the broker has answered and is not down. Such a broker is preferred for requests that any broker can answer.</summary>
     public bool IsAnswering => Volatile.Read(ref _hasAnswered) && !IsDown;
+
+    /// <summary>Whether a client's connection to the broker is open.</summary>
+    public bool HasClients => !_clients.IsEmpty;
 
     /// <summary>Whether the broker has answered the gateway's own question after a time.</summary>
     public bool HasAnsweredSince(Instant time)
@@ -148,11 +154,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
             _own = null;
             if (e is OperationCanceledException)
             {
-                Down($"no answer within {options.UpstreamTimeout.TotalSeconds:0.#} s");
-                foreach (var client in _clients.Keys)
-                {
-                    Drop(client);
-                }
+                Silent(options.UpstreamTimeout);
             }
             else
             {
@@ -162,6 +164,32 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         finally
         {
             Volatile.Write(ref _isChecking, 0);
+        }
+    }
+
+    /// <summary>
+    /// Checks a broker that has just left its cluster, also while another check runs. If it hangs, closes all connections to it: its partitions have new leaders. A
+    /// broker that only shuts down may still answer the requests in progress.
+    /// </summary>
+    public async Task CheckLeftAsync(string clientId)
+    {
+        using var limit = new CancellationTokenSource(LeftTimeout);
+        FrameClient? client = null;
+        try
+        {
+            client = await options.ConnectAsync(address.NodeId, address.Host, address.Port, clientId, limit.Token).ConfigureAwait(false);
+            await AskVersionsAsync(client, limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (BrokerFailure.Is(e))
+        {
+            if (e is OperationCanceledException)
+            {
+                Silent(LeftTimeout);
+            }
+        }
+        finally
+        {
+            Drop(client);
         }
     }
 
@@ -214,6 +242,15 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         }
 
         options.Logger.LogInformation("broker {Node} at {Host}:{Port} can be reached again", address.NodeId, address.Host, address.Port);
+    }
+
+    private void Silent(TimeSpan time)
+    {
+        Down($"no answer within {time.TotalSeconds:0.#} s");
+        foreach (var client in _clients.Keys)
+        {
+            Drop(client);
+        }
     }
 
     private void Down(string reason)

@@ -127,12 +127,9 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         {
             options.Logger.LogInformation(
                 "the cluster's brokers are {Brokers}", string.Join(", ", after.Brokers.Values.Select(b => $"{b.NodeId} at {b.Host}:{b.Port}")));
-            foreach (var gone in _brokers.Keys.Where(a => !after.Brokers.TryGetValue(a.NodeId, out var known) || known != a).ToList())
+            foreach (var left in KeepLeftBrokersInUse().Where(broker => before.Brokers.ContainsValue(broker.Address)))
             {
-                if (_brokers.TryRemove(gone, out var broker))
-                {
-                    broker.Dispose();
-                }
+                _ = left.CheckLeftAsync(ClientId);
             }
         }
     }
@@ -144,6 +141,33 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         {
             _routes = _routes.Without(topic, topicId);
         }
+    }
+
+    /// <summary>
+    /// Forgets the brokers that have left the cluster, except those to which clients are connected, which it returns. Requests may still wait for these, and their
+    /// connections are used again if they return.
+    /// </summary>
+    private List<UpstreamBroker> KeepLeftBrokersInUse()
+    {
+        var kept = new List<UpstreamBroker>();
+        foreach (var (address, broker) in _brokers)
+        {
+            if (_routes.Brokers.TryGetValue(address.NodeId, out var present) && present == address)
+            {
+                continue;
+            }
+
+            if (broker.HasClients)
+            {
+                kept.Add(broker);
+            }
+            else if (_brokers.TryRemove(address, out _))
+            {
+                broker.Dispose();
+            }
+        }
+
+        return kept;
     }
 
     private UpstreamBroker BrokerAt(BrokerAddress address) => _brokers.GetOrAdd(address, static (a, owner) => owner.NewBroker(a), this);
@@ -225,14 +249,17 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         var versions = await UpstreamBroker.AskVersionsAsync(client, cancel).ConfigureAwait(false);
         var metadata = versions.Find(v => v.ApiKey == (short)ApiKey.Metadata) ?? throw new IOException("the broker does not serve Metadata");
         _refresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        var question = new MetadataRequest
-        {
-            Topics = [.. _followed.Keys.Select(static topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name.Length > 0 ? topic.Name : null, TopicId = topic.Id })],
-            AllowAutoTopicCreation = false,
-        };
         var version = Math.Min(metadata.MaxVersion, MetadataRequest.Versions.Max);
-        using var reply = await client.CallAsync<MetadataRequest, MetadataResponse>(question, version, cancel).ConfigureAwait(false);
-        foreach (var topic in reply.Message.Topics)
+        var topics = _followed.Keys.Select(static topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name.Length > 0 ? topic.Name : null, TopicId = topic.Id });
+        MetadataResponse? answer = null;
+        foreach (var question in TopicLookUp.Requests(topics))
+        {
+            using var reply = await client.CallAsync<MetadataRequest, MetadataResponse>(question, version, cancel).ConfigureAwait(false);
+            reply.Message.Topics.AddRange(answer?.Topics ?? []);
+            answer = reply.Message;
+        }
+
+        foreach (var topic in answer!.Topics)
         {
             if (topic.ErrorCode is (short)ErrorCode.UnknownTopicOrPartition or (short)ErrorCode.UnknownTopicId)
             {
@@ -241,7 +268,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
             }
         }
 
-        return reply.Message;
+        return answer;
     }
 
     private async Task WatchAsync(FrameClient client, MetadataResponse answer, Action reached)
@@ -280,6 +307,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// </summary>
     private async Task CheckBrokersAsync()
     {
+        KeepLeftBrokersInUse().ForEach(left => _ = CheckAsync(left));
         var checks = _routes.Brokers.Values.Select(address => CheckAsync(BrokerAt(address))).ToList();
         var all = Task.WhenAll(checks);
         do

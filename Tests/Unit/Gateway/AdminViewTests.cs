@@ -61,7 +61,7 @@ public class AdminViewTests
             var answer = await Door.CallAsync<DescribeTopicPartitionsResponse>(client, 0, request);
             Assert.NotEmpty(answer.Topics);
             seen.AddRange(answer.Topics.SelectMany(t => t.Partitions.Select(p => (t.Name, p.PartitionIndex))));
-            Assert.All(answer.Topics.SelectMany(t => t.Partitions), p => Assert.Equal((Door.NodeId, 1, 1), (p.LeaderId, p.ReplicaNodes.Count, p.IsrNodes.Count)));
+            Assert.All(answer.Topics.SelectMany(t => t.Partitions), p => Assert.Equal((Door.NodeId, 3, 2), (p.LeaderId, p.ReplicaNodes.Count, p.IsrNodes.Count)));
             if (answer.NextCursor is not { } next)
             {
                 break;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -217,9 +218,9 @@ public class DoorTests
         Assert.Equal("orders", topic.Name);
         Assert.NotEqual(id, topic.TopicId);
         var partition = Assert.Single(topic.Partitions);
-        Assert.Equal([Door.NodeId], partition.ReplicaNodes);
-        Assert.Equal([Door.NodeId], partition.IsrNodes);
-        Assert.Empty(partition.OfflineReplicas);
+        Assert.Equal([Door.NodeId, VirtualBrokers.FirstAlias, VirtualBrokers.FirstAlias + 1], partition.ReplicaNodes);
+        Assert.Equal([Door.NodeId, VirtualBrokers.FirstAlias], partition.IsrNodes);
+        Assert.Equal([VirtualBrokers.FirstAlias + 1], partition.OfflineReplicas);
 
         // Another tenant's gateway shows another topic, and another id for a topic of the same cluster id.
         await using var other = await Door.OpenAsync(broker, "acme");

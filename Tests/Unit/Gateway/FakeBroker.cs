@@ -48,6 +48,12 @@ internal sealed class FakeBroker : IAsyncDisposable
     /// <summary>The controller in the default Metadata response. Null means the first broker.</summary>
     public int? ControllerId { get; set; }
 
+    /// <summary>The default Metadata response of the cluster's brokers leaves this one out.</summary>
+    public bool IsFenced { get; set; }
+
+    /// <summary>The default Metadata response has only the topics of the request: by id if it has any id, else by name.</summary>
+    public bool AnswersOnlyAsked { get; set; }
+
     private int _connections;
 
     public int ConnectionCount => _server.ConnectionCount;
@@ -62,7 +68,7 @@ internal sealed class FakeBroker : IAsyncDisposable
 
     public MetadataResponse DefaultMetadata() => new()
     {
-        Brokers = _cluster.ConvertAll(b => new MetadataResponse.MetadataResponseBroker { NodeId = b.NodeId, Host = "127.0.0.1", Port = b.EndPoint.Port }),
+        Brokers = _cluster.FindAll(b => !b.IsFenced).ConvertAll(b => new MetadataResponse.MetadataResponseBroker { NodeId = b.NodeId, Host = "127.0.0.1", Port = b.EndPoint.Port }),
         ClusterId = "real-cluster",
         ControllerId = ControllerId ?? _cluster[0].NodeId,
         Topics = Topics,
@@ -134,9 +140,16 @@ internal sealed class FakeBroker : IAsyncDisposable
             }
 
             // The gateway's own question, and the clients' where the test does not care.
-            if (received.Message is MetadataRequest && received.ClientId is "federation-gateway" or "default-metadata")
+            if (received.Message is MetadataRequest request && received.ClientId is "federation-gateway" or "default-metadata")
             {
-                return broker.DefaultMetadata();
+                var metadata = broker.DefaultMetadata();
+                if (broker.AnswersOnlyAsked && request.Topics is { } asked)
+                {
+                    var isById = asked.Exists(topic => topic.TopicId != Guid.Empty);
+                    metadata.Topics = metadata.Topics.FindAll(known => asked.Exists(topic => isById ? topic.TopicId == known.TopicId : topic.Name == known.Name));
+                }
+
+                return metadata;
             }
 
             return await broker.Answer(received);

@@ -1,6 +1,8 @@
 using System.Net;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy;
 using Hosting;
+using Kernel.Ids;
 using Microsoft.Extensions.Time.Testing;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -146,6 +148,74 @@ public sealed class ForwardedWritesTests
             var answer = await Door.CallAsync<ProduceResponse>(client, 9, PassingTests.Produce(0, new byte[50], topic: topic));
             return (ErrorCode)answer.Responses[0].PartitionResponses[0].ErrorCode;
         }
+    }
+
+    /// <summary>The old home refuses writes as a mirror before this gateway knows of the move.</summary>
+    [Fact]
+    public async Task A_batch_does_not_reach_the_new_home_before_one_that_the_old_home_has_refused()
+    {
+        var ledger = new LedgerView(Accounts.Ledger());
+        ledger.Do(new FederationCommand.CreateTopic("demo", "t", 1, "us", ["eu"], new Dictionary<string, string>()));
+        await using var old = new FakeBroker { Answer = static r => new(WithError((ProduceRequest)r.Message, ErrorCode.PolicyViolation)) };
+        await using var broker = new FakeBroker { Answer = static r => new(PassingTests.Produced((ProduceRequest)r.Message)) };
+        await using var door = await Door.OpenAsync(broker, directory: ledger, isFederated: _ => true, clusterOf: _ => [new DnsEndPoint("127.0.0.1", old.EndPoint.Port)]);
+        await using var client = await door.ConnectAsync();
+        await Wait.UntilAsync(async () =>
+            await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 7) == ErrorCode.NotLeaderOrFollower && old.RequestsOf(ApiKey.Produce).Any());
+
+        ledger.Do(new FederationCommand.MoveTopic("demo", "t", "eu"));
+        ledger.Do(new FederationCommand.NoteFenced("demo", "t", 1, [0]));
+        ledger.Do(new FederationCommand.NoteDrained("demo", "t", new("eu"), 1));
+        ledger.Do(new FederationCommand.NotePromoted("demo", "t", new("eu"), 2, [0]));
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 8));
+        Assert.Empty(broker.RequestsOf(ApiKey.Produce));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 7));
+    }
+
+    /// <summary>From version 13 on, a write names its topic only by id. A fork has an id of its own, and never accepts writes.</summary>
+    [Fact]
+    public async Task Only_a_federated_topics_refusal_becomes_retriable_if_the_write_has_no_name()
+    {
+        var ledger = new LedgerView(Accounts.Ledger());
+        ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+        ledger.Do(new FederationCommand.NoteHome("demo", "orders", TopicId));
+        await using var broker = new FakeBroker { Answer = static r => new(WithError((ProduceRequest)r.Message, ErrorCode.PolicyViolation)) };
+        await using var door = await Door.OpenAsync(broker, directory: ledger, isFederated: name => name == "demo.orders");
+        await using var client = await door.ConnectAsync();
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await WriteByIdAsync(client, TopicId));
+        Assert.Equal(ErrorCode.PolicyViolation, await WriteByIdAsync(client, new("99999999-2222-3333-4444-555555555555")));
+    }
+
+    /// <summary>Like real brokers, those of the home ignore the names in a Metadata request that has an id.</summary>
+    [Fact]
+    public async Task The_leaders_at_the_home_are_found_if_some_clients_name_topics_and_others_use_ids()
+    {
+        var ledger = new LedgerView(Accounts.Ledger());
+        ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
+        ledger.Do(new FederationCommand.NoteHome("demo", "orders", TopicId));
+        ledger.Do(new FederationCommand.CreateTopic("demo", "t", 1, "us", ["eu"], new Dictionary<string, string>()));
+        List<FakeBroker> home = [];
+        await using var first = new FakeBroker(1, home) { Answer = static r => new(WithError((ProduceRequest)r.Message, ErrorCode.NotLeaderOrFollower)) };
+        await using var leader = new FakeBroker(2, home) { Answer = static r => new(PassingTests.Produced((ProduceRequest)r.Message)) };
+        first.Topics = leader.Topics =
+        [
+            new() { Name = "demo.orders", TopicId = TopicId, Partitions = [new() { LeaderId = 2 }] },
+            new() { Name = "demo.t", TopicId = Guid.NewGuid(), Partitions = [new() { LeaderId = 2 }] },
+        ];
+        first.AnswersOnlyAsked = leader.AnswersOnlyAsked = true;
+        await using var broker = new FakeBroker();
+        await using var door = await Door.OpenAsync(broker, directory: ledger, clusterOf: _ => [new DnsEndPoint("127.0.0.1", first.EndPoint.Port)]);
+        await using var client = await door.ConnectAsync();
+        await Wait.UntilAsync(async () => await WriteByIdAsync(client, TopicId) == ErrorCode.None);
+        await Wait.UntilAsync(async () => await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 0) == ErrorCode.None);
+    }
+
+    private static async Task<ErrorCode> WriteByIdAsync(Protocol.Transport.FrameClient client, Guid clusterId)
+    {
+        using var cipher = new TopicIdCipher(Door.Secret, new TenantId("demo"));
+        var request = PassingTests.Produce(0, new byte[50], topic: "");
+        request.TopicData[0].TopicId = cipher.ToTenant(clusterId);
+        return (ErrorCode)(await Door.CallAsync<ProduceResponse>(client, 13, request)).Responses[0].PartitionResponses[0].ErrorCode;
     }
 
     private static ProduceResponse WithError(ProduceRequest request, ErrorCode error)

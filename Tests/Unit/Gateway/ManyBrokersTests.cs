@@ -33,7 +33,7 @@ public class ManyBrokersTests
 
         var twice = ((ProduceRequest)cluster.Brokers[1].RequestsOf(ApiKey.Produce).Single().Message).TopicData[0].PartitionData;
         Assert.Equal([2, 5], twice.Where(p => p.Index == 1).Select(p => p.Records.LengthBytes));
-        Assert.Equal([0, 1, 1, 2, 3], answer.Responses.Where(t => t.Name == "t").SelectMany(t => t.PartitionResponses).Select(p => p.Index).Order());
+        Assert.Equal([0, 1, 1, 2, 3], Assert.Single(answer.Responses, t => t.Name == "t").PartitionResponses.Select(p => p.Index).Order());
         Assert.Single(answer.Responses, t => t.Name == "unknown");
     }
 
@@ -86,6 +86,45 @@ public class ManyBrokersTests
         Assert.Equal(0, (await Door.CallAsync<ProduceResponse>(again, 9, Produce(partition: 1))).Responses[0].PartitionResponses[0].ErrorCode);
         hanging.SetResult();
         await Wait.UntilAsync(() => Door.CallAsync<ProduceResponse>(again, 9, Produce(partition: 0)).Result.Responses[0].PartitionResponses[0].ErrorCode == 0);
+    }
+
+    /// <summary>The gateway's regular checks take too long for this test, so only the check of a broker that leaves can end the request.</summary>
+    [Fact]
+    public async Task Requests_to_a_hanging_broker_end_when_it_leaves_the_cluster()
+    {
+        await using var cluster = new Cluster(3);
+        await using var door = await Door.OpenAsync(cluster.Brokers[0], upstreamTimeout: TimeSpan.FromMinutes(10));
+        await using var client = await cluster.ClientAsync(door);
+        var hanging = cluster.Brokers[2];
+        hanging.Awake = new TaskCompletionSource().Task;
+        var request = Produce(partition: 2);
+        request.TimeoutMs = 600_000;
+        var write = Door.CallAsync<ProduceResponse>(client, 9, request);
+        await Wait.UntilAsync(() => hanging.RequestsOf(ApiKey.Produce).Any());
+
+        hanging.IsFenced = true;
+        await using var other = await cluster.ClientAsync(door);
+        await Assert.ThrowsAsync<IOException>(() => write);
+    }
+
+    /// <summary>After OUT_OF_ORDER_SEQUENCE_NUMBER from the new leader, librdkafka would write the refused batch again with a new epoch.</summary>
+    [Fact]
+    public async Task A_batch_does_not_reach_the_new_leader_before_one_that_was_refused()
+    {
+        await using var cluster = new Cluster(3);
+        cluster.AnswerAll(r => new(PassingTests.Produced((ProduceRequest)r.Message)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        await cluster.Brokers[2].DieAsync();
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await ProduceOrderTests.WriteAsync(client, partition: 2, sequence: 181));
+
+        var moved = cluster.Brokers[0].Topics[0].Partitions[2];
+        (moved.LeaderId, moved.LeaderEpoch) = (2, 2);
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await ProduceOrderTests.WriteAsync(client, partition: 2, sequence: 182));
+        Assert.Empty(cluster.Brokers[1].RequestsOf(ApiKey.Produce));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 2, sequence: 181));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 2, sequence: 182));
+        Assert.Equal(2, cluster.Brokers[1].RequestsOf(ApiKey.Produce).Count());
     }
 
     private static ProduceRequest Produce(int partition, int bytes = 1) => new()

@@ -282,6 +282,7 @@ public class PassingTests
         Responses = request.TopicData.ConvertAll(t => new ProduceResponse.TopicProduceResponse
         {
             Name = t.Name,
+            TopicId = t.TopicId,
             PartitionResponses = t.PartitionData.ConvertAll(p => new ProduceResponse.TopicProduceResponse.PartitionProduceResponse { Index = p.Index, BaseOffset = p.Records.LengthBytes }),
         }),
     };

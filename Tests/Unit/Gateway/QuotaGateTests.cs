@@ -52,6 +52,22 @@ public class QuotaGateTests
     }
 
     [Fact]
+    public async Task A_batch_does_not_overtake_one_that_the_quota_has_refused()
+    {
+        var gate = new Gate { Verdict = QuotaVerdict.Refuse(ErrorCode.NotEnoughReplicas, "too much was written") };
+        await using var broker = new FakeBroker { Answer = static r => new(PassingTests.Produced((ProduceRequest)r.Message)) };
+        await using var door = await Door.OpenAsync(broker, quotas: gate);
+        await using var client = await door.ConnectAsync();
+        Assert.Equal(ErrorCode.NotEnoughReplicas, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 7));
+
+        gate.Verdict = default;
+        Assert.Equal(ErrorCode.NotLeaderOrFollower, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 8));
+        Assert.Empty(broker.RequestsOf(ApiKey.Produce));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 7));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 8));
+    }
+
+    [Fact]
     public async Task A_fetch_above_the_quota_gets_an_answer_without_topics_and_with_a_throttle_time()
     {
         var gate = new Gate { Verdict = QuotaVerdict.Refuse(ErrorCode.ThrottlingQuotaExceeded, "too much was read"), Later = TimeSpan.FromMilliseconds(70) };
@@ -104,7 +120,7 @@ public class QuotaGateTests
 
     private sealed class Gate : IQuotaGate, IConnectionQuota
     {
-        public QuotaVerdict Verdict { get; init; }
+        public QuotaVerdict Verdict { get; set; }
 
         public TimeSpan Later { get; init; }
 

@@ -1,4 +1,5 @@
 using Federation.Core.Routing;
+using Protocol.Wire.Messages;
 
 namespace Tests.Unit.Gateway;
 
@@ -43,6 +44,33 @@ public class VirtualBrokersTests
         var other = new VirtualBroker(2, "b", 9092);
         Assert.False(new VirtualBrokers("acme", own, [other], isLeaving: true).Has(1));
         Assert.True(new VirtualBrokers("acme", own, [], isLeaving: true).Has(1));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(4)]
+    public void Partitions_keep_their_numbers_of_replicas_with_different_listed_brokers_and_the_leader_first(int gateways)
+    {
+        var answer = new MetadataResponse
+        {
+            Brokers = [new()],
+            Topics = [new() { Name = "t", Partitions = [.. Enumerable.Range(0, 20).Select(static p => new MetadataResponse.MetadataResponseTopic.MetadataResponsePartition
+            {
+                PartitionIndex = p, LeaderId = 1, ReplicaNodes = [1, 1, 1], IsrNodes = [1, 1], OfflineReplicas = [1],
+            })] }],
+        };
+        var brokers = Of("acme", 1, [.. Enumerable.Range(2, gateways - 1)]);
+        brokers.Spread(answer, brokers: 3);
+        var listed = answer.Brokers.Select(static broker => broker.NodeId).ToHashSet();
+        Assert.Equal(Math.Max(3, gateways), listed.Count);
+        Assert.All(answer.Brokers, broker => Assert.Contains(broker.Host, Enumerable.Range(1, gateways).Select(static id => $"gateway-{id}")));
+        Assert.All(answer.Topics[0].Partitions, p =>
+        {
+            Assert.Equal((brokers.LeaderOf("t", p.PartitionIndex).NodeId, p.LeaderId), (p.LeaderId, p.ReplicaNodes[0]));
+            Assert.Equal(3, p.ReplicaNodes.Intersect(listed).Count());
+            Assert.Equal(p.ReplicaNodes, [.. p.IsrNodes, .. p.OfflineReplicas]);
+        });
     }
 
     private static VirtualBrokers Of(string tenant, int own, params int[] others)

@@ -88,7 +88,9 @@ public sealed partial class GroupCoordinator : IDisposable
     /// <summary>Sends a request to the group's shard. Requests are handled in the order of the calls, unless __consumer_offsets must be created first.</summary>
     /// <param name="request">The number that the input carries, from <see cref="NextRequest"/>.</param>
     public ValueTask<GroupReply> SubmitAsync(string groupId, GroupInput input, long request)
-        => _shards is { } table ? SubmitAsync(table, groupId, input, request) : OpenAndSubmitAsync(groupId, input, request);
+        => IsInvalid(groupId, input) ? new(new GroupReply.Plain(ErrorCode.InvalidGroupId))
+            : _shards is { } table ? SubmitAsync(table, groupId, input, request)
+            : OpenAndSubmitAsync(groupId, input, request);
 
     /// <summary>
     /// The groups of all shards, or the error of the first shard that has one. A shard whose partition another broker leads now is skipped: that
@@ -151,7 +153,7 @@ public sealed partial class GroupCoordinator : IDisposable
     private static ValueTask<GroupReply> SubmitAsync(ShardTable table, string groupId, GroupInput input, long request)
         => table.Of(groupId) is { Log: not PartitionGroupLog { Partition.IsIsolated: true } } shard
             ? shard.SubmitAsync(input, request)
-            : new(new GroupReply.Plain(IsInvalid(groupId, input) ? ErrorCode.InvalidGroupId : ErrorCode.NotCoordinator));
+            : new(new GroupReply.Plain(ErrorCode.NotCoordinator));
 
     /// <summary>As in Kafka, every broker refuses these requests for the empty group, not only its coordinator.</summary>
     private static bool IsInvalid(string groupId, GroupInput input)

@@ -129,7 +129,8 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     private async ValueTask<Answer> ServePartsAsync(GatewayRequest r, FetchRequest request)
     {
-        var parts = Split(r, request).ConvertAll(part => (part.Broker, Share(part.Request)));
+        var split = Split(r, request);
+        var parts = split.ConvertAll(part => (part.Broker, Share(part.Request)));
         var gathered = await new FetchGather(r, parts, Unreached).RunAsync().ConfigureAwait(false);
         var merged = new FetchResponse();
         foreach (var (response, _) in gathered)
@@ -146,11 +147,10 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
         FetchRequest Share(FetchRequest part)
         {
-            // Each broker gets a share of the limit, but always returns at least one whole batch. The shares of all brokers together fit into the bytes that a
-            // connection may hold. Otherwise, a broker that waits for data would block the others.
-            var brokers = Math.Max(1, r.Cluster.Routes.Brokers.Count);
-            part.MaxBytes = Math.Min(request.MaxBytes, Limits.MaxHeldAnswerBytes) / brokers;
-            part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / brokers);
+            // Each broker that is asked gets a share of the limits, but always returns at least one whole batch. The shares of all brokers of the cluster together fit
+            // into the bytes that a connection may hold. Otherwise, a broker that still waits for data for an earlier fetch would block the others.
+            part.MaxBytes = Math.Min(request.MaxBytes / split.Count, Limits.MaxHeldAnswerBytes / Math.Max(split.Count, r.Cluster.Routes.Brokers.Count));
+            part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / split.Count);
             return part;
         }
     }

@@ -41,6 +41,7 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     private bool _isEncrypted;
     private bool _isEnding;
     private bool _hasSaidGoodbye;
+    private bool _isLastEnqueued;
     private Exception? _failure;
     private bool _isStarved;
     private long _starvedSinceMs;
@@ -226,8 +227,10 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
             Begin(next, _nextKey, Stopwatch.GetTimestamp() - _nextSince);
         }
 
-        while (_first is { IsAnswered: true } slot)
+        // Nothing follows an answer that closes the connection: the client would take a later answer for the missing one.
+        while (!_isLastEnqueued && _first is { IsAnswered: true } slot)
         {
+            _isLastEnqueued = slot.CloseAfter;
             _first = slot.Later;
             slot.Later = null;
             if (_first is null)

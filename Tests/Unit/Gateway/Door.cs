@@ -25,14 +25,17 @@ internal sealed class Door : IAsyncDisposable
     public GatewayNode Node { get; }
 
     /// <summary>Starts a gateway and returns when it knows its brokers.</summary>
+    /// <param name="brokers">The size of the cluster, if the test has not made one itself. See <see cref="FakeBroker.GrowTo"/>.</param>
     public static async Task<Door> OpenAsync(
         FakeBroker broker, string tenant = "demo", ILogger? logger = null, bool waitReady = true, Func<string, bool>? isFederated = null,
         Func<string, RegionId?>? homeOfCopy = null, TimeSpan? upstreamTimeout = null, TimeSpan? maxIdle = null, IQuotaGate? quotas = null,
         Func<FederationCommand, ValueTask<FederationReply>>? execute = null, IFederationView? directory = null, Clock? clock = null, ILogger? accessLogger = null,
         Func<RegionId, Uri?>? registryOf = null,
         Func<RegionId, IReadOnlyList<DnsEndPoint>>? clusterOf = null,
+        int brokers = 3,
         params IReadOnlyList<FakeBroker> others)
     {
+        broker.GrowTo(brokers);
         var node = await GatewayNode.StartAsync(new GatewayOptions
         {
             Region = new RegionId("eu"),

@@ -267,8 +267,8 @@ public class DoorTests
     public async Task A_session_that_another_opened_is_not_read()
     {
         await using var broker = new FakeBroker { Answer = r => new(new FetchResponse { SessionId = 7 }) };
-        await using var door = await Door.OpenAsync(broker);
-        await using var other = await Door.OpenAsync(broker, "acme");
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
+        await using var other = await Door.OpenAsync(broker, "acme", brokers: 1);
         await using var client = await door.ConnectAsync();
         await using var stranger = await other.ConnectAsync("stranger");
         Assert.Equal(7, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionEpoch = 0 })).SessionId);

@@ -12,7 +12,10 @@ namespace Tests.Unit.Gateway;
 /// <summary>A broker that answers as a test says. Without a word from the test it answers ApiVersions, and Metadata with its cluster's brokers.</summary>
 internal sealed class FakeBroker : IAsyncDisposable
 {
-    private FrameServer _server;
+    /// <summary>The partitions of a topic that a gateway looks up at a broker with twins, if the test has not described it.</summary>
+    private const int InventedPartitions = 12;
+
+    private readonly List<(FrameServer Server, IPEndPoint EndPoint)> _servers = [];
     private readonly List<FakeBroker> _cluster;
 
     public FakeBroker(int nodeId = 1, List<FakeBroker>? cluster = null, int port = 0)
@@ -20,8 +23,7 @@ internal sealed class FakeBroker : IAsyncDisposable
         NodeId = nodeId;
         _cluster = cluster ?? [];
         _cluster.Add(this);
-        _server = Start(new IPEndPoint(IPAddress.Loopback, port));
-        EndPoint = _server.EndPoint;
+        EndPoint = Listen(port);
     }
 
     /// <summary>What came, in order.</summary>
@@ -55,26 +57,81 @@ internal sealed class FakeBroker : IAsyncDisposable
     public bool AnswersOnlyAsked { get; set; }
 
     private int _connections;
+    private bool _hasSize;
 
-    public int ConnectionCount => _server.ConnectionCount;
+    public int ConnectionCount => _servers.Sum(s => s.Server.ConnectionCount);
 
     public IEnumerable<Received> RequestsOf(ApiKey key) => Requests.Where(r => r.Key == key);
 
+    /// <summary>
+    /// Gives a single broker twins with the next ids, until the cluster has so many brokers. They share its requests, answers and faults. They answer a gateway's
+    /// look-ups of leaders and coordinators themselves, and spread partitions and groups over the cluster. Only the first call counts.
+    /// </summary>
+    public void GrowTo(int brokers)
+    {
+        while (!_hasSize && _cluster.Count == 1 && _servers.Count < brokers)
+        {
+            Listen(port: 0);
+        }
+
+        _hasSize = true;
+    }
+
     /// <summary>Closes the port and all connections, as a process that is killed.</summary>
-    public async Task DieAsync() => await _server.StopAsync(TimeSpan.Zero);
+    public async Task DieAsync() => await Task.WhenAll(_servers.Select(async s => await s.Server.StopAsync(TimeSpan.Zero)));
 
     /// <summary>Opens the port again.</summary>
-    public void Revive() => _server = Start(EndPoint);
+    public void Revive()
+    {
+        for (var i = 0; i < _servers.Count; i++)
+        {
+            _servers[i] = (Start(_servers[i].EndPoint), _servers[i].EndPoint);
+        }
+    }
 
     public MetadataResponse DefaultMetadata() => new()
     {
-        Brokers = _cluster.FindAll(b => !b.IsFenced).ConvertAll(b => new MetadataResponse.MetadataResponseBroker { NodeId = b.NodeId, Host = "127.0.0.1", Port = b.EndPoint.Port }),
+        Brokers = [.. _cluster.Where(b => !b.IsFenced).SelectMany(
+            b => b._servers.ToArray().Select((s, i) => new MetadataResponse.MetadataResponseBroker { NodeId = b.NodeId + i, Host = "127.0.0.1", Port = s.EndPoint.Port }))],
         ClusterId = "real-cluster",
         ControllerId = ControllerId ?? _cluster[0].NodeId,
         Topics = Topics,
     };
 
-    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_servers.Select(async s => await s.Server.DisposeAsync()));
+
+    private IPEndPoint Listen(int port)
+    {
+        var server = Start(new IPEndPoint(IPAddress.Loopback, port));
+        _servers.Add((server, server.EndPoint));
+        return server.EndPoint;
+    }
+
+    /// <summary>The answer of twins to a request that has the form of a gateway's look-up; else null.</summary>
+    private IWireMessage? LookUp(Received received)
+    {
+        switch (_servers.Count > 1 ? (received.Message, received.Version) : default)
+        {
+            case (FindCoordinatorRequest find, 4):
+                return new FindCoordinatorResponse
+                {
+                    Coordinators = find.CoordinatorKeys.ConvertAll(key => new FindCoordinatorResponse.Coordinator { Key = key, NodeId = Spread(key.Sum(c => c)) }),
+                };
+            case (MetadataRequest { AllowAutoTopicCreation: false, Topics: [{ Name: not null }, ..] asked }, 12):
+                var metadata = DefaultMetadata();
+                metadata.Topics = asked.ConvertAll(topic => Topics.Find(known => known.Name == topic.Name) ?? new()
+                {
+                    Name = topic.Name,
+                    Partitions = [.. Enumerable.Range(0, InventedPartitions).Select(
+                        p => new MetadataResponse.MetadataResponseTopic.MetadataResponsePartition { PartitionIndex = p, LeaderId = Spread(p) })],
+                });
+                return metadata;
+            default:
+                return null;
+        }
+
+        int Spread(int number) => NodeId + (number % _servers.Count);
+    }
 
     private FrameServer Start(IPEndPoint bind) => FrameServer.Start(new FrameServerOptions
     {
@@ -108,14 +165,15 @@ internal sealed class FakeBroker : IAsyncDisposable
             var request = WireTypes.NewRequest(key);
             request.Read(ref reader, header.ApiVersion);
             var received = new Received(key, header.ApiVersion, header.ClientId, request, connection);
-            if (key != ApiKey.ApiVersions)
+            var lookedUp = broker.LookUp(received);
+            if (key != ApiKey.ApiVersions && lookedUp is null)
             {
                 broker.Requests.Enqueue(received);
             }
 
             await before;
             await broker.Awake;
-            var response = await ResponseAsync(received);
+            var response = lookedUp ?? await ResponseAsync(received);
             if (response is null)
             {
                 return Protocol.Transport.Answer.None;

@@ -71,7 +71,7 @@ public class FederatedTopicTests
     public async Task Federated_topics_are_not_deleted_by_id_and_others_are()
     {
         await using var broker = Broker();
-        await using var door = await Door.OpenAsync(broker, isFederated: name => name == "demo.fl");
+        await using var door = await Door.OpenAsync(broker, isFederated: name => name == "demo.fl", brokers: 1);
         await using var client = await door.ConnectAsync();
         var listed = await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = null });
         var ids = listed.Topics.ToDictionary(t => t.Name!, t => t.TopicId);
@@ -169,7 +169,7 @@ public class FederatedTopicTests
             Service = () => null,
             Partitions = () => new Dictionary<string, long> { ["demo"] = partitions },
         });
-        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), quotas: quotas);
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), quotas: quotas, brokers: 1);
         await using var client = await door.ConnectAsync();
         await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "new" }], AllowAutoTopicCreation = true });
         var asked = Assert.Single(broker.RequestsOf(ApiKey.Metadata), static request => request.ClientId == "test");
@@ -185,7 +185,7 @@ public class FederatedTopicTests
         ledger.Do(new FederationCommand.JoinRegion(new("ap")));
         ledger.Do(new FederationCommand.CreateTopic("demo", "away", 1, "us", [], new Dictionary<string, string>()));
         ledger.Do(new FederationCommand.JoinRegions("demo", "both", ["ap", "us"], 1, [], new Dictionary<string, string>()));
-        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger));
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger), brokers: 1);
         await using var client = await door.ConnectAsync();
 
         var request = new CreateTopicsRequest { Topics = [new() { Name = "away", NumPartitions = 1 }, new() { Name = "both", NumPartitions = 1 }] };

@@ -107,6 +107,25 @@ public class ManyBrokersTests
         await Assert.ThrowsAsync<IOException>(() => write);
     }
 
+    /// <summary>The client would take the other broker's answer for that of the lost request.</summary>
+    [Fact]
+    public async Task No_later_answer_is_sent_when_a_broker_dies_without_answering()
+    {
+        await using var cluster = new Cluster(3);
+        cluster.AnswerAll(r => new(PassingTests.Produced((ProduceRequest)r.Message)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        cluster.Brokers[2].Answer = _ => new(new TaskCompletionSource<IWireMessage?>().Task);
+        Task[] writes = [Door.CallAsync<ProduceResponse>(client, 9, Produce(partition: 2)), Door.CallAsync<ProduceResponse>(client, 9, Produce(partition: 0))];
+        await Wait.UntilAsync(() => cluster.Brokers[2].RequestsOf(ApiKey.Produce).Any() && cluster.Brokers[0].RequestsOf(ApiKey.Produce).Any());
+        await using var other = await cluster.ClientAsync(door);
+        await cluster.Brokers[2].DieAsync();
+        foreach (var write in writes)
+        {
+            Assert.DoesNotContain("correlation id", (await Assert.ThrowsAsync<IOException>(() => write)).Message, StringComparison.Ordinal);
+        }
+    }
+
     /// <summary>After OUT_OF_ORDER_SEQUENCE_NUMBER from the new leader, librdkafka would write the refused batch again with a new epoch.</summary>
     [Fact]
     public async Task A_batch_does_not_reach_the_new_leader_before_one_that_was_refused()
@@ -211,6 +230,20 @@ public class ManyBrokersTests
         answer = await Door.CallAsync<FetchResponse>(client, 12, Fetch(1, 0));
         Assert.Equal([(0, 0), (1, 0)], answer.Responses.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.Records.LengthBytes)).Order());
         Assert.Equal(700, answer.ThrottleTimeMs);
+    }
+
+    [Fact]
+    public async Task Only_the_brokers_that_are_asked_share_the_limits_of_a_fetch()
+    {
+        await using var cluster = new Cluster(3);
+        cluster.AnswerAll(r => new(Fetched((FetchRequest)r.Message, 0)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        var fetch = Fetch(0, 0);
+        (fetch.MinBytes, fetch.MaxBytes) = (300, 600);
+        await Door.CallAsync<FetchResponse>(client, 12, fetch);
+        var part = (FetchRequest)Assert.Single(cluster.Brokers[0].RequestsOf(ApiKey.Fetch)).Message;
+        Assert.Equal((150, 300), (part.MinBytes, part.MaxBytes));
     }
 
     [Fact]

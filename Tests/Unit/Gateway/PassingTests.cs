@@ -14,7 +14,7 @@ public class PassingTests
     public async Task Batches_arrive_unopened_and_in_order()
     {
         await using var broker = new FakeBroker { Answer = r => new(Produced((ProduceRequest)r.Message)) };
-        await using var door = await Door.OpenAsync(broker);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
         await using var client = await door.ConnectAsync();
         var sent = Enumerable.Range(0, 60).Select(i => Enumerable.Range(0, 1 + (i * 700)).Select(b => (byte)(b + i)).ToArray()).ToList();
         var answers = sent.Select((bytes, i) => Door.CallAsync(client, ApiKey.Produce, 9, Produce(i, bytes))).ToList();
@@ -49,7 +49,7 @@ public class PassingTests
             });
             return new(answer);
         };
-        await using var door = await Door.OpenAsync(broker);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
         await using var client = await door.ConnectAsync();
         string[] names = [.. Enumerable.Range(0, topics).Select(static i => $"topic-{i}")];
         var request = new MetadataRequest { Topics = [.. names.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })], AllowAutoTopicCreation = false };
@@ -187,7 +187,7 @@ public class PassingTests
         await using var broker = new FakeBroker();
         var arrived = 0;
         broker.Answer = r => Interlocked.Increment(ref arrived) <= answeredFirst ? new(Produced((ProduceRequest)r.Message)) : new(new TaskCompletionSource<IWireMessage?>().Task);
-        await using var door = await Door.OpenAsync(broker);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
         await using var client = await door.ConnectAsync();
         var calls = Enumerable.Range(0, 8).Select(i => Door.CallAsync(client, ApiKey.Produce, 9, Produce(i, new byte[2000]))).ToList();
         await Wait.UntilAsync(() => Volatile.Read(ref arrived) > answeredFirst);
@@ -216,7 +216,7 @@ public class PassingTests
             await release.Task;
             return new FetchResponse { Responses = [new() { Topic = "demo.t", Partitions = [new() { Records = new WireRecords(new byte[1000]) }] }] };
         };
-        await using var door = await Door.OpenAsync(broker);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
         await using var client = await door.ConnectAsync();
         var calls = Enumerable.Range(0, 6).Select(_ => Door.CallAsync(client, ApiKey.Fetch, 12, new FetchRequest { MaxBytes = Limits.MaxFetchBytes, Topics = [new() { Topic = "t" }] })).ToList();
         await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.Fetch).Any() && Metrics(door).Contains("api=\"Fetch\"} 6\n", StringComparison.Ordinal));
@@ -233,7 +233,7 @@ public class PassingTests
     {
         await using var broker = new FakeBroker(port: Ports.Free());
         await broker.DieAsync();
-        await using (var hopeless = await Door.OpenAsync(broker, waitReady: false, upstreamTimeout: TimeSpan.FromMilliseconds(1)))
+        await using (var hopeless = await Door.OpenAsync(broker, waitReady: false, upstreamTimeout: TimeSpan.FromMilliseconds(1), brokers: 1))
         {
             await using var refused = await hopeless.ConnectAsync();
             await Assert.ThrowsAsync<IOException>(() => Door.CallAsync(refused, ApiKey.ApiVersions, 0, new ApiVersionsRequest()));

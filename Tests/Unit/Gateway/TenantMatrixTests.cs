@@ -178,7 +178,7 @@ public class TenantMatrixTests
     {
         await using var broker = new FakeBroker();
         broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : WireTypes.NewResponse(received.Key));
-        await using var door = await Door.OpenAsync(broker);
+        await using var door = await Door.OpenAsync(broker, brokers: 1);
         var ledger = new LedgerRequests(Names[Whose.Own], Names[Whose.Foreign]);
         await using var doorWithLedger = await ledger.OpenAsync(broker);
         var cells = 0;

@@ -19,7 +19,7 @@ public sealed class TenantProducersTests : IAsyncDisposable
     [Fact]
     public async Task Every_gateway_accepts_a_tenants_ids_and_refuses_only_the_batch_with_another_tenants_id()
     {
-        await using var door = await Door.OpenAsync(_broker);
+        await using var door = await Door.OpenAsync(_broker, brokers: 1);
         await using var second = await Door.OpenAsync(_broker);
         await using var other = await Door.OpenAsync(_broker, tenant: "acme");
         var (own, foreign) = (await NewIdAsync(door, transaction: null), await NewIdAsync(other, transaction: null));

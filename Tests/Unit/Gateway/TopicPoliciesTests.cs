@@ -113,7 +113,7 @@ public sealed class TopicPoliciesTests : IAsyncDisposable
     public async Task New_topics_follow_the_rules_for_names_and_retention()
     {
         Set("", new(MaxRetentionMs: 1000, Names: "orders-*"));
-        await using var door = await Door.OpenAsync(_broker, directory: _ledger);
+        await using var door = await Door.OpenAsync(_broker, directory: _ledger, brokers: 1);
         await using var client = await door.ConnectAsync();
         var request = new CreateTopicsRequest
         {

@@ -3,10 +3,12 @@ using System.Globalization;
 using Tests.Simulation.Consensus;
 using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
+using Tests.Simulation.Routing;
 using Tests.Simulation.Storage;
 using HomeBug = Federation.Core.Homes.PlantedBug;
 using QuorumBug = Consensus.PlantedBug;
 using ReplicationBug = Broker.Core.Replication.PlantedBug;
+using RoutingBug = Federation.Core.Routing.PlantedBug;
 
 namespace Tests.Simulation;
 
@@ -67,6 +69,11 @@ public class PlantedBugTests
         foreach (var bug in Enum.GetValues<LeaseBug>().Where(bug => bug != LeaseBug.None))
         {
             yield return ($"leases: {bug}", () => LeaseSimulationTests.FindBug(bug));
+        }
+
+        foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))
+        {
+            yield return ($"routing: {bug}", () => RoutingSimulationTests.FindBug(bug));
         }
 
         foreach (var bug in Enum.GetValues<StorageBug>().Where(bug => bug != StorageBug.None))

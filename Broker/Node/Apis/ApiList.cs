@@ -62,9 +62,9 @@ public static class ApiList
         new MirrorAppendApi(node.Partitions, node.Options.FederationSecret),
         new MirrorOpenApi(node.Metadata, node.Partitions, node.Options.FederationSecret),
         new AlterHomeApi(node.Metadata, node.Partitions, node.Groups, node.Options.FederationSecret),
-        new ImportOffsetsApi(node.Groups, node.Partitions, node.Cluster),
-        new GrantLeaseApi(node.Partitions),
-        new NoteCopiesApi(node.Partitions),
+        new ImportOffsetsApi(node.Groups, node.Partitions, node.Cluster, new ApiProofs(node.Options)),
+        new GrantLeaseApi(node.Partitions, new ApiProofs(node.Options)),
+        new NoteCopiesApi(node.Partitions, new ApiProofs(node.Options)),
         new DescribeHomesApi(node.Metadata, node.Partitions),
     ];
 }

@@ -12,12 +12,18 @@ namespace Broker.Node.Apis;
 
 /// <summary>ImportOffsets (private key 20004): stores offsets that consumer groups committed in another region. See <see cref="ImportOffsetsRequest"/>.</summary>
 /// <param name="cluster">To ask the leaders of partitions; null for a single broker.</param>
-internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTable partitions, ClusterMember? cluster) : Api<ImportOffsetsRequest, ImportOffsetsResponse>
+internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTable partitions, ClusterMember? cluster, ApiProofs proofs)
+    : Api<ImportOffsetsRequest, ImportOffsetsResponse>
 {
     private const short ListOffsetsVersion = 7;
 
     protected override async ValueTask<ImportOffsetsResponse?> HandleAsync(RequestContext context, ImportOffsetsRequest request)
     {
+        if (!proofs.Accepts(ApiKey.ImportOffsets, request.Proof))
+        {
+            return new() { Groups = request.Groups.ConvertAll(static _ => new ImportOffsetsResponse.GroupResult { ErrorCode = (short)ErrorCode.ClusterAuthorizationFailed }) };
+        }
+
         var ends = await FindEndsAsync(request, context.Closed).ConfigureAwait(false);
         var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends))).ConfigureAwait(false);
         return new ImportOffsetsResponse { Groups = [.. results] };

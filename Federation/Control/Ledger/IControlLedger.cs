@@ -13,6 +13,9 @@ public interface IControlLedger : IFederationView
     /// </summary>
     bool HasLinkProofs => true;
 
+    /// <summary>Like <see cref="HasLinkProofs"/>, for the requests that grant leases, report what mirrors have and import offsets. A later version added their proofs.</summary>
+    bool HasApiProofs => true;
+
     /// <summary>
     /// Executes a command on the node that decides for the ledger. When it returns, the change is durable and part of <see cref="IFederationView.Image"/>.
     /// Throws <see cref="IOException"/> when the ledger cannot be written or reached. The command may have been executed even then, so repeating a command must

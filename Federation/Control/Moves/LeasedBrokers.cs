@@ -1,7 +1,9 @@
 using System.Net;
 using Federation.Control.Clusters;
 using Hosting;
+using Protocol.Transport;
 using Protocol.Transport.Clusters;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Moves;
@@ -11,7 +13,7 @@ public interface ILeasedBrokers
 {
     /// <summary>
     /// Reads the clock of each broker, then renews the region's lease, and then tells the brokers to accept writes until the lease ends. A broker that does not
-    /// answer gets no lease. Throws <see cref="IOException"/> when none answers.
+    /// answer gets no lease. Throws <see cref="IOException"/> when none answers, or when one refuses the lease.
     /// </summary>
     /// <param name="renew">Renews the region's lease, and returns the ids of the topics that it is for.</param>
     /// <param name="duration">How long the lease lasts, from the time at which the clocks were read.</param>
@@ -20,10 +22,12 @@ public interface ILeasedBrokers
 
 /// <inheritdoc cref="ILeasedBrokers"/>
 /// <param name="bootstrap">One or more brokers of the cluster. The first that answers names the others.</param>
-public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock) : ILeasedBrokers
+/// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
+public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret = default) : ILeasedBrokers
 {
     // Brokers answer from memory. If one broker does not answer, the other brokers must still get their lease in time.
     private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(800);
+    private readonly byte[] _proof = LinkProof.Of(secret.Span, ApiKey.GrantLease);
     private int _turn;
 
     public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
@@ -38,10 +42,14 @@ public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock cl
             }
 
             var topics = await renew().ConfigureAwait(false);
-            await Task.WhenAll(brokers.Select(broker => AskAsync(
+            var answers = await Task.WhenAll(brokers.Select(broker => AskAsync(
                 broker.Connection,
-                new() { Incarnation = broker.Start.Incarnation, ValidUntil = broker.Start.Clock + duration.Ticks, Topics = [.. topics] },
+                new() { Incarnation = broker.Start.Incarnation, ValidUntil = broker.Start.Clock + duration.Ticks, Topics = [.. topics], Proof = _proof },
                 cancel))).ConfigureAwait(false);
+            if (Array.Exists(answers, static answer => answer is { ErrorCode: not 0 }))
+            {
+                throw new IOException("a broker refuses the lease, because it was started with the secret of another federation");
+            }
         }
         finally
         {

@@ -42,6 +42,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     private volatile string? _trouble;
     private volatile bool _isSilent;
     private volatile bool _hasLinkProofs = true;
+    private volatile bool _hasApiProofs;
     private Task _following = Task.CompletedTask;
 
     private LedgerFollower(string folder, PeerChannel channel, string region, string node, Clock clock, ILogger logger)
@@ -72,6 +73,10 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     /// <remarks>The control node that keeps the ledger is upgraded last. True until it has answered.</remarks>
     public bool HasLinkProofs => _hasLinkProofs;
+
+    /// <inheritdoc/>
+    /// <remarks>False until the control node has answered: during an upgrade, a restarted broker must get its lease although that node cannot be reached.</remarks>
+    public bool HasApiProofs => _hasApiProofs;
 
     /// <summary>Opens the copy in a folder, which may be empty, and begins to follow. Throws <see cref="InvalidDataException"/> when the copy is damaged.</summary>
     /// <param name="control">The control node that keeps the ledger.</param>
@@ -176,7 +181,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
             if (isFirst)
             {
                 isFirst = false;
-                _hasLinkProofs = message.LinkProofs;
+                (_hasLinkProofs, _hasApiProofs) = (message.LinkProofs, message.ApiProofs);
                 Secret ??= FederationSecret.Write(_folder, message.Secret.ToByteArray());
             }
 

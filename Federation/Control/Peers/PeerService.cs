@@ -61,7 +61,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         store.Changed += OnChanged;
         try
         {
-            await responseStream.WriteAsync(new() { Offset = offset, Secret = ByteString.CopyFrom(options.Secret.Span), LinkProofs = true }, context.CancellationToken).ConfigureAwait(false);
+            await responseStream.WriteAsync(new() { Offset = offset, Secret = ByteString.CopyFrom(options.Secret.Span), LinkProofs = true, ApiProofs = true }, context.CancellationToken).ConfigureAwait(false);
             while (true)
             {
                 while (feed.End > offset)

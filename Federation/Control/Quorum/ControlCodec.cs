@@ -33,7 +33,10 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// </summary>
     public const int SizesAndSkipped = 6;
 
-    public int Level => SizesAndSkipped;
+    /// <summary>The first feature level at which all processes send a proof with the requests that grant leases, report what mirrors have and import offsets.</summary>
+    public const int ApiProofs = 7;
+
+    public int Level => ApiProofs;
 
     public int LevelOf(FederationRecord record) => record switch
     {

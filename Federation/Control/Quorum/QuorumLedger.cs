@@ -27,6 +27,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private volatile Host? _host;
     private volatile bool _hasLinkProofs;
+    private volatile bool _hasApiProofs;
     private readonly BackgroundLoop _keepingVoters;
     private readonly bool _hadReplica;
 
@@ -71,6 +72,9 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     /// <inheritdoc/>
     /// <remarks>The level of the ledger rises when all processes can read it, and stays.</remarks>
     public bool HasLinkProofs => _hasLinkProofs || (_hasLinkProofs = Status?.Level >= ControlCodec.SizesAndSkipped);
+
+    /// <inheritdoc/>
+    public bool HasApiProofs => _hasApiProofs || (_hasApiProofs = Status?.Level >= ControlCodec.ApiProofs);
 
     /// <summary>Whether this node has a state of the ledger. The replica of a node that still joins, or was stopped while it joined, has none.</summary>
     internal bool HasLedger => _host is { } host ? host.Status.Voters.Count > 0 : LedgerFolder.HasState(_options.Folder);

@@ -9,6 +9,7 @@ using Protocol.Channels;
 using Protocol.Contracts.Groups;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
+using Protocol.Wire;
 
 namespace Federation.Mirror.Groups;
 
@@ -49,7 +50,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         _source = source;
         _bootstrap = new(options.Bootstrap, GroupCoordinators.ClientId, hasFixedVersions: true);
         _coordinators = new(_bootstrap);
-        _import = new(_coordinators, _pending);
+        _import = new(_coordinators, _pending, LinkProof.Of(options.Secret.Span, ApiKey.ImportOffsets));
         _saved = new(_coordinators, source);
         _loop = Task.Run(RunAsync);
     }

@@ -9,7 +9,8 @@ namespace Federation.Mirror.Groups;
 /// Stores offsets that consumer groups committed in another region in this region's cluster. Methods throw the same exceptions as
 /// <see cref="ClusterConnection.CallAsync"/>. Only the loop of one follower uses it.
 /// </summary>
-internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommits pending)
+/// <param name="proof">Shows the brokers that this process knows the federation's secret.</param>
+internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommits pending, byte[] proof)
 {
     private const int MaxImportsPerRequest = 1000;
 
@@ -61,7 +62,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
         var moved = new List<string>();
         foreach (var broker in groups.GroupBy(coordinators.Of).ToList())
         {
-            var request = new ImportOffsetsRequest { Groups = [.. broker.Select(group => new ImportOffsetsRequest.ImportedGroup { GroupId = group })] };
+            var request = new ImportOffsetsRequest { Proof = proof, Groups = [.. broker.Select(group => new ImportOffsetsRequest.ImportedGroup { GroupId = group })] };
             using var reply = await broker.Key.CallAsync<ImportOffsetsRequest, ImportOffsetsResponse>(request).ConfigureAwait(false);
             moved.AddRange(broker.Zip(reply.Message.Groups).Where(answer => (ErrorCode)answer.Second.ErrorCode == ErrorCode.NotCoordinator).Select(answer => answer.First));
         }
@@ -73,6 +74,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
     {
         var request = new ImportOffsetsRequest
         {
+            Proof = proof,
             Groups = groups.ConvertAll(group => new ImportOffsetsRequest.ImportedGroup
             {
                 GroupId = group.Key,

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
+using Protocol.Transport;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -108,11 +109,12 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
     /// Tells a broker up to which offsets the destination has copied the partitions that the broker leads. Ignores network errors, because the next heartbeat repeats
     /// this.
     /// </summary>
-    public async Task NoteCopiesAsync(SourceEffect.NoteCopies copies, RegionId destination)
+    public async Task NoteCopiesAsync(SourceEffect.NoteCopies copies, RegionId destination, ReadOnlyMemory<byte> secret)
     {
         var request = new NoteCopiesRequest
         {
             Region = destination.Name,
+            Proof = LinkProof.Of(secret.Span, ApiKey.NoteCopies),
             Partitions = [.. copies.Ends.Select(e => new NoteCopiesRequest.PartitionCopy { TopicId = e.TopicId, Index = e.Partition, EndOffset = e.End })],
         };
         try

@@ -184,7 +184,7 @@ internal sealed class SourceLoop : IAsyncDisposable
                 Send(new() { Error = new() { Handle = refusal.Handle, Partition = refusal.Partition, Code = (short)refusal.Error, Text = refusal.Text, StalledMs = (ulong)refusal.StalledFor.TotalMilliseconds } });
                 break;
             case SourceEffect.NoteCopies copies:
-                _ = _cluster.NoteCopiesAsync(copies, Destination);
+                _ = _cluster.NoteCopiesAsync(copies, Destination, _options.Secret);
                 break;
             case SourceEffect.Release release:
                 release.Payload.Dispose();

@@ -99,6 +99,7 @@ internal sealed class ClusterPart : IRegionPart
         IsOnlyController = role.IsOnlyController,
         RegionSlot = context.Slot,
         FederationSecret = () => context.Ledger.HasLinkProofs ? context.Federation.Secret : ReadOnlyMemory<byte>.Empty,
+        NeedsApiProofs = () => context.Ledger.HasApiProofs,
         Rack = role.Rack ?? context.Region.Name,
         Listeners = [.. role.Listeners.Select(l => new Listener(l.Name, l.Bind, l.Advertised.Host, l.Advertised.Port) { Tls = l.OpenTls(context.Logger("broker")) })],
         Flush = role.Flush,

@@ -24,7 +24,7 @@ internal sealed class HomesPart : IRegionPart
         _reconciler = new(region, ledger, cluster, clock, logger, context.Federation.Peers.Find);
         _forks = new(region, ledger, cluster, context.Federation.Peers.Find, clock, logger);
         _skipped = new(region, ledger, cluster, clock, logger);
-        _lease = new(region, ledger, new LeasedBrokers(context.Options.Cluster, clock), clock, logger);
+        _lease = new(region, ledger, new LeasedBrokers(context.Options.Cluster, clock, context.Federation.Secret), clock, logger);
         if (ledger is QuorumLedger quorum)
         {
             _failover = new(ledger, () => quorum.LeadingEpoch, context.Federation.Control.Moves, clock, logger);

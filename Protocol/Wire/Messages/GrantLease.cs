@@ -21,6 +21,10 @@ public sealed partial class GrantLeaseRequest
     /// <summary>The topics that the lease is for.</summary>
     [Field("0+", Meaning = Meaning.TopicId)]
     public List<Guid> Topics { get; set; } = [];
+
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
+    public ReadOnlyMemory<byte> Proof { get; set; }
 }
 
 /// <summary>The answer to <see cref="GrantLeaseRequest"/>.</summary>
@@ -34,4 +38,8 @@ public sealed partial class GrantLeaseResponse
     /// <summary>The broker's monotonic clock, in units of 100 ns.</summary>
     [Field("0+")]
     public long Clock { get; set; }
+
+    /// <summary>CLUSTER_AUTHORIZATION_FAILED if the lease was not granted, because the request lacks the proof.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+")]
+    public short ErrorCode { get; set; }
 }

@@ -14,6 +14,10 @@ public sealed partial class ImportOffsetsRequest
     [Field("0+")]
     public List<ImportedGroup> Groups { get; set; } = [];
 
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
+    public ReadOnlyMemory<byte> Proof { get; set; }
+
     [KafkaStruct]
     public sealed partial class ImportedGroup
     {

@@ -16,6 +16,10 @@ public sealed partial class NoteCopiesRequest
     [Field("0+")]
     public List<PartitionCopy> Partitions { get; set; } = [];
 
+    /// <summary>Proves that the request comes from a machine of the federation (<c>LinkProof</c>). Older brokers ignore this.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
+    public ReadOnlyMemory<byte> Proof { get; set; }
+
     [KafkaStruct]
     public sealed partial class PartitionCopy
     {

@@ -47,7 +47,8 @@ internal sealed class DataNode : IAsyncDisposable
             new ProduceApi(Partitions, Wheel), new FetchApi(Partitions, Sessions, Wheel, NodeId, maxFetchBytes, throttle: throttle),
             new ListOffsetsApi(Partitions),
             new OffsetForLeaderEpochApi(Partitions), new DeleteRecordsApi(Partitions), new MirrorAppendApi(Partitions, () => secret),
-            new DescribeProducersApi(Partitions), new DescribeLogDirsApi(Partitions), new AlterReplicaLogDirsApi(Partitions), new NoteCopiesApi(Partitions),
+            new DescribeProducersApi(Partitions), new DescribeLogDirsApi(Partitions), new AlterReplicaLogDirsApi(Partitions),
+            new NoteCopiesApi(Partitions, new ApiProofs(new() { DataDirectory = _directory, Listeners = [] })),
         ];
         _apis = apis.ToDictionary(api => api.Key);
     }

@@ -34,6 +34,7 @@ public sealed class LedgerFollowerTests : IDisposable
         Assert.Equal(["eu", "us"], store.Image.Regions.Keys);
         Assert.Equal(FederationSecret.Read(PathOf("eu")), follower.Secret);
         Assert.True(follower.HasLinkProofs);
+        Assert.True(follower.HasApiProofs);
         var refused = await follower.ExecuteAsync(new FederationCommand.DeleteTopic("demo", "none"));
         Assert.Equal((FederationError.NotFound, "tenant demo has no federated topic none"), (refused.Error, refused.Message));
     }

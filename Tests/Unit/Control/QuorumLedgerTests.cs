@@ -63,7 +63,7 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         await Wait.UntilAsync(() => _nodes[leader].Ledger.Image.Topics.ContainsKey("demo.flights"));
 
         // The nodes have learned that all of them run this version.
-        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.HasLinkProofs));
+        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.HasLinkProofs && n.Ledger.HasApiProofs));
     }
 
     [Fact]

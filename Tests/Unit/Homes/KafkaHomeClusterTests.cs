@@ -3,6 +3,7 @@ using Federation.Control.Moves;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
+using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -124,7 +125,7 @@ public class KafkaHomeClusterTests
         await using var broker = new FakeBroker();
         var (start, clock) = (Guid.NewGuid(), 1000L);
         broker.Answer = request => new(request.Message is MetadataRequest question ? Metadata(broker, question, []) : new GrantLeaseResponse { Incarnation = start, Clock = clock });
-        var brokers = new LeasedBrokers([new("127.0.0.1", broker.EndPoint.Port)], Clock.System);
+        var brokers = new LeasedBrokers([new("127.0.0.1", broker.EndPoint.Port)], Clock.System, Door.Secret);
         await brokers.GrantAsync(
             () =>
             {
@@ -136,6 +137,7 @@ public class KafkaHomeClusterTests
         var grants = broker.RequestsOf(ApiKey.GrantLease).Select(request => (GrantLeaseRequest)request.Message).ToList();
         Assert.Equal([(Guid.Empty, 0L), (start, 1300L)], grants.Select(grant => (grant.Incarnation, grant.ValidUntil)));
         Assert.Equal([TopicId], grants[1].Topics);
+        Assert.True(LinkProof.IsValid(Door.Secret, ApiKey.GrantLease, grants[1].Proof.Span));
     }
 
     private static IWireMessage Metadata(FakeBroker broker, MetadataRequest question, List<int> led)

@@ -35,6 +35,7 @@ internal sealed class SourceLog
 {
     private readonly List<StoredBatch> _all = [];
     private readonly List<StoredBatch> _lost = [];
+    private readonly HashSet<long> _emptyAt = [];
 
     /// <summary>Committed batches are gone; a copy may have them.</summary>
     public bool HasLost => _lost.Count > 0;
@@ -68,6 +69,7 @@ internal sealed class SourceLog
         if (offset > Start && offset <= HighWatermark)
         {
             Start = offset;
+            NoteIfEmpty();
             Moved?.Invoke();
         }
     }
@@ -83,7 +85,11 @@ internal sealed class SourceLog
         }
 
         HighWatermark = Math.Min(HighWatermark, End);
+        NoteIfEmpty();
     }
+
+    /// <summary>Whether the log once started at this offset and had no committed record.</summary>
+    public bool WasEmptyAt(long offset) => _emptyAt.Contains(offset);
 
     /// <summary>Whether these bytes were ever written here, and behind that batch.</summary>
     public StoredBatch? Written(long baseOffset, ReadOnlySpan<byte> bytes, StoredBatch? previous)
@@ -122,6 +128,14 @@ internal sealed class SourceLog
         }
 
         return (ErrorCode.None, bytes.Count == 0 ? null : [.. bytes]);
+    }
+
+    private void NoteIfEmpty()
+    {
+        if (Start == HighWatermark)
+        {
+            _emptyAt.Add(Start);
+        }
     }
 }
 
@@ -181,7 +195,12 @@ internal sealed class CopyLog(SourceLog truth)
         }
 
         Assert.Equal(batches.Length, reader.NextPositionBytes);
-        Assert.True(sourceStart <= End, "where a copy begins is said by a batch: the source's log start may lie within one");
+        if (sourceStart > End)
+        {
+            Assert.True(batches.IsEmpty && truth.WasEmptyAt(sourceStart), "a batch says where a mirror begins again, because the source's log start may lie within one");
+            End = sourceStart;
+        }
+
         if (sourceStart > Start)
         {
             Start = sourceStart;
@@ -194,12 +213,6 @@ internal sealed class CopyLog(SourceLog truth)
     /// <summary>The copy holds exactly what the source has committed and kept.</summary>
     public void AssertEqualToSource(string name)
     {
-        if (truth.Start == truth.HighWatermark && End < truth.Start)
-        {
-            // Retention took everything; where the copy goes on is said by the next batch.
-            return;
-        }
-
         Assert.True(End == truth.HighWatermark, $"{name}: the copy ends at {End}, the source's committed log at {truth.HighWatermark}");
         Assert.True(Start == truth.Start, $"{name}: the copy starts at {Start}, the source at {truth.Start}");
         for (var offset = Start; offset < End;)

@@ -73,13 +73,15 @@ public sealed class TopicPoliciesTests : IAsyncDisposable
         Set("", new(MaxRecordBytes: 2_000_000));
         await using var door = await Door.OpenAsync(_broker, directory: _ledger);
         await using var client = await door.ConnectAsync();
+
+        // Every third partition has the same leader, and only one broker sees an order.
         WireRecords[] batches = [Expanding(1_900_000), Batch(7), Expanding(2_100_000), Batch(7)];
         var answers = await Task.WhenAll(batches.Select((batch, index) => Door.CallAsync<ProduceResponse>(
-            client, 9, new ProduceRequest { Acks = All, TopicData = [new() { Name = "t", PartitionData = [new() { Index = index, Records = batch }] }] })).ToList());
+            client, 9, new ProduceRequest { Acks = All, TopicData = [new() { Name = "t", PartitionData = [new() { Index = 3 * index, Records = batch }] }] })).ToList());
         Assert.Equal(
             [ErrorCode.None, ErrorCode.None, ErrorCode.InvalidRecord, ErrorCode.None],
             answers.Select(static answer => (ErrorCode)answer.Responses[0].PartitionResponses[0].ErrorCode));
-        Assert.Equal([0, 1, 3], Written().SelectMany(static t => t.PartitionData).Select(static p => p.Index));
+        Assert.Equal([0, 3, 9], Written().SelectMany(static t => t.PartitionData).Select(static p => p.Index));
 
         static WireRecords Expanding(int recordBytes)
         {

@@ -176,7 +176,7 @@ public sealed class LinkTests : IAsyncLifetime
         await _eu.CreateTopicAsync("demo.orders", 1);
         await ProduceAsync(await _eu.TopicIdAsync("demo.orders"), partitions: 1, batches: 7);
         var failed = await StatusAsync(_us, s => s.All(p => p.State == MirrorState.Failed));
-        Assert.Contains("made again", Assert.Single(failed).Error, StringComparison.Ordinal);
+        Assert.Contains("created again", Assert.Single(failed).Error, StringComparison.Ordinal);
         var failure = await Assert.ThrowsAsync<MirrorFailedException>(() => _us.Mirror.WaitUntilMirroredAsync("demo.orders", _limit.Token));
         Assert.Contains("demo.orders", failure.Message, StringComparison.Ordinal);
         var after = await _us.ReadAllAsync(id, "demo.orders", 0);

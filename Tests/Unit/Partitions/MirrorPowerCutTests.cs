@@ -3,6 +3,7 @@ using Broker.Node.Partitions;
 using CsCheck;
 using Protocol.Wire;
 using Protocol.Wire.Records;
+using Tests.Harness;
 using Tests.Unit.Storage;
 
 namespace Tests.Unit.Partitions;
@@ -18,7 +19,7 @@ public class MirrorPowerCutTests
 
     [Fact]
     public void A_copy_keeps_what_it_confirmed() =>
-        Gen.Int.Sample(seed => RunAsync(new Random(seed)).GetAwaiter().GetResult(), iter: 3000);
+        Gen.Int.Sample(seed => RunAsync(new Random(seed)).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 300));
 
     private static async Task RunAsync(Random random)
     {

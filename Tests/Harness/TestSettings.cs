@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Tests.World.Harness;
+namespace Tests.Harness;
 
 /// <summary>Environment variables that make a test longer or shorter.</summary>
 internal static class TestSettings

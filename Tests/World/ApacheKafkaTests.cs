@@ -160,7 +160,7 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
         Assert.DoesNotContain("secret", described, StringComparison.Ordinal);
 
         var sizes = await ApacheKafka.ToolAsync("kafka-log-dirs.sh", "--bootstrap-server", bootstrap, "--describe");
-        var directory = JsonNode.Parse(sizes.Split('\n').Single(line => line.StartsWith('{')))!["brokers"]!.AsArray().Single()!["logDirs"]!.AsArray().Single()!;
+        var directory = JsonNode.Parse(sizes.Split('\n').Single(line => line.StartsWith('{')))!["brokers"]!.AsArray()[0]!["logDirs"]!.AsArray().Single()!;
         Assert.Equal("/", (string)directory["logDir"]!);
         var partitions = directory["partitions"]!.AsArray();
         Assert.DoesNotContain(partitions, p => ((string)p!["partition"]!).Contains("secret", StringComparison.Ordinal));

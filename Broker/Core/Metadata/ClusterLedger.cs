@@ -29,7 +29,7 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         ClusterCommand.DeleteTopics delete => DeleteTopics(delete),
         ClusterCommand.CreatePartitions create => CreatePartitions(create),
         ClusterCommand.AlterConfigs alter => AlterConfigs(alter),
-        ClusterCommand.AllocateProducerIds allocate => AllocateProducerIds(allocate),
+        ClusterCommand.AllocateProducerIds allocate => AllocateProducerIds(allocate, now),
         ClusterCommand.OpenMirror open => OpenMirror(open),
         ClusterCommand.FenceMirror fence => FenceMirror(fence),
         ClusterCommand.AlterHome alter => AlterHome(alter),
@@ -74,10 +74,10 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
             new ConfigResource(ConfigResourceType.Broker, ""), "min.insync.replicas", _static.Values.GetValueOrDefault("min.insync.replicas", "1")),
     ];
 
-    private Decision<ClusterRecord, ClusterReply> AllocateProducerIds(ClusterCommand.AllocateProducerIds allocate)
+    private Decision<ClusterRecord, ClusterReply> AllocateProducerIds(ClusterCommand.AllocateProducerIds allocate, Now now)
     {
         Ensure.That(allocate.Count > 0, "a block of producer ids holds at least one");
-        var first = Image.NextProducerId;
+        var first = ProducerCounter.Next(Image.NextProducerId, now.WallMs);
         return new([new ClusterRecord.ProducerIdsAllocated(first + allocate.Count)], new ClusterReply.ProducerIds(first, allocate.Count));
     }
 }

@@ -5,7 +5,7 @@ namespace Broker.Node.Metadata;
 
 /// <summary>
 /// Assigns producer ids. It reserves them in the metadata log in blocks of a thousand, because each reservation waits for the disk. After a
-/// restart, the rest of the last block is not used. The region's number is in the upper bits, so that ids of different regions differ: mirrored
+/// restart, the rest of the last block is not used. See also <see cref="ProducerCounter"/>. The region's number is in the upper bits, so that ids of different regions differ: mirrored
 /// batches keep their producer's id. They also differ from the ids that Apache Kafka assigns, which have zeros there.
 /// </summary>
 public sealed class ProducerIds(MetadataStore metadata, int regionSlot)

@@ -34,8 +34,8 @@ public class OtherClusterApisTests
         using var apis = await ClusterApis.StartAsync();
         var first = await Init(apis, null, 0);
         var second = await Init(apis, null);
-        Assert.Equal(((short)0, 2L << 48, (short)0), (first.ErrorCode, first.ProducerId, first.ProducerEpoch));
-        Assert.Equal((2L << 48) + 1, second.ProducerId);
+        Assert.Equal(((short)0, 2L, (short)0), (first.ErrorCode, first.ProducerId >> 48, first.ProducerEpoch));
+        Assert.Equal(first.ProducerId + 1, second.ProducerId);
     }
 
     [Theory]

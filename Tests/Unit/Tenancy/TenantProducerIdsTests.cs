@@ -8,11 +8,16 @@ namespace Tests.Unit.Tenancy;
 public class TenantProducerIdsTests
 {
     private const long LargestCounter = (1L << 34) - 1;
+    private const long LargestLongCounter = (1L << 41) - 1;
     private const long FromFederation = 9L << 48;
     private static readonly byte[] Secret = [.. Enumerable.Range(0, 32).Select(i => (byte)i)];
 
     /// <summary>Ids of Apache Kafka, and those of Federation's brokers in a region.</summary>
-    private static readonly long[] ClusterIds = [0, 1, LargestCounter, FromFederation, FromFederation + 1, FromFederation + LargestCounter];
+    private static readonly long[] ClusterIds =
+    [
+        0, 1, LargestCounter, FromFederation, FromFederation + 1, FromFederation + LargestCounter, FromFederation + LargestCounter + 1,
+        FromFederation + (1L << 40), FromFederation + (1L << 40) + (1L << 35), FromFederation + LargestLongCounter,
+    ];
 
     [Fact]
     public void Gateways_of_all_regions_recognize_a_tenants_ids_and_those_of_others()
@@ -47,7 +52,7 @@ public class TenantProducerIdsTests
     [Theory]
     [InlineData(-1L)]
     [InlineData(LargestCounter + 1)]
-    [InlineData(FromFederation + LargestCounter + 1)]
+    [InlineData(FromFederation + LargestLongCounter + 1)]
     [InlineData((32_767L << 48) | (1L << 47))]
     public void An_id_without_room_for_the_tenant_stays_as_it_is(long id)
     {

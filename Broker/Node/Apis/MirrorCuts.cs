@@ -8,6 +8,10 @@ namespace Broker.Node.Apis;
 /// <summary>
 /// Removes records from mirrors because their home has other records there. If a partition has several replicas, it first has the followers remove the records;
 /// for this, all brokers with a replica must run. Thread-safe.
+/// <para>
+/// Consumers check their position only when the leader epoch changes (KIP-320). So each removal begins a leader epoch above all that consumers may know, and they wait
+/// from before its start until the records are gone. Otherwise they would get OFFSET_OUT_OF_RANGE, or continue after records that they have never read.
+/// </para>
 /// </summary>
 internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitions)
 {
@@ -18,9 +22,30 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
     /// <summary>Removes all records from an offset on from a partition that this broker leads. Returns the refusal; null if no replica has such records now.</summary>
     public async Task<AppendOutcome?> RemoveAsync(Partition partition, long offset, long fencingEpoch)
     {
-        if (partition.LogEndOffset <= offset || !partition.HasFollowers)
+        if (partition.LogEndOffset <= offset)
         {
             return partition.CutMirror(offset, fencingEpoch);
+        }
+
+        partition.PauseConsumers();
+        try
+        {
+            return partition.HasFollowers
+                ? await RemoveFromAllAsync(partition, offset, fencingEpoch).ConfigureAwait(false)
+                : await RaiseEpochAsync(partition, partition.LeaderEpoch + 1).ConfigureAwait(false) ?? partition.CutMirror(offset, fencingEpoch);
+        }
+        finally
+        {
+            partition.ResumeConsumers();
+        }
+    }
+
+    private async Task<AppendOutcome?> RemoveFromAllAsync(Partition partition, long offset, long fencingEpoch)
+    {
+        // The log's epochs may be above the metadata's, which then rises by one.
+        if (await RaiseEpochAsync(partition, partition.LeaderEpoch).ConfigureAwait(false) is { } notRaised)
+        {
+            return notRaised;
         }
 
         if (partition.BeginCut(offset, fencingEpoch) is { } refused)
@@ -57,9 +82,30 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
 
         var change = new PartitionChange(
             partition.Topic.Id, partition.Index, assignment.LeaderEpoch, assignment.PartitionEpoch, [new InSyncReplica(nodeId, -1)], IsRecovering: true);
+        return await AskControllerAsync(partition, new ClusterCommand.AlterPartitions(nodeId, broker.BrokerEpoch, [change])).ConfigureAwait(false);
+    }
+
+    /// <summary>Raises the leader epoch in the metadata, and waits until the partition has it.</summary>
+    private async Task<AppendOutcome?> RaiseEpochAsync(Partition partition, int atLeast)
+    {
+        if (partition.AssignedEpoch >= atLeast)
+        {
+            return null;
+        }
+
+        var nodeId = partitions.Options.NodeId;
+        var command = new ClusterCommand.RaiseLeaderEpochs(
+            nodeId, metadata.Image.Brokers.GetValueOrDefault(nodeId)?.BrokerEpoch ?? -1, [new(partition.Topic.Id, partition.Index, atLeast)]);
+        return await AskControllerAsync(partition, command).ConfigureAwait(false)
+            ?? (await UntilAsync(() => partition.AssignedEpoch >= atLeast).ConfigureAwait(false)
+                ? null
+                : AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"This broker has not applied leader epoch {atLeast} of {partition.Name} yet."));
+    }
+
+    private async Task<AppendOutcome?> AskControllerAsync(Partition partition, ClusterCommand command)
+    {
         try
         {
-            var command = new ClusterCommand.AlterPartitions(nodeId, broker.BrokerEpoch, [change]);
             var reply = (ClusterReply.Partitions)await metadata.ExecuteAsync(command).ConfigureAwait(false);
             var error = reply.Error == ErrorCode.None ? reply.Results[0].Error : reply.Error;
             return error == ErrorCode.None
@@ -74,20 +120,27 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
 
     private async Task<AppendOutcome?> CutAsync(Partition partition, long fencingEpoch)
     {
+        AppendOutcome? refused = null;
+        return await UntilAsync(() => partition.TryCut(fencingEpoch, out refused)).ConfigureAwait(false)
+            ? refused
+            : AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"A replica of {partition.Name} has not yet removed the records that the home does not have.");
+    }
+
+    /// <summary>Returns false if the condition does not hold within <see cref="Limit"/>.</summary>
+    private async Task<bool> UntilAsync(Func<bool> condition)
+    {
         var clock = partitions.Options.Clock;
         var end = clock.Monotonic + Limit;
-        AppendOutcome? refused;
-        while (!partition.TryCut(fencingEpoch, out refused))
+        while (!condition())
         {
             if (clock.Monotonic > end)
             {
-                return AppendOutcome.Refused(
-                    ErrorCode.RequestTimedOut, $"A replica of {partition.Name} has not yet removed the records that the home does not have.");
+                return false;
             }
 
             await Task.Delay(CheckInterval, clock.Provider).ConfigureAwait(false);
         }
 
-        return refused;
+        return true;
     }
 }

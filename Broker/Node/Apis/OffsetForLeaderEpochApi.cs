@@ -38,6 +38,11 @@ public sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<Off
             return new() { Partition = asked.Partition, ErrorCode = (short)error };
         }
 
+        if (partition.AreConsumersPaused)
+        {
+            return new() { Partition = asked.Partition, ErrorCode = (short)ErrorCode.OffsetNotAvailable };
+        }
+
         if (asked.LeaderEpoch == NoEpoch)
         {
             return new() { Partition = asked.Partition };

@@ -176,6 +176,12 @@ internal static class PartitionFetch
             partition.Records = slice.Records.IsNull ? WireRecords.Empty : slice.Records;
         }
 
+        // The log was truncated after the check above.
+        if (slice.Error == ErrorCode.OffsetOutOfRange && IsWrongEpoch(partition, found))
+        {
+            return ErrorCode.FencedLeaderEpoch;
+        }
+
         // This follower lacks records that its leader has. After OFFSET_OUT_OF_RANGE, some clients would reset the consumer's position.
         return slice.Error == ErrorCode.OffsetOutOfRange && !found.IsLeader && partition.FetchOffset > found.LogEndOffset
             ? ErrorCode.OffsetNotAvailable
@@ -204,9 +210,10 @@ internal static class PartitionFetch
 
     /// <summary>
     /// Whether the client's log may have diverged from this one: its last record has another epoch than the current one, or a follower's log is longer than what it
-    /// may read here.
+    /// may read here. A consumer whose last record is in this log has not diverged, and waits for new records.
     /// </summary>
     private static bool MayDiverge(WatchedPartition partition, Partition found) =>
-        (partition.LastFetchedEpoch >= 0 && partition.LastFetchedEpoch != found.LeaderEpoch) ||
+        (partition.LastFetchedEpoch >= 0 && partition.LastFetchedEpoch != found.LeaderEpoch &&
+            (partition.IsFollower || LeaderEpochs.HasDiverged(found.EndOfEpoch(partition.LastFetchedEpoch), partition.LastFetchedEpoch, partition.FetchOffset))) ||
         (partition.IsFollower && partition.FetchOffset > found.FollowersRange.End);
 }

@@ -14,12 +14,27 @@ public sealed partial class Partition
     /// <summary>Where the log will end; null if no removal is under way. Guarded by the lock.</summary>
     private LogEnd? _cut;
 
+    private int _consumerPauses;
+
+    /// <summary>Whether consumers get a retriable error instead of records, offsets and the ends of leader epochs.</summary>
+    internal bool AreConsumersPaused => Volatile.Read(ref _consumerPauses) > 0;
+
     /// <summary>Where the log begins and ends for followers.</summary>
     internal (long Start, long End) FollowersRange =>
         OpenOrNull() is not null && _replica is { End.Offset: var end } ? (Math.Min(LogStartOffset, end), end) : (0, 0);
 
     /// <summary>The high watermark that followers get. It is lower than this broker's while records are hidden from them.</summary>
     internal long FollowersHighWatermark => Math.Min(HighWatermark, _replica?.End.Offset ?? long.MaxValue);
+
+    /// <summary>Lets consumers wait until <see cref="ResumeConsumers"/> was called as often as this.</summary>
+    internal void PauseConsumers() => Interlocked.Increment(ref _consumerPauses);
+
+    /// <summary>Ends a pause, and has waiting fetches check their positions again.</summary>
+    internal void ResumeConsumers()
+    {
+        Interlocked.Decrement(ref _consumerPauses);
+        _readWaiters.CallAll();
+    }
 
     /// <summary>
     /// Begins to remove the records from an offset on. Next, the controller must make this broker the only member of the ISR, in a new leader epoch. Then

@@ -96,8 +96,14 @@ public sealed partial class Partition
         }
 
         // The epochs in a mirror come from its source, so this broker's epoch only counts if the mirror is empty.
-        var current = Topic.Mirror is null || log.Epochs.Latest < 0 ? LeaderEpoch : -1;
-        return log.Epochs.EndOf(epoch, current, Volatile.Read(ref _logEndOffset));
+        var (latest, end) = (log.Epochs.Latest, Volatile.Read(ref _logEndOffset));
+        if (Topic.Mirror is null || latest < 0)
+        {
+            return log.Epochs.EndOf(epoch, LeaderEpoch, end);
+        }
+
+        // A truncation may have removed all records of the consumer's epoch. Without an answer, it would reset its position and skip records.
+        return log.Epochs.EndOf(epoch > latest && epoch < LeaderEpoch ? latest : epoch, -1, end);
     }
 
     /// <summary>

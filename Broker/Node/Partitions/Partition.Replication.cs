@@ -27,13 +27,13 @@ public sealed partial class Partition
 
     /// <summary>
     /// False for a new leader that has not yet committed every record that the old leader may have committed. If it answered clients now, they would see the
-    /// high watermark fall (KIP-207). Opens the log first: until then, the high watermark is unknown.
+    /// high watermark fall (KIP-207). Opens the log first: until then, the high watermark is unknown. Also false while <see cref="AreConsumersPaused"/>.
     /// <para>
     /// This compares the high watermark that clients get. The one in <see cref="PartitionReplica"/> rises a moment earlier, and it can still rise after the log has
     /// failed, when clients get no higher one.
     /// </para>
     /// </summary>
-    public bool IsCaughtUp => OpenOrNull() is null || _replica is not { } replica || replica.Machine.IsCaughtUpAt(_committed!.Offset);
+    public bool IsCaughtUp => !AreConsumersPaused && (OpenOrNull() is null || _replica is not { } replica || replica.Machine.IsCaughtUpAt(_committed!.Offset));
 
     /// <summary>Whether this broker leads as far as it knows, but there is probably another leader. See <see cref="PartitionReplica.IsIsolated"/>.</summary>
     internal bool IsIsolated => _replica is { Machine.IsIsolated: true };

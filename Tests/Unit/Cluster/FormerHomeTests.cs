@@ -4,7 +4,9 @@ using Federation.Control.Moves;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
+using Protocol.Transport;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 using Tests.Unit.Metadata;
 using Tests.Unit.Partitions;
 
@@ -48,6 +50,47 @@ public class FormerHomeTests
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(2, node.Partitions.Find("t", 0)!.LogEndOffset));
         await Wait.UntilAsync(
             () => cluster.Nodes[1].Metadata.Image.Find("t")!.Partitions[0].InSync.Count == 3, "a replica is not back in the ISR");
+    }
+
+    /// <summary>A consumer that has read the removed records asks where its epoch ends only after an error about its leader epoch (KIP-320).</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Consumers_learn_of_removed_records_through_leader_epochs(int brokers)
+    {
+        const int Kept = 2 << 16, Removed = 3 << 16;
+        await using var cluster = new BrokerCluster(brokers, replicas: brokers);
+        await cluster.StartAsync([.. Enumerable.Range(1, brokers)]);
+        var id = Guid.NewGuid();
+        await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.OpenMirror(id, "m", 1, "us", 3, []));
+        Partition? leader = null;
+        await Wait.UntilAsync(
+            () => (leader = cluster.Nodes.Values.Select(node => node.Partitions.Find("m", 0)).FirstOrDefault(found => found is { IsLeader: true })) is not null,
+            "no broker leads the mirror");
+        Assert.Equal(ErrorCode.None, leader!.AppendMirrored(PartitionWorld.Batch(records: 2, leaderEpoch: Kept), 3, 0).Error);
+        Assert.Equal(ErrorCode.None, leader.AppendMirrored(PartitionWorld.Batch(records: 3, baseOffset: 2, leaderEpoch: Removed), 3, 0).Error);
+        await Wait.UntilAsync(() => leader.HighWatermark == 5, "the records are not committed");
+
+        var cancel = TestContext.Current.CancellationToken;
+        var port = cluster.Controllers[leader.Leader - 1].Port;
+        await using var consumer = await FrameClient.ConnectAsync("127.0.0.1", port, "test", cancel);
+        var fetch = new FetchRequest
+        {
+            MaxWaitMs = 60_000,
+            MinBytes = 1,
+            Topics = [new() { Topic = "m", Partitions = [new() { FetchOffset = 5, CurrentLeaderEpoch = Removed, PartitionMaxBytes = 1000 }] }],
+        };
+        var home = new KafkaHomeCluster([new("127.0.0.1", port)], Clock.System);
+        await Wait.UntilAsync(
+            async () => (await home.AlterHomeAsync(id, new(new RegionId("ap"), 4, HomeStep.None, []), [new(0, 2, 5)], cancel)).Error == ErrorCode.None,
+            "the cluster has not removed the records");
+
+        using var fetched = await consumer.CallAsync<FetchRequest, FetchResponse>(fetch, 12, cancel);
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, (ErrorCode)fetched.Message.Responses[0].Partitions[0].ErrorCode);
+        using var answer = await consumer.CallAsync<OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse>(
+            new() { Topics = [new() { Topic = "m", Partitions = [new() { CurrentLeaderEpoch = leader.LeaderEpoch, LeaderEpoch = Removed }] }] }, 4, cancel);
+        var end = answer.Message.Topics[0].Partitions[0];
+        Assert.Equal((ErrorCode.None, Kept, 2L), ((ErrorCode)end.ErrorCode, end.LeaderEpoch, end.EndOffset));
     }
 
     [Fact]

@@ -13,6 +13,9 @@ public readonly record struct WriteHome(bool IsHere, Uri? Registry)
     /// <summary>Why the region that writes refuses the tenant, and what to do. Clients get this text in place of a 401 from there. Null if no reason is known.</summary>
     public string? WhyRefused { get; init; }
 
+    /// <summary>If this region writes: the fencing epoch of the log's last failover, which may have lost schemas; 0 if there was none.</summary>
+    public long LastFailover { get; init; }
+
     public static WriteHome Here => new(IsHere: true, null);
 
     public static WriteHome Unknown => default;

@@ -38,16 +38,22 @@ internal sealed class FirstUseLog(ISchemaLog log, SchemaLogs logs, string tenant
     }
 
     /// <inheritdoc />
-    public async Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel)
+    public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) => ContinueAsync(new(offset, -1), cancel);
+
+    /// <inheritdoc />
+    public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
     {
         if (_opened.Task.IsCompleted)
         {
-            return await log.ReadAsync(offset, cancel).ConfigureAwait(false);
+            return await log.ContinueAsync(position, cancel).ConfigureAwait(false);
         }
 
         await logs.UntilCreatedAsync(tenant, cancel).ConfigureAwait(false);
-        return new([], offset, offset);
+        return new([], position.Next, position.Next);
     }
+
+    /// <inheritdoc />
+    public Task VerifyAsync(SchemaLogPosition position, CancellationToken cancel) => log.VerifyAsync(position, cancel);
 
     public ValueTask DisposeAsync() => log.DisposeAsync();
 

@@ -220,7 +220,7 @@ internal sealed class RegistryPart : IRegionPart
     internal WriteHome HomeOf(string tenant) =>
         !_context.Ledger.Image.Topics.TryGetValue(SchemaLogs.ClusterTopicOf(tenant), out var log)
             ? _context.Federation.Tenants.Names.Contains(tenant) ? WriteHome.Unknown : WriteHome.Here
-        : log.Home == _context.Region ? WriteHome.Here
+        : log.Home == _context.Region ? WriteHome.Here with { LastFailover = log.LastFailover }
         : _context.AddressesOf(log.Home) is { Http: { } http } home ? WriteHome.At(home.Schemas ?? new Uri(http, "/registry")) with { WhyRefused = WhyRefused(tenant, log.Home) }
         : WriteHome.Unknown;
 

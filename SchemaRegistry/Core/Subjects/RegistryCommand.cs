@@ -1,7 +1,11 @@
 namespace SchemaRegistry.Core.Subjects;
 
 /// <summary>What may be asked of the ledger. Subjects are as the client wrote them, with their context.</summary>
-public abstract record RegistryCommand;
+public abstract record RegistryCommand
+{
+    /// <summary>The fencing epoch of the last failover of the log's home, which may have lost the last records; 0 if there was none.</summary>
+    public long LastFailover { get; init; }
+}
 
 /// <param name="Force">Nothing is compared.</param>
 public sealed record RegisterSchema(string Subject, SchemaRequest Schema, bool Normalize, bool Force) : RegistryCommand;

@@ -21,6 +21,7 @@ public sealed partial record RegistryImage
         ClearSubjectRecord clear => WithCleared(SubjectName.Parse(clear.Subject)),
         ContextRecord context => WithContext(Context(context.Context) with { IsDeclared = context.Exists }),
         HighestIdRecord highest => WithContext(Context(highest.Context) with { HighestId = Math.Max(highest.Id, Context(highest.Context).HighestId) }),
+        FailoverRecord failover => WithContext(Context(failover.Context) with { LastFailover = failover.FencingEpoch }),
         ExporterRecord { Exporter: { } exporter } => this with { Exporters = Exporters.SetItem(exporter.Name, exporter) },
         ExporterRecord gone => this with { Exporters = Exporters.Remove(gone.Name) },
         ExporterProgressRecord { Progress: { } progress } => this with { ExporterProgresses = ExporterProgresses.SetItem(progress.Name, progress) },
@@ -41,6 +42,11 @@ public sealed partial record RegistryImage
             if (context.HighestId > 0)
             {
                 yield return new HighestIdRecord(name, context.HighestId);
+            }
+
+            if (context.LastFailover > 0)
+            {
+                yield return new FailoverRecord(name, context.LastFailover);
             }
         }
 
@@ -88,6 +94,7 @@ public sealed partial record RegistryImage
         ModeRecord mode => new ModeRecord(mode.Subject, Modes.TryGetValue(Named(mode.Subject), out var present) ? present : null),
         ContextRecord context => new ContextRecord(context.Context, Context(context.Context).IsDeclared),
         HighestIdRecord highest => new HighestIdRecord(highest.Context, Context(highest.Context).HighestId),
+        FailoverRecord failover => new FailoverRecord(failover.Context, Context(failover.Context).LastFailover),
         ExporterRecord exporter => new ExporterRecord(exporter.Name, Exporters.GetValueOrDefault(exporter.Name)),
         ExporterProgressRecord progress => new ExporterProgressRecord(progress.Name, ExporterProgresses.GetValueOrDefault(progress.Name)),
 

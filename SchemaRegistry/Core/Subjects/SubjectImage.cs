@@ -68,6 +68,9 @@ public sealed record ContextImage(
     ImmutableDictionary<(Guid Guid, Languages.SchemaType Type), int> Guids,
     ImmutableDictionary<(Guid Guid, Languages.SchemaType Type), ImmutableSortedSet<int>> OtherIds)
 {
+    /// <summary>The fencing epoch of the last failover after which ids were left out (<see cref="SchemaIds"/>); 0 if there was none.</summary>
+    public long LastFailover { get; init; }
+
     public static ContextImage Empty(string name) => new(name, false, 0,
         ImmutableDictionary<int, ImmutableArray<StoredSchema>>.Empty, ImmutableDictionary<(Guid, Languages.SchemaType), int>.Empty,
         ImmutableDictionary<(Guid, Languages.SchemaType), ImmutableSortedSet<int>>.Empty);

@@ -22,7 +22,21 @@ public interface ISchemaLog : IAsyncDisposable
     /// the log's start, and <see cref="SchemaLogLostException"/> if the offset is beyond the log's end.
     /// </summary>
     Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel);
+
+    /// <summary>
+    /// Reads as <see cref="ReadAsync"/> does, but also throws <see cref="SchemaLogLostException"/> if the log no longer has the record before the position. After a
+    /// truncation, the log may have grown to the same length again. Only a log with leader epochs can tell.
+    /// </summary>
+    Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel) => ReadAsync(position.Next, cancel);
+
+    /// <summary>Throws what <see cref="ContinueAsync"/> would, without waiting for new records.</summary>
+    Task VerifyAsync(SchemaLogPosition position, CancellationToken cancel) => Task.CompletedTask;
 }
+
+/// <summary>How far a reader has come.</summary>
+/// <param name="Next">The next offset to read.</param>
+/// <param name="LastEpoch">The leader epoch of the record before it; -1 if it is unknown.</param>
+public readonly record struct SchemaLogPosition(long Next, int LastEpoch);
 
 /// <summary>What a log is.</summary>
 /// <param name="Identity">Another one after the log was deleted and made again.</param>
@@ -55,7 +69,11 @@ public readonly record struct SchemaLogRecord(long Offset, byte[] Key, byte[]? V
 /// <summary>A part of the log.</summary>
 /// <param name="Next">Where to read on. Offsets have gaps after compaction.</param>
 /// <param name="End">Offset of the next record to be written, as far as known.</param>
-public readonly record struct SchemaLogPage(IReadOnlyList<SchemaLogRecord> Records, long Next, long End);
+public readonly record struct SchemaLogPage(IReadOnlyList<SchemaLogRecord> Records, long Next, long End)
+{
+    /// <summary>The leader epoch of the record before <see cref="Next"/>; -1 if this page does not show it.</summary>
+    public int LastEpoch { get; init; } = -1;
+}
 
 /// <summary>The records do not fit the log's largest batch.</summary>
 public sealed class SchemaTooLargeException(string message) : Exception(message);

@@ -26,6 +26,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     private const short ListOffsetsVersion = 7;
     private const int MeantForBytes = 24;
     private const int FetchBytes = 4 * 1024 * 1024;
+    private const int MinPollMs = 50;
     private const sbyte ReadCommitted = 1;
     private const long LatestTimestamp = -1;
     private const long EarliestTimestamp = -2;
@@ -88,8 +89,27 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     }
 
     /// <inheritdoc />
-    public async Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel)
+    public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) => ContinueAsync(new(offset, -1), cancel);
+
+    /// <inheritdoc />
+    public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
     {
+        // Brokers of earlier releases do not let a fetch wait if its last record is from an earlier leader epoch.
+        var soonest = Task.Delay(Math.Min(_pollMs, MinPollMs), cancel);
+        var page = await FetchAsync(position, _pollMs, cancel);
+        _pollMs = page.Next > position.Next ? options.PollMs : Math.Min(2 * _pollMs, options.MaxPollMs);
+        await (page.Next > position.Next ? Task.CompletedTask : soonest);
+        return page;
+    }
+
+    /// <inheritdoc />
+    public Task VerifyAsync(SchemaLogPosition position, CancellationToken cancel) => position.LastEpoch < 0 ? Task.CompletedTask : FetchAsync(position, waitMs: 0, cancel);
+
+    public async ValueTask DisposeAsync() => await CloseAsync();
+
+    private async Task<SchemaLogPage> FetchAsync(SchemaLogPosition position, int waitMs, CancellationToken cancel)
+    {
+        var (offset, lastEpoch) = position;
         var session = _session ?? throw new IOException("the log is not open now");
         if (session.Reading.HasEnded)
         {
@@ -99,17 +119,19 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
 
         var request = new FetchRequest
         {
-            MaxWaitMs = _pollMs,
+            MaxWaitMs = waitMs,
             MinBytes = 1,
             MaxBytes = FetchBytes,
             IsolationLevel = ReadCommitted,
-            Topics = [new() { Topic = options.Topic, Partitions = [new() { Partition = 0, FetchOffset = offset, PartitionMaxBytes = FetchBytes }] }],
+            Topics = [new() { Topic = options.Topic, Partitions = [new() { Partition = 0, FetchOffset = offset, LastFetchedEpoch = lastEpoch, PartitionMaxBytes = FetchBytes }] }],
         };
         using var reply = await session.Reading.CallAsync<FetchRequest, FetchResponse>(
-            request, maxVersion: FetchVersion, within: TimeSpan.FromMilliseconds(options.TimeoutMs + _pollMs), cancel: cancel);
+            request, maxVersion: FetchVersion, within: TimeSpan.FromMilliseconds(options.TimeoutMs + waitMs), cancel: cancel);
         var partition = reply.Message.Responses.FirstOrDefault()?.Partitions.FirstOrDefault();
         switch ((ErrorCode)(partition?.ErrorCode ?? reply.Message.ErrorCode))
         {
+            case ErrorCode.None when partition?.DivergingEpoch is { EndOffset: >= 0 and var common }:
+                throw new SchemaLogLostException($"{options.Topic} was truncated: it has other records from offset {common} on, or earlier");
             case ErrorCode.None when partition is not null:
                 break;
             case ErrorCode.None:
@@ -125,15 +147,12 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         }
 
         var records = new List<SchemaLogRecord>();
-        var next = Read(session, partition.Records.Memory.Span, new AbortedRecords(partition.AbortedTransactions), offset, records);
-        _pollMs = next > offset ? options.PollMs : Math.Min(2 * _pollMs, options.MaxPollMs);
+        var (next, epoch) = Read(session, partition.Records.Memory.Span, new AbortedRecords(partition.AbortedTransactions), offset, records);
         var end = Math.Max(partition.LastStableOffset, 0);
 
         // Nothing is left between here and the end: what was there is compacted away.
-        return new SchemaLogPage(records, partition.Records.LengthBytes == 0 ? Math.Max(next, end) : next, end);
+        return new SchemaLogPage(records, partition.Records.LengthBytes == 0 ? Math.Max(next, end) : next, end) { LastEpoch = epoch };
     }
-
-    public async ValueTask DisposeAsync() => await CloseAsync();
 
     private static byte[] BigEndian(long number)
     {
@@ -150,9 +169,9 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         return value;
     }
 
-    private static long Read(Session session, ReadOnlySpan<byte> bytes, AbortedRecords aborted, long offset, List<SchemaLogRecord> records)
+    private static (long Next, int LastEpoch) Read(Session session, ReadOnlySpan<byte> bytes, AbortedRecords aborted, long offset, List<SchemaLogRecord> records)
     {
-        var next = offset;
+        var (next, epoch) = (offset, -1);
         var batches = new RecordBatchReader(bytes);
         while (batches.MoveNext())
         {
@@ -162,7 +181,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
                 throw new IOException($"the batch at offset {header.BaseOffset} is damaged or of an old format");
             }
 
-            next = Math.Max(next, header.NextOffset);
+            (next, epoch) = (Math.Max(next, header.NextOffset), header.PartitionLeaderEpoch);
             if (aborted.Contains(batches.Current) || header.IsControl)
             {
                 continue;
@@ -185,7 +204,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
             }
         }
 
-        return next;
+        return (next, epoch);
     }
 
     /// <summary>

@@ -8,6 +8,10 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
     {
         private readonly Lock _lock = new();
         private readonly List<SchemaLogRecord> _records = [];
+
+        // The leader epoch of each record. It rises with each truncation.
+        private readonly List<int> _epochs = [];
+        private int _epoch;
         private long _start;
         private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -34,6 +38,7 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
                 for (var i = 0; i < entries.Count; i++)
                 {
                     _records.Add(new SchemaLogRecord(first + i, entries[i].Key, entries[i].Value, entries[i].OriginalMs ?? entries[i].TimestampMs, expectedOffset + i));
+                    _epochs.Add(_epoch);
                 }
 
                 var changed = _changed;
@@ -49,6 +54,7 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
             lock (_lock)
             {
                 _records.RemoveRange(0, (int)(offset - _start));
+                _epochs.RemoveRange(0, (int)(offset - _start));
                 _start = offset;
             }
         }
@@ -60,6 +66,8 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
             lock (_lock)
             {
                 _records.RemoveRange(count, _records.Count - count);
+                _epochs.RemoveRange(count, _epochs.Count - count);
+                _epoch++;
                 changed = _changed;
                 _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
             }
@@ -78,8 +86,9 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
             }
         }
 
-        internal (List<SchemaLogRecord> Records, Task Changed) From(long offset)
+        internal (SchemaLogPage Page, Task Changed) From(SchemaLogPosition position)
         {
+            var (offset, lastEpoch) = position;
             lock (_lock)
             {
                 if (offset < _start)
@@ -92,7 +101,13 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
                     throw new SchemaLogLostException($"the log ends at {_start + _records.Count}, before {offset}");
                 }
 
-                return (_records[(int)(offset - _start)..], _changed.Task);
+                if (lastEpoch >= 0 && offset > _start && _epochs[(int)(offset - _start) - 1] != lastEpoch)
+                {
+                    throw new SchemaLogLostException($"the log has another record before {offset}");
+                }
+
+                var end = _start + _records.Count;
+                return (new(_records[(int)(offset - _start)..], end, end) { LastEpoch = _epochs is [.., var last] ? last : -1 }, _changed.Task);
             }
         }
     }
@@ -102,17 +117,21 @@ public sealed class MemorySchemaLog(MemorySchemaLog.Storage storage) : ISchemaLo
     public Task<long> AppendAsync(IReadOnlyList<SchemaLogEntry> entries, long expectedOffset, CancellationToken cancel) =>
         Task.FromResult(storage.Append(entries, expectedOffset));
 
-    public async Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel)
+    public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) => ContinueAsync(new(offset, -1), cancel);
+
+    public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
     {
-        var (records, changed) = storage.From(offset);
-        if (records.Count == 0)
+        var (page, changed) = storage.From(position);
+        if (page.Records.Count == 0)
         {
             await changed.WaitAsync(cancel);
-            (records, _) = storage.From(offset);
+            (page, _) = storage.From(position);
         }
 
-        return new SchemaLogPage(records, offset + records.Count, offset + records.Count);
+        return page;
     }
+
+    public Task VerifyAsync(SchemaLogPosition position, CancellationToken cancel) => Task.FromResult(storage.From(position));
 
     public ValueTask DisposeAsync() => default;
 }

@@ -17,9 +17,22 @@ internal sealed class AppliedLog(RegistryLedger ledger)
     private readonly KeyLayouts _layouts = new();
     private readonly OffsetWaiters _waiters = new();
     private long _next;
+    private int _lastEpoch = -1;
 
     /// <summary>Offset after the last record that is applied.</summary>
     public long Next => Volatile.Read(ref _next);
+
+    /// <summary>Where the reader continues.</summary>
+    public SchemaLogPosition Position
+    {
+        get
+        {
+            lock (_applying)
+            {
+                return new(_next, _lastEpoch);
+            }
+        }
+    }
 
     /// <summary>Keys that still have to be written again.</summary>
     public int OverwrittenKeys
@@ -39,25 +52,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
     /// <summary>Completed when <see cref="Next"/> has come so far. Throws <see cref="OperationCanceledException"/>.</summary>
     public Task WaitAsync(long next, CancellationToken cancel) => _waiters.WaitAsync(next, () => Next, cancel);
 
-    /// <summary>Applies what this instance wrote, unless its reader was faster.</summary>
-    public void ApplyWritten(List<LogWrite> writes, long at)
-    {
-        lock (_applying)
-        {
-            for (var i = 0; i < writes.Count; i++)
-            {
-                if (at + i >= _next)
-                {
-                    Apply(writes[i].Record, isValid: true, writes[i].OtherKey);
-                    Volatile.Write(ref _next, at + i + 1);
-                }
-            }
-        }
-
-        _waiters.Release();
-    }
-
-    /// <summary>Applies what was read, unless this instance wrote it and knows it already.</summary>
+    /// <summary>Applies what was read. This instance's own writes arrive here too: only the reader notices if the log is truncated.</summary>
     public void ApplyRead(SchemaLogPage page)
     {
         if (page.Next <= Next)
@@ -82,6 +77,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
                 Volatile.Write(ref _next, read.Offset + 1);
             }
 
+            _lastEpoch = page.LastEpoch;
             Volatile.Write(ref _next, Math.Max(_next, page.Next));
         }
 
@@ -117,6 +113,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
     {
         lock (_applying)
         {
+            _lastEpoch = -1;
             Volatile.Write(ref _next, Math.Max(_next, next));
         }
 
@@ -131,6 +128,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
             ledger.Reset();
             _overwritten.Clear();
             _layouts.Clear();
+            _lastEpoch = -1;
             Volatile.Write(ref _next, 0);
         }
 
@@ -157,6 +155,7 @@ internal sealed class AppliedLog(RegistryLedger ledger)
                 _layouts.Restore(key, ledger.Image);
             }
 
+            _lastEpoch = saved.LastEpoch;
             Volatile.Write(ref _next, saved.Next);
         }
     }
@@ -165,18 +164,18 @@ internal sealed class AppliedLog(RegistryLedger ledger)
     public Snapshot Capture(Guid identity)
     {
         RegistryImage image;
-        long next;
+        SchemaLogPosition position;
         RegistryRecord[] overwritten;
         byte[][] otherKeys;
         lock (_applying)
         {
             image = ledger.Image;
-            next = _next;
+            position = new(_next, _lastEpoch);
             overwritten = [.. _overwritten.Values];
             otherKeys = [.. _layouts.Keys];
         }
 
-        return new Snapshot(identity, next, [.. image.ToRecords()], overwritten, otherKeys);
+        return new Snapshot(identity, position.Next, [.. image.ToRecords()], overwritten, otherKeys) { LastEpoch = position.LastEpoch };
     }
 
     private void Add(List<LogWrite> writes, RegistryRecord record)

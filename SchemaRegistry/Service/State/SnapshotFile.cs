@@ -11,12 +11,16 @@ namespace SchemaRegistry.Service.State;
 /// <param name="Overwritten">Records whose keys still have to be written again.</param>
 /// <param name="OtherKeys">Keys in other layouts than the registry's own, whose records the log holds.</param>
 public sealed record Snapshot(
-    Guid Identity, long Next, IReadOnlyList<RegistryRecord> Records, IReadOnlyList<RegistryRecord> Overwritten, IReadOnlyList<byte[]> OtherKeys);
+    Guid Identity, long Next, IReadOnlyList<RegistryRecord> Records, IReadOnlyList<RegistryRecord> Overwritten, IReadOnlyList<byte[]> OtherKeys)
+{
+    /// <summary>The leader epoch of the last record in it, which shows whether the log still has that record; -1 if it is unknown.</summary>
+    public int LastEpoch { get; init; } = -1;
+}
 
 /// <summary>
 /// Keeps one snapshot in a file, so that starting does not replay the log. A file that cannot be read is as good as none: the log has it all.
 /// Layout, big-endian: magic, log identity, next offset, three counts, then records (timestamp, key and value with their lengths, -1 for
-/// null), keys in other layouts (with their lengths), CRC-32C.
+/// null), keys in other layouts (with their lengths), the last leader epoch (not in files of earlier releases), CRC-32C.
 /// </summary>
 public sealed class SnapshotFile(string path)
 {
@@ -46,6 +50,9 @@ public sealed class SnapshotFile(string path)
             WriteBytes(content, key);
         }
 
+        Span<byte> epoch = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32BigEndian(epoch, snapshot.LastEpoch);
+        content.Write(epoch);
         Span<byte> crc = stackalloc byte[sizeof(uint)];
         BinaryPrimitives.WriteUInt32BigEndian(crc, Crc32C.Compute(content.GetBuffer().AsSpan(0, (int)content.Length)));
         content.Write(crc);
@@ -96,7 +103,10 @@ public sealed class SnapshotFile(string path)
             otherKeys[i] = ReadBytes(content, ref position) ?? [];
         }
 
-        return new Snapshot(identity, BinaryPrimitives.ReadInt64BigEndian(content.AsSpan(20)), records, overwritten, otherKeys);
+        return new Snapshot(identity, BinaryPrimitives.ReadInt64BigEndian(content.AsSpan(20)), records, overwritten, otherKeys)
+        {
+            LastEpoch = content.Length - position > sizeof(uint) ? BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(position)) : -1,
+        };
     }
 
     private static void WriteRecord(MemoryStream content, RegistryRecord record)

@@ -93,7 +93,6 @@ public sealed class TenantRegistry : IAsyncDisposable
         using var bounded = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel, _stopping.Token);
         try
         {
-            await CaughtUp.WaitAsync(bounded.Token);
             await _writer.WaitAsync(bounded.Token);
             try
             {
@@ -158,9 +157,11 @@ public sealed class TenantRegistry : IAsyncDisposable
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
+            var caughtUp = _caughtUp;
+            await caughtUp.Task.WaitAsync(cancel);
             var expected = Applied;
             var now = _clock.Now;
-            var decision = Ledger.Decide(command, now);
+            var decision = Ledger.Decide(command with { LastFailover = _home().LastFailover }, now);
             var writes = _state.WithRepairs(decision.Records);
             if (writes.Count == 0)
             {
@@ -169,14 +170,13 @@ public sealed class TenantRegistry : IAsyncDisposable
 
             var at = await AppendAsync(writes, expected, now.WallMs, cancel);
             _writeTrouble = null;
-            if (at == expected)
+            await _state.WaitAsync(at + writes.Count, cancel);
+
+            // Otherwise others wrote in between, or the log was truncated and may lack these records: the command is decided again.
+            if (at == expected && caughtUp == _caughtUp)
             {
-                _state.ApplyWritten(writes, at);
                 return new WriteResult(decision.Reply, at + writes.Count - 1);
             }
-
-            // Others wrote in between. What they wrote has to be known before anything is decided again.
-            await _state.WaitAsync(at + writes.Count, cancel);
         }
 
         return Refused(RegistryError.StoreFailed("Register schema operation failed while writing to the Kafka store"));
@@ -219,7 +219,7 @@ public sealed class TenantRegistry : IAsyncDisposable
                 _readTrouble = $"it was lost: {lost.Message}";
 
                 // Better no answer than that nothing is there.
-                _caughtUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _caughtUp = CaughtUp.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _caughtUp;
                 _identity = default;
                 _state.Reset();
                 DropSnapshot();
@@ -255,6 +255,7 @@ public sealed class TenantRegistry : IAsyncDisposable
             _state.SkipTo(bounds.Start);
         }
 
+        await _log.VerifyAsync(_state.Position, _stopping.Token);
         while (Applied < bounds.End)
         {
             await ReadOneAsync();
@@ -285,7 +286,9 @@ public sealed class TenantRegistry : IAsyncDisposable
     private void Restore(SchemaLogBounds bounds)
     {
         var saved = _isSnapshotWrong ? null : _snapshot?.Read(bounds.Identity);
-        if (_isSnapshotWrong || saved?.Next > bounds.End)
+
+        // A snapshot without a leader epoch may have records that were truncated. It is only used if the log has lost its first records.
+        if (_isSnapshotWrong || saved?.Next > bounds.End || (saved is { LastEpoch: < 0 } && bounds.Start == 0))
         {
             _snapshot?.Delete();
             (_isSnapshotWrong, saved) = (false, null);
@@ -336,7 +339,7 @@ public sealed class TenantRegistry : IAsyncDisposable
         }
     }
 
-    private async Task ReadOneAsync() => _state.ApplyRead(await _log.ReadAsync(Applied, _stopping.Token));
+    private async Task ReadOneAsync() => _state.ApplyRead(await _log.ContinueAsync(_state.Position, _stopping.Token));
 
     private void SaveSnapshot()
     {

@@ -78,4 +78,42 @@ public class CutLogTests
             folder.Delete(recursive: true);
         }
     }
+
+    /// <summary>A region returns after a failover: its log is truncated, and gets as many records of the new home.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_snapshot_is_not_used_if_the_log_has_other_records_now(bool hasEpoch)
+    {
+        var folder = Directory.CreateTempSubdirectory("registry-snapshot");
+        try
+        {
+            var file = new SnapshotFile(Path.Combine(folder.FullName, "demo.schemas"));
+            var storage = new MemorySchemaLog.Storage();
+            await using (var registry = TenantRegistryTests.Open(storage, file))
+            {
+                await registry.ExecuteAsync(TenantRegistryTests.Register("kept", "a"), default);
+                await registry.ExecuteAsync(TenantRegistryTests.Register("lost", "b"), default);
+            }
+
+            if (!hasEpoch)
+            {
+                file.Write(file.Read(storage.Identity)! with { LastEpoch = -1 });
+            }
+
+            storage.CutTo(1);
+            await using (var other = TenantRegistryTests.Open(storage))
+            {
+                await other.ExecuteAsync(TenantRegistryTests.Register("new", "c"), default);
+            }
+
+            await using var returned = TenantRegistryTests.Open(storage, file);
+            await returned.CaughtUp;
+            Assert.Equal(["kept", "new"], returned.Image.Subjects.Keys);
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+    }
 }

@@ -74,6 +74,12 @@ public sealed class KafkaSchemaLogTests : IAsyncLifetime
         var again = await OpenAsync(log);
         Assert.Equal((bounds.Identity, 3L), (again.Identity, again.End));
         await Assert.ThrowsAsync<SchemaLogLostException>(() => log.ReadAsync(100, default));
+
+        // A reader whose last record has another leader epoch has read records that the log no longer has.
+        var epoch = (await log.ReadAsync(2, default)).LastEpoch;
+        Assert.InRange(epoch, 0, int.MaxValue);
+        await log.VerifyAsync(new(3, epoch), default);
+        await Assert.ThrowsAsync<SchemaLogLostException>(() => log.VerifyAsync(new(3, epoch + 1), default));
     }
 
     [Theory]

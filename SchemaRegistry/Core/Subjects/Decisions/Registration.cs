@@ -8,7 +8,7 @@ using SchemaRegistry.Core.Subjects.Records;
 namespace SchemaRegistry.Core.Subjects.Decisions;
 
 /// <summary>Registers a schema, in the order of Confluent's steps: each of them can be what a client sees first.</summary>
-internal sealed class Registration(RegistryImage image, SchemaParser parser, RegistrySettings settings, Now now)
+internal sealed class Registration(RegistryImage image, SchemaParser parser, RegistrySettings settings, Now now, long lastFailover)
 {
     public Decision<RegistryRecord, RegistryReply> Decide(RegisterSchema command)
     {
@@ -88,14 +88,14 @@ internal sealed class Registration(RegistryImage image, SchemaParser parser, Reg
         }
 
         var context = image.Context(name.Context);
-        if (!context.Guids.TryGetValue((candidate.Guid, candidate.Type), out var id))
+        if (context.Guids.TryGetValue((candidate.Guid, candidate.Type), out var id))
         {
-            id = context.HighestId < int.MaxValue
-                ? context.HighestId + 1
-                : throw new RegistryException(RegistryError.StoreFailed($"Context {name.Context} has no ids left"));
+            return Write(name, candidate, id, next);
         }
 
-        return Write(name, candidate, id, next);
+        id = SchemaIds.Next(context, lastFailover) ?? throw new RegistryException(RegistryError.StoreFailed($"Context {name.Context} has no ids left"));
+        var decision = Write(name, candidate, id, next);
+        return SchemaIds.MayLackIds(context, lastFailover) ? decision with { Records = [.. decision.Records, new FailoverRecord(name.Context, lastFailover)] } : decision;
     }
 
     private Decision<RegistryRecord, RegistryReply> Import(SubjectName name, SchemaRequest request, bool normalize)

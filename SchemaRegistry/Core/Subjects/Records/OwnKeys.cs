@@ -14,6 +14,7 @@ internal static class OwnKeys
     private const string Kind = "federation";
 
     private const string HighestId = "HIGHEST_ID";
+    private const string Failover = "FAILOVER";
     private const string Exporter = "EXPORTER";
     private const string Progress = "EXPORTER_STATUS";
 
@@ -23,6 +24,7 @@ internal static class OwnKeys
         var (kind, member, name) = record switch
         {
             HighestIdRecord highest => (HighestId, "context", highest.Context),
+            FailoverRecord failover => (Failover, "context", failover.Context),
             ExporterRecord exporter => (Exporter, "name", exporter.Name),
             ExporterProgressRecord progress => (Progress, "name", progress.Name),
             _ => default,
@@ -48,6 +50,13 @@ internal static class OwnKeys
         {
             return ContractsJson.Text(key, "context") is { } context
                 ? new HighestIdRecord(context, value is { } highest ? ContractsJson.Number(highest, "id") ?? 0 : 0)
+                : null;
+        }
+
+        if (kind == Failover)
+        {
+            return ContractsJson.Text(key, "context") is { } context
+                ? new FailoverRecord(context, value is { } failover ? Math.Max(0, ContractsJson.LongNumber(failover, "fencingEpoch") ?? 0) : 0)
                 : null;
         }
 

@@ -49,6 +49,11 @@ public static class RecordCodec
             writer.WriteString("context"u8, highest.Context);
             writer.WriteNumber("id"u8, highest.Id);
         }),
+        FailoverRecord { FencingEpoch: > 0 } failover => Encode(writer =>
+        {
+            writer.WriteString("context"u8, failover.Context);
+            writer.WriteNumber("fencingEpoch"u8, failover.FencingEpoch);
+        }),
         ExporterProgressRecord { Progress: { } progress } => Encode(writer =>
         {
             writer.WriteString("name"u8, progress.Name);
@@ -63,10 +68,10 @@ public static class RecordCodec
     /// <summary>Whether a record ends its key: after it there is nothing under the key, and compaction takes both away in time.</summary>
     public static bool IsEnd(RegistryRecord record) => record is
         SchemaRecord { Schema: null } or ConfigRecord { Config: null } or ModeRecord { Mode: null } or ContextRecord { Exists: false }
-        or ExporterRecord { Exporter: null } or ExporterProgressRecord { Progress: null } or HighestIdRecord { Id: 0 };
+        or ExporterRecord { Exporter: null } or ExporterProgressRecord { Progress: null } or HighestIdRecord { Id: 0 } or FailoverRecord { FencingEpoch: 0 };
 
     /// <summary>Whether only this registry has records of this kind.</summary>
-    public static bool IsOwn(RegistryRecord record) => record is HighestIdRecord or ExporterRecord or ExporterProgressRecord;
+    public static bool IsOwn(RegistryRecord record) => record is HighestIdRecord or FailoverRecord or ExporterRecord or ExporterProgressRecord;
 
     /// <summary>Reads a record; null for one that changes nothing here (NOOP, associations, what later releases add, what cannot be read).</summary>
     /// <param name="timestampMs">The record's own time.</param>

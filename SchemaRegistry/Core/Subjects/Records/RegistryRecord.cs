@@ -27,6 +27,9 @@ public sealed record ContextRecord(string Context, bool Exists) : RegistryRecord
 /// </summary>
 public sealed record HighestIdRecord(string Context, int Id) : RegistryRecord;
 
+/// <summary>A context has left out the ids that a failover may have lost; fencing epoch 0 if it never has. Only this registry has this kind.</summary>
+public sealed record FailoverRecord(string Context, long FencingEpoch) : RegistryRecord;
+
 /// <summary>How far an exporter has come; null when it is gone. Ours.</summary>
 public sealed record ExporterProgressRecord(string Name, ExporterProgress? Progress) : RegistryRecord;
 

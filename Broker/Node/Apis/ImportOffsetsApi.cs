@@ -36,7 +36,7 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         var image = coordinator.Metadata;
         foreach (var asked in group.Offsets)
         {
-            var topic = image.Find(asked.Topic);
+            var topic = image.Find(asked.Topic) is { } named && (asked.TopicId == Guid.Empty || asked.TopicId == named.Id) ? named : null;
             var reached = topic is not null && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
             result.Reached.Add(reached);
             if (reached >= 0)

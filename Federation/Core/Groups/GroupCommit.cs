@@ -12,6 +12,9 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
     private const int VersionBytes = 2;
     private const short LastOffsetKey = 1;
 
+    /// <summary>The id of the topic when the group committed; zero if the record has none, as those of Apache Kafka before 4.1.</summary>
+    public Guid TopicId { get; init; }
+
     /// <summary>The record is a tombstone: the offset expired, or it or its group was deleted. Only the group, topic and partition are set.</summary>
     public bool IsRemoval { get; init; }
 
@@ -41,7 +44,7 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
         var (stored, at) = (ReadKey(key), new OffsetCommitValue());
         var values = new WireReader(bytes[VersionBytes..]);
         at.Read(ref values, version);
-        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, at.Metadata, at.CommitTimestamp);
+        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, at.Metadata, at.CommitTimestamp) { TopicId = at.TopicId };
     }
 
     /// <summary>
@@ -57,6 +60,14 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
         var stored = ReadKey(key);
         return new(stored.Group, stored.Topic, stored.Partition, -1, -1, "", 0) { IsRemoval = true };
     }
+
+    /// <summary>The last commit of each group and partition in a part of the log, unless a tombstone follows it. Clusters write tombstones when they delete a topic.</summary>
+    public static IEnumerable<GroupCommit> Remaining(IEnumerable<GroupCommit> records) =>
+        records.GroupBy(static record => (record.Group, record.Topic, record.Partition)).Select(static same => same.Last()).Where(static last => !last.IsRemoval);
+
+    /// <summary>False if the commit belongs to an earlier or later topic with the same name.</summary>
+    /// <param name="topicId">The topic's id; null or zero if it is not known yet.</param>
+    public bool MayBeFor(Guid? topicId) => TopicId == Guid.Empty || (topicId ?? Guid.Empty) == Guid.Empty || TopicId == topicId;
 
     private static bool IsOffsetKey(ReadOnlyMemory<byte> key) => key.Length >= VersionBytes && BinaryPrimitives.ReadInt16BigEndian(key.Span) is >= 0 and <= LastOffsetKey;
 

@@ -27,6 +27,19 @@ public sealed class PendingCommits
     public bool IsAwaiting(Instant receivedUntil, TimeSpan patience, Instant now) =>
         _commits.Values.Any(commit => commit.ReceivedAt <= receivedUntil && now - commit.ReceivedAt < patience);
 
+    /// <summary>
+    /// Removes the commits for other topics with the same name, once they were received <paramref name="after"/> ago. Until then, this region may learn that theirs is the
+    /// newer topic.
+    /// </summary>
+    /// <param name="idOf">The id of the topic with a name; null if it is unknown.</param>
+    public void RemoveForOtherTopics(Func<string, Guid?> idOf, TimeSpan after, Instant now)
+    {
+        foreach (var (key, _) in _commits.Where(pending => now - pending.Value.ReceivedAt >= after && !pending.Value.MayBeFor(idOf(pending.Key.Topic))).ToList())
+        {
+            _commits.Remove(key);
+        }
+    }
+
     /// <summary>Lowers the offsets of commits that are too high.</summary>
     /// <param name="highestOf">The highest offset that a commit may have.</param>
     public void Limit(Func<GroupCommit, long> highestOf)

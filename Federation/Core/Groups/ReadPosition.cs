@@ -6,4 +6,8 @@ namespace Federation.Core.Groups;
 /// All commits until this time have been read, in milliseconds since the Unix epoch by the clock of that region's brokers; 0 if the end of the partition was never
 /// reached.
 /// </param>
-public readonly record struct ReadPosition(long Offset, long ReadUntilMs);
+public readonly record struct ReadPosition(long Offset, long ReadUntilMs)
+{
+    /// <summary>The leader epoch of the record before <see cref="Offset"/>, which shows whether the log was truncated since; null if it is unknown.</summary>
+    public int? LastEpoch { get; init; }
+}

@@ -25,6 +25,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private const int MaxNewTopics = 10_000;
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan OtherTopicTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
 
     private readonly MirrorOptions _options;
@@ -125,7 +126,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         silence.CancelAfter(Silence);
         var request = new FollowOffsets { SourceRegion = _source.Name, DestinationRegion = _options.Region.Name };
-        request.Positions.AddRange(progress.Positions.Select(p => new Position { Partition = (uint)p.Key, Offset = p.Value.Offset, ReadUntilMs = p.Value.ReadUntilMs }));
+        request.Positions.AddRange(OffsetsMessages.ToMessages(progress.Positions));
         request.NewTopics.AddRange(newTopics);
         using var call = new GroupOffsets.GroupOffsetsClient(channel).Follow(request, cancellationToken: silence.Token);
         while (await call.ResponseStream.MoveNext(silence.Token).ConfigureAwait(false))
@@ -156,10 +157,12 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             {
                 var image = _options.View.Image;
                 LeaveOutRemovedRecords(image);
+                _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
 
                 // After a failover, this region may have records that the new home lacks, at offsets where the new home has others. Commits wait until this region has
                 // removed them. Otherwise, if this region became the home, a group that has read the new home's records would skip the records here.
-                await AskClusterAsync(() => _import.ImportAsync(commit => image.Topics.GetValueOrDefault(commit.Topic)?.IsCutDue(_options.Region) != true)).ConfigureAwait(false);
+                await AskClusterAsync(() => _import.ImportAsync(commit =>
+                    image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(_options.Region) && commit.MayBeFor(topic.HomeId)))).ConfigureAwait(false);
             }
 
             if (message.Positions.Count > 0 && now >= _nextSave)
@@ -208,13 +211,13 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     {
         foreach (var commit in message.Commits_)
         {
-            _pending.Add(new(commit.Group, commit.Topic, (int)commit.Partition, commit.Offset, commit.LeaderEpoch, commit.Metadata, commit.CommittedMs) { ReceivedAt = now });
+            _pending.Add(OffsetsMessages.Read(commit) with { ReceivedAt = now });
             progress.HasNewCommits = true;
         }
 
         foreach (var position in message.Positions)
         {
-            progress.Advance((int)position.Partition, new(position.Offset, position.ReadUntilMs));
+            progress.Advance((int)position.Partition, OffsetsMessages.Read(position));
         }
     }
 

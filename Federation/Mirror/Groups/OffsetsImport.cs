@@ -108,6 +108,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
     private static ImportOffsetsRequest.ImportedOffset ToMessage(GroupCommit commit) => new()
     {
         Topic = commit.Topic,
+        TopicId = commit.TopicId,
         Partition = commit.Partition,
         Offset = commit.Offset,
         LeaderEpoch = commit.LeaderEpoch,

@@ -161,7 +161,10 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
                     {
                         Topic = TopicName,
                         TopicId = TopicId,
-                        Partitions = [.. partitions.Select(p => new FetchRequest.FetchTopic.FetchPartition { Partition = p, FetchOffset = _positions[p].Offset, PartitionMaxBytes = MaxPartitionBytes })],
+                        Partitions = [.. partitions.Select(p => new FetchRequest.FetchTopic.FetchPartition
+                        {
+                            Partition = p, FetchOffset = _positions[p].Offset, LastFetchedEpoch = _positions[p].LastEpoch ?? -1, PartitionMaxBytes = MaxPartitionBytes,
+                        })],
                     },
                 ],
             };
@@ -172,12 +175,14 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
         var isCurrent = reply.Message.ErrorCode == 0;
         foreach (var partition in reply.Message.Responses.SelectMany(topic => topic.Partitions))
         {
-            // Retention or compaction removed unread records. Continue at the log's start: the latest commits are still there.
-            var start = partition.ErrorCode == (short)ErrorCode.OffsetOutOfRange ? await StartAsync(connection, partition.PartitionIndex).ConfigureAwait(false) : -1;
+            // Retention or compaction removed unread records, or the log was truncated and may have other records before the position. Continue at the log's start:
+            // the latest commits are still there.
+            var isLost = partition.ErrorCode == (short)ErrorCode.OffsetOutOfRange || partition.DivergingEpoch.EndOffset >= 0;
+            var start = isLost ? await StartAsync(connection, partition.PartitionIndex).ConfigureAwait(false) : -1;
             lock (_brokers)
             {
                 var position = _positions[partition.PartitionIndex];
-                _positions[partition.PartitionIndex] = start >= 0 ? position with { Offset = start } : Read(partition, position, commits);
+                _positions[partition.PartitionIndex] = start >= 0 ? position with { Offset = start, LastEpoch = null } : Read(partition, position, commits);
             }
 
             isCurrent &= (ErrorCode)partition.ErrorCode is ErrorCode.None or ErrorCode.OffsetOutOfRange;
@@ -200,7 +205,7 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
     /// <summary>Adds the commits and removals in the partition's records, and returns the next position.</summary>
     private ReadPosition Read(FetchedPartition partition, ReadPosition position, List<GroupCommit> commits)
     {
-        var next = position.Offset;
+        var (next, epoch) = (position.Offset, position.LastEpoch);
         var newestMs = _newestMs.GetValueOrDefault(partition.PartitionIndex);
         var aborted = new AbortedRecords(partition.AbortedTransactions);
         var batches = new RecordBatchReader(partition.Records.Memory.Span);
@@ -219,6 +224,7 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
             }
 
             next = Math.Max(next, batches.Header.NextOffset);
+            epoch = batches.Header.PartitionLeaderEpoch >= 0 ? batches.Header.PartitionLeaderEpoch : null;
             newestMs = Math.Max(newestMs, batches.Header.MaxTimestamp);
         }
 
@@ -228,11 +234,11 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
         var end = partition.LastStableOffset >= 0 ? partition.LastStableOffset : partition.HighWatermark;
         if (partition.ErrorCode != 0 || next < end)
         {
-            return position with { Offset = next };
+            return position with { Offset = next, LastEpoch = epoch };
         }
 
         _finished.Add(partition.PartitionIndex);
-        return new(next, Math.Max(position.ReadUntilMs, newestMs));
+        return new(next, Math.Max(position.ReadUntilMs, newestMs)) { LastEpoch = epoch };
     }
 
     /// <summary>

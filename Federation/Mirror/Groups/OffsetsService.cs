@@ -23,6 +23,9 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     // The pause before the next request for the topic and its leaders.
     private static readonly TimeSpan FindDelay = TimeSpan.FromSeconds(1);
 
+    // Brokers of earlier releases do not let a fetch wait if its last record is from an earlier leader epoch.
+    private static readonly TimeSpan MinIdleRead = TimeSpan.FromMilliseconds(20);
+
     // Shorter than the time between a broker's start and its first check for expired offsets.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(5);
 
@@ -43,7 +46,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         await using var log = NewLog(request);
         foreach (var position in request.Positions)
         {
-            log.Seek((int)position.Partition, new(position.Offset, position.ReadUntilMs));
+            log.Seek((int)position.Partition, OffsetsMessages.Read(position));
         }
 
         try
@@ -86,8 +89,10 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 newTopics.Clear();
             }
 
+            var soonest = Task.Delay(MinIdleRead, cancel);
             (var commits, isCurrent) = await log.ReadAsync().ConfigureAwait(false);
-            var wanted = commits.Where(commit => !commit.IsRemoval && IsShared(commit.Topic, destination) && !InternalGroups.Contains(commit.Group));
+            await (commits.Count == 0 ? soonest : Task.CompletedTask).ConfigureAwait(false);
+            var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, destination) && !InternalGroups.Contains(commit.Group));
             await WriteAsync(stream, log, wanted, cancel).ConfigureAwait(false);
 
             // Positions are sent last, after all commits before them.
@@ -163,11 +168,11 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         }
     }
 
-    private static async Task WriteAsync(IServerStreamWriter<Commits> stream, OffsetsLog log, IEnumerable<GroupCommit> commits, CancellationToken cancel)
+    private async Task WriteAsync(IServerStreamWriter<Commits> stream, OffsetsLog log, IEnumerable<GroupCommit> commits, CancellationToken cancel)
     {
         var message = NewMessage(log);
         var bytes = 0;
-        foreach (var commit in commits.Select(ToMessage))
+        foreach (var commit in ForPresentTopics(commits).Select(OffsetsMessages.ToMessage))
         {
             message.Commits_.Add(commit);
             bytes += commit.CalculateSize();
@@ -190,21 +195,24 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     private static Commits NewPositions(OffsetsLog log)
     {
         var message = NewMessage(log);
-        message.Positions.AddRange(log.Positions.Select(p => new Position { Partition = (uint)p.Key, Offset = p.Value.Offset, ReadUntilMs = p.Value.ReadUntilMs }));
+        message.Positions.AddRange(OffsetsMessages.ToMessages(log.Positions));
         return message;
     }
 
     private bool IsShared(string topic, RegionId region) =>
         options.View.Image.Topics.TryGetValue(topic, out var shared) && (shared.Home == region || shared.Mirrors.Contains(region));
 
-    private static Commit ToMessage(GroupCommit commit) => new()
+    /// <summary>Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic.</summary>
+    private IEnumerable<GroupCommit> ForPresentTopics(IEnumerable<GroupCommit> commits)
     {
-        Group = commit.Group,
-        Topic = commit.Topic,
-        Partition = (uint)commit.Partition,
-        Offset = commit.Offset,
-        LeaderEpoch = commit.LeaderEpoch,
-        Metadata = commit.Metadata,
-        CommittedMs = commit.CommittedMs,
-    };
+        var topics = options.View.Image.Topics;
+        foreach (var commit in commits)
+        {
+            var id = topics.GetValueOrDefault(commit.Topic)?.HomeId;
+            if (commit.MayBeFor(id))
+            {
+                yield return commit with { TopicId = id ?? commit.TopicId };
+            }
+        }
+    }
 }

@@ -53,7 +53,10 @@ internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId sou
         return new(
             logId,
             positions.Where(partition => Parse(partition.Metadata).LogId == logId)
-                .Select(partition => KeyValuePair.Create(partition.PartitionIndex, new ReadPosition(partition.CommittedOffset, Parse(partition.Metadata).ReadUntilMs))),
+                .Select(partition => KeyValuePair.Create(partition.PartitionIndex, new ReadPosition(partition.CommittedOffset, Parse(partition.Metadata).ReadUntilMs)
+                {
+                    LastEpoch = partition.CommittedLeaderEpoch >= 0 ? partition.CommittedLeaderEpoch : null,
+                })),
             saved.Topics.Where(topic => topic.Name != LogName && Parse(topic.Partitions[0].Metadata).LogId == logId).Select(topic => topic.Name));
     }
 
@@ -111,6 +114,7 @@ internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId sou
     {
         PartitionIndex = partition,
         CommittedOffset = position.Offset,
+        CommittedLeaderEpoch = position.LastEpoch ?? -1,
         CommittedMetadata = string.Create(CultureInfo.InvariantCulture, $"{logId} {position.ReadUntilMs}"),
     };
 

@@ -54,6 +54,10 @@ public sealed partial class ImportOffsetsRequest
         /// </summary>
         [Field("0+", Tag = 0, Tagged = "0+")]
         public bool IsStored { get; set; }
+
+        /// <summary>The offset is stored only if the topic has this id. Zero: the topic may have any id. Older brokers ignore this.</summary>
+        [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.TopicId)]
+        public Guid TopicId { get; set; }
     }
 }
 

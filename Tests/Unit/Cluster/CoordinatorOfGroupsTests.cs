@@ -106,11 +106,21 @@ public class CoordinatorOfGroupsTests
         }
     }
 
+    [Fact]
+    public async Task Offsets_for_a_deleted_topic_are_not_stored_for_a_new_one_with_its_name()
+    {
+        await using var cluster = new BrokerCluster(1);
+        await cluster.StartAsync(1);
+        await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics([Ledgers.Topic("t")], false, 7));
+        Assert.Equal((-1, -1), (await ImportAsync(cluster, "g", 30, Guid.NewGuid()), await CommittedAsync(cluster, "g")));
+        Assert.Equal((0, 0), (await ImportAsync(cluster, "g", 30, cluster.Nodes[1].Metadata.Image.Find("t")!.Id), await CommittedAsync(cluster, "g")));
+    }
+
     /// <summary>Returns the offset that the coordinator has stored.</summary>
-    private static Task<long> ImportAsync(BrokerCluster cluster, string group, long offset) => AskAsync(cluster, group, async client =>
+    private static Task<long> ImportAsync(BrokerCluster cluster, string group, long offset, Guid topicId = default) => AskAsync(cluster, group, async client =>
     {
         using var reply = await client.CallAsync<ImportOffsetsRequest, ImportOffsetsResponse>(
-            new() { Groups = [new() { GroupId = group, Offsets = [new() { Topic = "t", Offset = offset, CommitTimestampMs = offset }] }] }, 0);
+            new() { Groups = [new() { GroupId = group, Offsets = [new() { Topic = "t", TopicId = topicId, Offset = offset, CommitTimestampMs = offset }] }] }, 0);
         return ((ErrorCode)reply.Message.Groups[0].ErrorCode, reply.Message.Groups[0].Reached[0]);
     });
 

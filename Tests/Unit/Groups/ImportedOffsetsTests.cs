@@ -148,6 +148,32 @@ public class ImportedOffsetsTests
     }
 
     [Fact]
+    public void A_commit_is_only_for_the_topic_that_had_its_name_then()
+    {
+        var (deleted, created) = (Guid.NewGuid(), Guid.NewGuid());
+        var commit = new GroupCommit("g", "t", 0, 30, -1, "", 1) { TopicId = deleted };
+        Assert.Equal((true, false, true), (commit.MayBeFor(deleted), commit.MayBeFor(created), commit.MayBeFor(null)));
+
+        var pending = new PendingCommits();
+        pending.Add(commit);
+        pending.Add(commit with { Group = "new", TopicId = created });
+        pending.RemoveForOtherTopics(_ => created, TimeSpan.FromMinutes(1), commit.ReceivedAt);
+        Assert.Equal(2, pending.Count);
+        pending.RemoveForOtherTopics(_ => created, TimeSpan.FromMinutes(1), commit.ReceivedAt + TimeSpan.FromMinutes(1));
+        Assert.Equal("new", Assert.Single(pending.Take(10)).Key);
+    }
+
+    /// <summary>Without topic ids, only the tombstone shows that the topic was deleted.</summary>
+    [Fact]
+    public void A_commit_that_a_tombstone_follows_is_not_sent()
+    {
+        var commit = new GroupCommit("g", "t", 0, 30, -1, "", 1);
+        var (removal, later) = (commit with { IsRemoval = true }, commit with { Offset = 2 });
+        Assert.Empty(GroupCommit.Remaining([commit, removal]));
+        Assert.Equal([later, commit with { Partition = 1 }], GroupCommit.Remaining([commit, commit with { Partition = 1 }, removal, later]));
+    }
+
+    [Fact]
     public void Commits_that_cannot_be_imported_now_stay_pending()
     {
         var pending = new PendingCommits();

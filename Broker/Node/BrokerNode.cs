@@ -328,7 +328,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         }
         else
         {
-            await Cluster.ServeAsync(cancel).ConfigureAwait(false);
+            await Cluster.ServeAsync(Partitions, cancel).ConfigureAwait(false);
             _ = StopWhenNecessaryAsync(Cluster);
         }
 

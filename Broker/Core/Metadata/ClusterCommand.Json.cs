@@ -16,6 +16,7 @@ namespace Broker.Core.Metadata;
 [JsonDerivedType(typeof(RemoveBroker), nameof(RemoveBroker))]
 [JsonDerivedType(typeof(AlterPartitions), nameof(AlterPartitions))]
 [JsonDerivedType(typeof(LeavePartitions), nameof(LeavePartitions))]
+[JsonDerivedType(typeof(YieldPartitions), nameof(YieldPartitions))]
 [JsonDerivedType(typeof(ReassignPartitions), nameof(ReassignPartitions))]
 [JsonDerivedType(typeof(ElectLeaders), nameof(ElectLeaders))]
 [JsonDerivedType(typeof(RaiseLeaderEpochs), nameof(RaiseLeaderEpochs))]

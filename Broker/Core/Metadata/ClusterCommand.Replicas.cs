@@ -36,6 +36,11 @@ public abstract partial record ClusterCommand
     public sealed record LeavePartitions(int BrokerId, long BrokerEpoch, IReadOnlyList<PartitionReference> Partitions) : ClusterCommand;
 
     /// <summary>
+    /// A broker that starts has found replicas with more records than its own. They become eligible in its place. Reply: <see cref="ClusterReply.Partitions"/>.
+    /// </summary>
+    public sealed record YieldPartitions(int BrokerId, long BrokerEpoch, IReadOnlyList<PartitionYield> Partitions) : ClusterCommand;
+
+    /// <summary>
     /// Raises the leader epochs of mirrored partitions: their batches keep the source's epochs, which can be higher than the local leader's. Reply:
     /// <see cref="ClusterReply.Partitions"/>.
     /// </summary>
@@ -62,6 +67,9 @@ public enum BrokerChange
 
 /// <summary>A partition, identified by topic id and index.</summary>
 public readonly record struct PartitionReference(Guid TopicId, int Partition);
+
+/// <summary>A replica that has more records of a partition. Refused if the partition has changed, or that replica's broker has restarted, since they were compared.</summary>
+public sealed record PartitionYield(Guid TopicId, int Partition, int PartitionEpoch, InSyncReplica Successor);
 
 /// <summary>The lowest leader epoch that the partition's next leader may have.</summary>
 public readonly record struct LeaderEpochFloor(Guid TopicId, int Partition, int AtLeast);

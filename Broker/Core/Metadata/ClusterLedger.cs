@@ -38,6 +38,7 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         ClusterCommand.RemoveBroker remove => RemoveBroker(remove),
         ClusterCommand.AlterPartitions alter => AlterPartitions(alter),
         ClusterCommand.LeavePartitions leave => LeavePartitions(leave),
+        ClusterCommand.YieldPartitions yielded => YieldPartitions(yielded),
         ClusterCommand.ReassignPartitions reassign => ReassignPartitions(reassign),
         ClusterCommand.ElectLeaders elect => ElectLeaders(elect),
         ClusterCommand.RaiseLeaderEpochs raise => RaiseLeaderEpochs(raise),

@@ -61,6 +61,17 @@ public static class LeaderElection
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
 
+    /// <summary>The state in which a replica with more records takes another one's place among those that can be elected without being in the ISR.</summary>
+    public static PartitionImage Replace(PartitionImage partition, int replica, int successor, ElectionRules rules)
+    {
+        NodeList Replaced(NodeList nodes) => nodes.Contains(replica)
+            ? NodeList.Of(partition.Replicas.Where(id => id != replica && (id == successor || nodes.Contains(id))))
+            : nodes;
+
+        var next = partition with { Eligible = Replaced(partition.Eligible).Except(partition.InSync), LastKnownEligible = Replaced(partition.LastKnownEligible) };
+        return next == partition ? partition : Settle(next, next, rules) with { PartitionEpoch = partition.PartitionEpoch + 1 };
+    }
+
     /// <summary>Once every added replica is in sync, the removed replicas are dropped (KIP-455).</summary>
     private static PartitionImage CompleteReassignment(PartitionImage partition)
     {

@@ -1,7 +1,9 @@
 using Broker.Core.Configs;
+using Broker.Core.Controllers;
 using Broker.Core.Metadata;
 using Broker.Node.Apis;
 using Broker.Node.Metadata;
+using Broker.Node.Partitions;
 using Hosting;
 using Hosting.Durability;
 using Hosting.Ledgers;
@@ -37,6 +39,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private volatile Host? _host;
     private volatile QuorumMetadataStore? _store;
     private volatile Controller? _controller;
+    private volatile ReplicaLogs? _logs;
     private BrokerLifecycle? _lifecycle;
 
     private ClusterMember(BrokerOptions options, StaticBrokerConfigs configs, string clusterId, ClusterLedger? single)
@@ -64,6 +67,9 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     /// <summary>This broker's controller, active while the broker leads the metadata log; null before the broker has joined.</summary>
     public Controller? Controller => _controller;
+
+    /// <summary>The broker's logs; null before it has registered and found them.</summary>
+    public ReplicaLogs? Logs => _logs;
 
     /// <inheritdoc cref="BrokerLifecycle.HasController"/>
     public bool HasController => _lifecycle?.HasController != false;
@@ -193,11 +199,13 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Tells the controller that the broker can serve clients. Completes when the controller has unfenced it. Throws <see cref="BrokerStartException"/> if this process must
-    /// stop before that (<see cref="UntilItMustStopAsync"/>).
+    /// Compares the logs with other replicas, and then tells the controller that the broker can serve clients. Completes when the controller has unfenced it. Throws
+    /// <see cref="BrokerStartException"/> if this process must stop before that (<see cref="UntilItMustStopAsync"/>).
     /// </summary>
-    public async Task ServeAsync(CancellationToken cancel)
+    public async Task ServeAsync(PartitionTable partitions, CancellationToken cancel)
     {
+        var logs = _logs = new ReplicaLogs(partitions);
+        await new LogComparisonRounds(this, _store!, _options).RunAsync(logs, StartTimeout, cancel).ConfigureAwait(false);
         var (serving, stopping) = (_lifecycle!.ServeAsync(cancel), UntilItMustStopAsync());
         if (await Task.WhenAny(serving, stopping).ConfigureAwait(false) == stopping)
         {
@@ -272,52 +280,27 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         return _store?.Image.Brokers.GetValueOrDefault(nodeId)?.EndPointFor(null) is { } endPoint ? new NodeAddress(nodeId, endPoint.Host, endPoint.Port) : null;
     }
 
-    /// <summary>
-    /// Whether this broker forms the quorum. The broker that was a single broker before does, else the controller with the lowest id. It first waits until
-    /// every other controller has answered that it has no metadata. Otherwise a broker that lost its disk could form the cluster a second time. The other
-    /// brokers wait for one answer, so that a broker with wrong settings learns at once that it is refused.
-    /// </summary>
+    /// <summary>Asks the other controllers until <see cref="ClusterFormation"/> knows whether this broker forms the quorum.</summary>
     private async Task<bool> MustFormAsync(CancellationToken cancel)
     {
-        var isFirst = _single is not null || _options.Controllers.Min(c => c.NodeId) == NodeId;
         string? waitsFor = null;
         while (true)
         {
-            var missing = new List<NodeAddress>();
-            foreach (var other in _others)
+            var answers = await ProbeAsync(cancel).ConfigureAwait(false);
+            var step = ClusterFormation.Next(NodeId, _single is not null, _peers.Controllers, answers);
+            if (step == FormationStep.Refuse)
             {
-                // A frozen process accepts connections and does not answer.
-                using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-                limit.CancelAfter(ProbeTimeout);
-                try
-                {
-                    var (hasMetadata, refusal) = await _peers.ProbeAsync(other.NodeId, limit.Token).ConfigureAwait(false);
-                    if (refusal is not null)
-                    {
-                        throw new BrokerStartException($"Broker {other} refuses this broker: {refusal}");
-                    }
-
-                    if (hasMetadata)
-                    {
-                        return _single is null
-                            ? false
-                            : throw new BrokerStartException(
-                            $"Broker {other.NodeId} has metadata of cluster {ClusterId}, and {_options.DataDirectory} has that of a single broker. "
-                            + "Only one of them can be kept: start the other broker with an empty directory.");
-                    }
-                }
-                catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancel.IsCancellationRequested))
-                {
-                    missing.Add(other);
-                }
+                throw new BrokerStartException(
+                    $"Broker {answers.First(static answer => answer.Value).Key} has metadata of cluster {ClusterId}, and {_options.DataDirectory} has that of a single broker. "
+                    + "Only one of them can be kept: start the other broker with an empty directory.");
             }
 
-            if (missing.Count == 0 || (!isFirst && missing.Count < _others.Count))
+            if (step != FormationStep.Wait)
             {
-                return isFirst;
+                return step == FormationStep.Form;
             }
 
-            var names = string.Join(", ", missing);
+            var names = string.Join(", ", _others.Where(other => !answers.ContainsKey(other.NodeId)));
             if (names != waitsFor)
             {
                 waitsFor = names;
@@ -326,6 +309,29 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
             await Task.Delay(ProbeInterval, cancel).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Whether the other controllers that answer have metadata, up to the first that has. Throws <see cref="BrokerStartException"/> if one refuses this broker.</summary>
+    private async Task<Dictionary<int, bool>> ProbeAsync(CancellationToken cancel)
+    {
+        var answers = new Dictionary<int, bool>();
+        foreach (var other in _others.TakeWhile(_ => !answers.ContainsValue(true)))
+        {
+            // A frozen process accepts connections and does not answer.
+            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+            limit.CancelAfter(ProbeTimeout);
+            try
+            {
+                var (hasMetadata, refusal) = await _peers.ProbeAsync(other.NodeId, limit.Token).ConfigureAwait(false);
+                answers[other.NodeId] = refusal is null ? hasMetadata : throw new BrokerStartException($"Broker {other} refuses this broker: {refusal}");
+            }
+            catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancel.IsCancellationRequested))
+            {
+                // The next round asks again.
+            }
+        }
+
+        return answers;
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The logs in {Folder} are gone, or their disk is not mounted. The broker copies them from other brokers.")]

@@ -106,6 +106,23 @@ public sealed partial class Partition
         return log.Epochs.EndOf(epoch > latest && epoch < LeaderEpoch ? latest : epoch, -1, end);
     }
 
+    /// <summary>Where the records on disk and the committed records end, and whether the former include a position; null if the log cannot be read.</summary>
+    internal (LogPosition End, LogPosition Committed, bool Contains)? Compare(LogPosition position)
+    {
+        if (OpenOrNull() is not { } log)
+        {
+            return null;
+        }
+
+        lock (_gate)
+        {
+            var committed = _committed!.Offset;
+            var end = _replica?.Machine.DurableEnd ?? committed;
+            var contains = position.Offset <= _logStartOffset || (position.Offset <= end && (position.Epoch < 0 || position.Epoch == log.Epochs.At(position.Offset - 1)));
+            return _failure is null && !_isDeleted ? (new(log.Epochs.At(end - 1), end), new(log.Epochs.At(committed - 1), committed), contains) : null;
+        }
+    }
+
     /// <summary>
     /// As <see cref="EndOfEpoch"/>, for a follower: it must truncate its log if that continues above the returned end. If the requested epoch is higher than all
     /// epochs here, this log lacks the follower's last records; then the result is this log's last epoch. (-1, -1) if the follower's log ends before this one

@@ -35,6 +35,9 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private readonly bool _movesReplicas;
     private long _values;
 
+    // The broker that has returned with an old disk, until it has compared its logs.
+    private SimulatedBroker? _restored;
+
     /// <param name="bug">A bug that all brokers have.</param>
     /// <param name="losesControllers">For <see cref="RunWithKilledControllers"/>: three brokers, which are also the controllers, and a network without faults.</param>
     public ClusterSimulation(ulong seed, StorageBug bug = StorageBug.None, bool losesControllers = false)
@@ -65,6 +68,9 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     public StorageBug Bug { get; }
+
+    /// <summary>False plants a bug: brokers that start ask to be unfenced without comparing their logs.</summary>
+    public bool ComparesLogs { get; init; } = true;
 
     public ClusterTimes Times { get; }
 
@@ -152,6 +158,11 @@ internal sealed class ClusterSimulation : SimulatedWorld
         for (var at = 2_000L; _movesReplicas && at < faultsForMs; at += 1_000 + Random.Next(10_000))
         {
             At(at, MoveReplicas);
+        }
+
+        for (var at = 1_500L; _faults[(int)Fault.OldDisk] && at < faultsForMs; at += Random.Next(6_000))
+        {
+            At(at, () => Brokers[Random.Next(Brokers.Count)].BackUp());
         }
 
         RunUntil(faultsForMs);
@@ -256,7 +267,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private void ChooseDiskFaults()
     {
         _faults[(int)Fault.LostDisk] &= MinInSync > 1 && Random.Chance(0.5);
-        if (_faults[(int)Fault.LostDisk])
+        if (_faults[(int)Fault.LostDisk] || (_faults[(int)Fault.OldDisk] &= Random.Chance(0.6)))
         {
             _faults[(int)Fault.FailedSync] = false;
             _faults[(int)Fault.FullDisk] = false;
@@ -264,18 +275,20 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     /// <summary>
-    /// Whether other brokers have every committed record of this one. The next disk may be lost when the controller knows of the last loss. While a partition moves, the
+    /// Whether other brokers have every committed record of this one. The next disk may be lost when the controller knows of the last loss, and no
+    /// broker is about to yield to this one. While a partition moves, the
     /// move could end with this broker as the only replica in sync.
     /// </summary>
     private bool MayLoseDisk(SimulatedBroker broker) =>
-        KnowsDisks && Controller.Image.Topics.Values.SelectMany(static topic => topic.Partitions).All(partition =>
+        KnowsDisks && Brokers.All(static each => each.CanServe) && Controller.Image.Topics.Values.SelectMany(static topic => topic.Partitions).All(partition =>
             !partition.IsReassigning
             && (!partition.Replicas.Contains(broker.Id) || partition.InSync.Concat(partition.Eligible).Any(id => id != broker.Id)));
 
     private void MakeFault()
     {
         var fault = (Fault)(1 + Random.Next(_faults.Length - 1));
-        if (!_faults[(int)fault] || RecordsId is null)
+        _restored = _restored is { IsUp: true, CanServe: true } ? null : _restored;
+        if (!_faults[(int)fault] || RecordsId is null || _restored is not null)
         {
             return;
         }
@@ -283,6 +296,12 @@ internal sealed class ClusterSimulation : SimulatedWorld
         var broker = Random.Chance(0.5) && LeaderOf(Records, 0).Leader is >= 0 and var leader ? Brokers[leader] : Brokers[Random.Next(Brokers.Count)];
         if (fault == Fault.LostDisk && !MayLoseDisk(broker))
         {
+            return;
+        }
+
+        if (fault == Fault.OldDisk)
+        {
+            RestoreOldDisk();
             return;
         }
 
@@ -299,6 +318,9 @@ internal sealed class ClusterSimulation : SimulatedWorld
                     Restart(victim, isPowerCut: true);
                 }
 
+                break;
+            case Fault.Shutdown:
+                broker.ShutDown(() => Restart(broker, isPowerCut: false));
                 break;
             case Fault.LostDisk:
                 Restart(broker, isPowerCut: false);
@@ -338,11 +360,31 @@ internal sealed class ClusterSimulation : SimulatedWorld
         }
     }
 
+    /// <summary>
+    /// A broker returns with an older copy of its disk, usually after all brokers were killed. Only other replicas can show that, so no other fault begins until it has
+    /// asked them, and none may keep it from reaching them.
+    /// </summary>
+    private void RestoreOldDisk()
+    {
+        var broker = Brokers[Random.Next(Brokers.Count)];
+        if (broker.HasBackup && MayLoseDisk(broker) && Cuts.Count == 0 && Brokers.All(each => each.IsUp && each.PausedUntilMs <= NowMs))
+        {
+            foreach (var victim in Random.Chance(0.8) ? Brokers : [broker])
+            {
+                victim.Suffer(Fault.OldDisk);
+                Restart(victim, isPowerCut: Random.Chance(0.5));
+            }
+
+            broker.RestoreBackup();
+            _restored = broker;
+        }
+    }
+
     /// <summary>An operator moves a partition to other brokers, or cancels a move, while faults happen.</summary>
     private void MoveReplicas()
     {
         var (topic, partition) = Random.Chance(0.3) ? (TopicNames.ConsumerOffsets, 0) : (Records, Random.Next(Partitions));
-        if (RecordsId is not null && KnowsDisks && Controller.MoveReplicas(topic, partition) && LeaderOf(topic, partition).Leader is >= 0 and var leader)
+        if (RecordsId is not null && KnowsDisks && _restored is null && Controller.MoveReplicas(topic, partition) && LeaderOf(topic, partition).Leader is >= 0 and var leader)
         {
             Brokers[leader].Cover("reassign replicas", "leader");
         }

@@ -67,6 +67,14 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void The_election_of_a_broker_with_an_old_disk_is_found()
+    {
+        var result = SeedRuns.FindFailure(1, 200, static seed => Try(seed, StorageBug.None, static _ => { }, comparesLogs: false));
+        Assert.True(result.Failure is not null, $"not found in {result.Runs} runs");
+        output.WriteLine($"{result}: {result.Failure}");
+    }
+
+    [Fact]
     public void The_same_seed_runs_the_same_way()
     {
         Assert.Equal(Tell(), Tell());
@@ -79,9 +87,9 @@ public class ClusterSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded)
+    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool comparesLogs = true)
     {
-        var simulation = new ClusterSimulation(seed, bug);
+        var simulation = new ClusterSimulation(seed, bug) { ComparesLogs = comparesLogs };
         try
         {
             simulation.Run(FaultsForMs);

@@ -1,4 +1,4 @@
-using Broker.Node.Cluster;
+using Broker.Core.Controllers;
 
 namespace Tests.Simulation.Cluster;
 
@@ -8,11 +8,10 @@ namespace Tests.Simulation.Cluster;
 /// </summary>
 internal sealed class ElectedController(ClusterSimulation world) : SimulatedController(world)
 {
-    private const int BalanceMs = 2_000;
+    private const int BalanceSeconds = 2;
 
     private int _known;
     private int _electionsLeft;
-    private long _balanceAtMs;
 
     /// <summary>The broker that is the controller; -1 while one is elected.</summary>
     public int Node { get; private set; }
@@ -23,6 +22,9 @@ internal sealed class ElectedController(ClusterSimulation world) : SimulatedCont
     /// <inheritdoc/>
     public override bool IsAway => Node < 0;
 
+    /// <inheritdoc/>
+    protected override ControllerMachine Leader => World.Brokers[Node].Controller;
+
     /// <summary>The controller's broker was killed.</summary>
     public void Replace()
     {
@@ -31,34 +33,19 @@ internal sealed class ElectedController(ClusterSimulation world) : SimulatedCont
     }
 
     /// <inheritdoc/>
-    public override void Tick()
+    protected override void TickMachines()
     {
         foreach (var broker in World.Brokers.Where(static broker => broker.IsUp))
         {
-            broker.Former.Note(Node, nodeId => Image.Brokers.GetValueOrDefault(nodeId) is { IsFenced: false }, World.Now.Monotonic);
+            Step(broker.Controller, new ControllerInput.Tick(Image, Node, broker.Id == Node, BalanceSeconds));
             if (Node != _known)
             {
                 broker.SendHeartbeatNow();
             }
         }
 
-        if (Node != _known)
-        {
-            _known = Node;
-            ForgetHeartbeats();
-        }
-
-        if (!IsAway && World.NowMs >= _balanceAtMs)
-        {
-            _balanceAtMs = World.NowMs + BalanceMs;
-            MoveLeaders();
-        }
-
-        base.Tick();
+        _known = Node;
     }
-
-    /// <inheritdoc/>
-    protected override TimeSpan? LimitForFirstHeartbeat(int nodeId) => World.Brokers[Node].Former.Contains(nodeId) ? Controller.GraceOfFormerController : null;
 
     private void Elect(int afterMs)
     {

@@ -1,4 +1,5 @@
 using Broker.Core.Configs;
+using Broker.Core.Controllers;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node;
@@ -35,6 +36,11 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     private long _sentAtMs;
     private bool _isHeard;
     private Fault _fault;
+    private CrashingDisk? _backup;
+    private ReplicaLogs? _logs;
+
+    // Called when the controller lets the broker go; null unless the broker wants to stop.
+    private Action? _stopped;
 
     public int Id { get; } = id;
 
@@ -47,8 +53,14 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
 
     public CrashingDisk Disk { get; private set; } = new(world.Bug);
 
-    /// <summary>The elections of controllers that this process has seen.</summary>
-    public FormerControllers Former { get; private set; } = null!;
+    /// <summary>This process's controller, if the brokers are also the controllers.</summary>
+    public ControllerMachine Controller { get; private set; } = null!;
+
+    /// <summary>Whether this process has compared its logs with other replicas, and asks to be unfenced.</summary>
+    public bool CanServe { get; private set; }
+
+    /// <summary>Whether there is an older copy of the disk.</summary>
+    public bool HasBackup => _backup is not null;
 
     /// <summary>How long a sync takes at most.</summary>
     public int MaxSyncMs { get; set; } = 4;
@@ -70,7 +82,8 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     public void Start()
     {
         (IsUp, _brokerEpoch, _image, _coordinator, _isHeard) = (true, -1, null, null, false);
-        Former = new FormerControllers(TimeSpan.FromMilliseconds(world.Times.SessionMs));
+        (CanServe, _logs, _stopped) = (false, null, null);
+        Controller = new ControllerMachine(TimeSpan.FromMilliseconds(world.Times.SessionMs));
         Life++;
         _incarnation = world.Random.NextGuid();
         _fetches.Clear();
@@ -95,11 +108,26 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
     public void Crash(bool isPowerCut)
     {
         IsUp = false;
+        if (!isPowerCut)
+        {
+            var connection = (Id, Life);
+            world.Send(Id, ClusterSimulation.Controllers, () => world.Controller.Disconnect(Id, connection));
+        }
+
         Disk = isPowerCut ? new CrashPoint(Disk, Disk.Operations.Count).After(world.Random) : Disk;
     }
 
     /// <summary>The broker, which is down, gets an empty disk.</summary>
-    public void LoseDisk() => (Disk, Directory) = (new CrashingDisk(world.Bug), world.Random.NextGuid());
+    public void LoseDisk() => (Disk, Directory, _backup) = (new CrashingDisk(world.Bug), world.Random.NextGuid(), null);
+
+    /// <summary>Copies the disk as it is now, like the snapshot of a volume.</summary>
+    public void BackUp() => _backup = new CrashPoint(Disk, Disk.Operations.Count).After(world.Random);
+
+    /// <summary>The broker, which is down, gets the older copy of its disk.</summary>
+    public void RestoreBackup() => (Disk, _backup) = (_backup!, null);
+
+    /// <summary>Begins a controlled shutdown.</summary>
+    public void ShutDown(Action stopped) => _stopped = stopped;
 
     /// <summary>A fault hits this broker. For some time, the coverage table counts what the broker does under this fault.</summary>
     public void Suffer(Fault fault) => (_fault, _faultedAtMs) = (fault, world.NowMs);
@@ -172,13 +200,26 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         }
 
         (_sentAtMs, _isHeard) = (world.NowMs, false);
-        var epoch = _brokerEpoch;
+        var (epoch, connection) = (_brokerEpoch, (Id, Life));
         var request = MessageBytes.Write(
-            new BrokerHeartbeatRequest { BrokerId = Id, BrokerEpoch = epoch, CurrentMetadataOffset = Image.Version }, MessageBytes.HeartbeatVersion);
-        Ask(ClusterSimulation.Controllers, () => world.Controller.Hear(request), answer =>
+            new BrokerHeartbeatRequest { BrokerId = Id, BrokerEpoch = epoch, CurrentMetadataOffset = Image.Version, WantFence = !CanServe, WantShutDown = _stopped is not null },
+            MessageBytes.HeartbeatVersion);
+        Ask(ClusterSimulation.Controllers, () => world.Controller.Hear(request, connection), answer =>
         {
             var response = MessageBytes.Read<BrokerHeartbeatResponse>(answer, MessageBytes.HeartbeatVersion);
+            if (response.ErrorCode == (short)ErrorCode.NotController)
+            {
+                return;
+            }
+
             (_heardAtMs, _isHeard) = (world.NowMs, !response.IsFenced);
+            if (response.ShouldShutDown)
+            {
+                Cover("shut down", "broker");
+                _stopped!();
+                return;
+            }
+
             if (response.ErrorCode == (short)ErrorCode.StaleBrokerEpoch && epoch == _brokerEpoch)
             {
                 // A late request of an earlier process has replaced the registration.
@@ -213,6 +254,51 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         _follower.Apply(_image, next, world.Controller.Records.GetRange((int)_image.Version, (int)(next.Version - _image.Version)));
         _image = next;
         FetchAll();
+        if (_logs is null && next.Brokers.GetValueOrDefault(Id)?.IncarnationId == _incarnation)
+        {
+            _logs = new ReplicaLogs(Partitions);
+            CompareLogs(new LogComparison(Id, _logs, ClusterTimes.ComparisonSilence, TimeSpan.FromMinutes(1), world.Now.Monotonic));
+        }
+    }
+
+    /// <summary>One round of the comparison. An answer that arrives after the round is lost.</summary>
+    private void CompareLogs(LogComparison comparison)
+    {
+        var questions = comparison.Begin(Image);
+        if (questions.Count == 0 || !world.ComparesLogs)
+        {
+            CanServe = true;
+            return;
+        }
+
+        var isOver = false;
+        foreach (var question in questions)
+        {
+            var request = MessageBytes.Write(new ClusterPeerRequest { Logs = ReplicaLogs.Question(question) }, 0);
+            Ask(question.Key, () => world.Brokers[question.Key].ReportLogs(request), answer =>
+            {
+                if (!isOver)
+                {
+                    comparison.Heard(question.Key, ReplicaLogs.Reports(MessageBytes.Read<ClusterPeerResponse>(answer, 0)), world.Now.Monotonic);
+                }
+            });
+        }
+
+        After(AnswerWithinMs / 2, () =>
+        {
+            isOver = true;
+            CanServe = comparison.End(world.Now.Monotonic, out var yields);
+            if (yields.Count > 0)
+            {
+                Cover("yield to a longer log", "eligible replica");
+                Command(new ClusterCommand.YieldPartitions(Id, BrokerEpoch, yields), static _ => { });
+            }
+
+            if (!CanServe)
+            {
+                CompareLogs(comparison);
+            }
+        });
     }
 
     private void TickReplicas()

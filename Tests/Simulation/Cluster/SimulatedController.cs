@@ -1,23 +1,26 @@
+using Broker.Core.Controllers;
 using Broker.Core.Metadata;
 using Broker.Node.Cluster;
+using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Tests.Simulation.Cluster;
 
 /// <summary>
-/// The cluster's controller: the production ledger, and heartbeats as the production host handles them. While a new controller is elected, brokers get no response.
+/// The cluster's controller: the production ledger and <see cref="ControllerMachine"/>, on a node that is no broker. While a new controller is elected, brokers get no response.
 /// The quorum behind it has a simulation of its own.
 /// </summary>
 internal class SimulatedController(ClusterSimulation world)
 {
-    private const int IntervalMs = 100;
-
     private readonly ClusterLedger _ledger = new();
-    private BrokerSessions _sessions = NewSessions(world);
+    private readonly ControllerMachine _machine = new(TimeSpan.FromMilliseconds(world.Times.SessionMs));
     private long _isBackAtMs;
 
     protected ClusterSimulation World => world;
+
+    /// <summary>The machine of the node that leads the metadata log. Only valid while there is one.</summary>
+    protected virtual ControllerMachine Leader => _machine;
 
     /// <summary>The metadata log.</summary>
     public List<ClusterRecord> Records { get; } = [];
@@ -31,46 +34,29 @@ internal class SimulatedController(ClusterSimulation world)
     public virtual bool IsAway => world.NowMs < _isBackAtMs;
 
     /// <summary>Decides a broker's command. Null: there is no answer.</summary>
-    public byte[]? Execute(byte[] json)
-    {
-        if (IsAway)
-        {
-            return null;
-        }
+    public byte[]? Execute(byte[] json) => IsAway ? null : ClusterJson.Write(Decide(Leader.Complete(ClusterJson.ReadCommand(json), world.Now)));
 
-        var command = ClusterJson.ReadCommand(json);
-        return ClusterJson.Write(Decide(
-            command is ClusterCommand.RegisterBroker register ? register with { IsOtherAlive = _sessions.IsAlive(register.Broker.NodeId, world.Now.Monotonic) } : command));
+    /// <summary>Answers a heartbeat. Null: there is no answer.</summary>
+    public byte[]? Hear(byte[] bytes, object connection)
+    {
+        var heartbeat = new ControllerInput.Heartbeat(Image, MessageBytes.Read<BrokerHeartbeatRequest>(bytes, MessageBytes.HeartbeatVersion), connection);
+        return !IsAway && Step(Leader, heartbeat) is [.., ControllerEffect.Answer answer] ? MessageBytes.Write(answer.Response, MessageBytes.HeartbeatVersion) : null;
     }
 
-    /// <summary>Answers a heartbeat, and unfences the broker once it has the metadata with its registration. Null: there is no answer.</summary>
-    public byte[]? Hear(byte[] bytes)
+    /// <summary>A broker's connection has closed.</summary>
+    public void Disconnect(int broker, object connection)
     {
-        if (IsAway)
+        if (!IsAway)
         {
-            return null;
+            Step(Leader, new ControllerInput.Disconnected(broker, connection));
         }
-
-        var heartbeat = MessageBytes.Read<BrokerHeartbeatRequest>(bytes, MessageBytes.HeartbeatVersion);
-        if (Image.Brokers.GetValueOrDefault(heartbeat.BrokerId) is not { } broker || broker.BrokerEpoch != heartbeat.BrokerEpoch)
-        {
-            return MessageBytes.Write(new BrokerHeartbeatResponse { ErrorCode = (short)ErrorCode.StaleBrokerEpoch }, MessageBytes.HeartbeatVersion);
-        }
-
-        _sessions.Touch(heartbeat.BrokerId, heartbeat.BrokerEpoch, world.Now.Monotonic);
-        if (broker.IsFenced && heartbeat.CurrentMetadataOffset > broker.BrokerEpoch)
-        {
-            Decide(new ClusterCommand.ChangeBroker(broker.NodeId, broker.BrokerEpoch, BrokerChange.Unfence));
-        }
-
-        return MessageBytes.Write(new BrokerHeartbeatResponse { IsFenced = broker.IsFenced }, MessageBytes.HeartbeatVersion);
     }
 
     /// <summary>Another node becomes the controller, which takes some time. It has heard from no broker yet.</summary>
     public void Change()
     {
         _isBackAtMs = world.NowMs + 100 + world.Random.Next(1_000);
-        ForgetHeartbeats();
+        TickMachines();
     }
 
     /// <summary>Moves leadership back to the preferred leaders.</summary>
@@ -97,46 +83,39 @@ internal class SimulatedController(ClusterSimulation world)
         return Decide(new ClusterCommand.ReassignPartitions([move], AllowsOtherFactor: true)) is ClusterReply.Operations { Results: [{ Error: ErrorCode.None }] };
     }
 
-    /// <summary>Fences brokers that send no heartbeats. Creates the topics once all brokers are unfenced.</summary>
-    public virtual void Tick()
+    /// <summary>Ticks at intervals from now on. Creates the topics once all brokers are unfenced.</summary>
+    public void Tick()
     {
-        world.After(IntervalMs, Tick);
-        if (IsAway)
-        {
-            return;
-        }
-
-        var now = world.Now.Monotonic;
-        foreach (var broker in Image.Brokers.Values.Where(static broker => !broker.IsFenced))
-        {
-            _sessions.Expect(broker.NodeId, broker.BrokerEpoch, now, LimitForFirstHeartbeat(broker.NodeId));
-        }
-
-        foreach (var (nodeId, epoch) in _sessions.Check(now, TimeSpan.FromMilliseconds(IntervalMs)))
-        {
-            if (Image.Brokers.GetValueOrDefault(nodeId) is { IsFenced: false } broker && broker.BrokerEpoch == epoch)
-            {
-                Decide(new ClusterCommand.ChangeBroker(nodeId, epoch, BrokerChange.Fence));
-            }
-            else
-            {
-                _sessions.Remove(nodeId, epoch);
-            }
-        }
-
-        if (Image.Topics.IsEmpty && world.Brokers.All(broker => Image.IsActive(broker.Id)))
+        world.After((int)ControllerMachine.Interval.TotalMilliseconds, Tick);
+        TickMachines();
+        if (!IsAway && Image.Topics.IsEmpty && world.Brokers.All(broker => Image.IsActive(broker.Id)))
         {
             CreateTopics();
         }
     }
 
-    /// <summary>The time that a new controller gives a broker for its first heartbeat; null: a whole session.</summary>
-    protected virtual TimeSpan? LimitForFirstHeartbeat(int nodeId) => null;
+    protected virtual void TickMachines() => Step(_machine, new ControllerInput.Tick(Image, IsAway ? -1 : world.Brokers.Count, !IsAway, BalanceSeconds: null));
 
-    /// <summary>There is a new controller, which has heard from no broker yet.</summary>
-    protected void ForgetHeartbeats() => _sessions = NewSessions(world);
+    /// <summary>Steps a machine. Its commands take some time, and fail if its node no longer leads the metadata log by then.</summary>
+    protected IReadOnlyList<ControllerEffect> Step(ControllerMachine machine, ControllerInput input)
+    {
+        var outbox = new Outbox<ControllerEffect>();
+        machine.Step(input, world.Now, outbox);
+        foreach (var decide in outbox.Effects.OfType<ControllerEffect.Decide>())
+        {
+            world.After(world.Random.Next(20), () =>
+            {
+                if (!IsAway && machine == Leader)
+                {
+                    Decide(decide.Command);
+                }
 
-    private static BrokerSessions NewSessions(ClusterSimulation world) => new(TimeSpan.FromMilliseconds(world.Times.SessionMs), TimeSpan.FromMilliseconds(300));
+                Step(machine, new ControllerInput.Decided(decide.Command));
+            });
+        }
+
+        return outbox.Effects;
+    }
 
     private void CreateTopics()
     {

@@ -29,6 +29,7 @@ public class ClusterJsonTests
         new ClusterCommand.RemoveBroker(3),
         new ClusterCommand.AlterPartitions(1, 5, [new PartitionChange(Id, 0, 2, 3, [new InSyncReplica(1, 5), new InSyncReplica(2, -1)], true)]),
         new ClusterCommand.LeavePartitions(1, 5, [new PartitionReference(Id, 4)]),
+        new ClusterCommand.YieldPartitions(1, 5, [new PartitionYield(Id, 4, 3, new InSyncReplica(2, 8))]),
         new ClusterCommand.ReassignPartitions([new PartitionMove("t", 0, [3, 1]), new PartitionMove("t", 1, null)], true),
         new ClusterCommand.ElectLeaders(ElectionKind.Unclean, [new PartitionName("t", 1)]),
         new ClusterCommand.ElectLeaders(ElectionKind.Preferred, null),

@@ -1,0 +1,54 @@
+using Broker.Core.Metadata;
+using Tests.Unit.Metadata;
+
+namespace Tests.Unit.Cluster;
+
+/// <summary>All brokers stop, and the one that the controller would elect returns with an older copy of its disk.</summary>
+public class OldDiskTests
+{
+    [Theory]
+    [InlineData("1")]
+    [InlineData("2")]
+    public async Task A_broker_with_an_old_disk_is_not_elected(string minInSync)
+    {
+        await using var cluster = new BrokerCluster(3);
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.Nodes[1].Metadata.ExecuteAsync(
+            new ClusterCommand.CreateTopics([Ledgers.Topic("t", 1, ("min.insync.replicas", minInSync), ("retention.ms", "-1")) with { ReplicationFactor = 3 }], false, 7));
+        await using var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 5);
+        await producer.SendAsync(TimeSpan.FromSeconds(30));
+        var (folder, backup) = (Path.Combine(cluster.FolderOf(3), "logs"), Path.Combine(cluster.FolderOf(3), "backup"));
+        await cluster.StopAsync(3);
+        Copy(folder, backup);
+        await cluster.StartAsync(3);
+        await UntilInSyncAsync(cluster);
+        for (var i = 0; i < 3; i++)
+        {
+            await producer.SendAsync(TimeSpan.FromSeconds(30));
+        }
+
+        // Broker 3 is the last one in the ISR.
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(3);
+        Directory.Delete(folder, recursive: true);
+        Directory.Move(backup, folder);
+
+        await cluster.StartAsync(3, 1, 2);
+        await UntilInSyncAsync(cluster);
+        Assert.All(cluster.Nodes.Values, node => Assert.Equal(4, node.Partitions.Find("t", 0)!.LogEndOffset));
+    }
+
+    private static Task UntilInSyncAsync(BrokerCluster cluster) => Wait.UntilAsync(
+        () => cluster.Nodes.Values.All(node => node.Metadata.Image.Find("t")!.Partitions[0].InSync.Count == 3), "a replica is not back in the ISR");
+
+    private static void Copy(string from, string to)
+    {
+        foreach (var file in Directory.EnumerateFiles(from, "*", SearchOption.AllDirectories))
+        {
+            var target = Path.Combine(to, Path.GetRelativePath(from, file));
+            Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+            File.Copy(file, target);
+        }
+    }
+}

@@ -79,6 +79,31 @@ public class CutLogTests
         }
     }
 
+    /// <summary>The log has its old length again before the registry reads on, so only the leader epoch shows that it was truncated.</summary>
+    [Fact]
+    public async Task A_running_registry_forgets_records_that_were_replaced()
+    {
+        var storage = new MemorySchemaLog.Storage();
+        var log = new HeldLog(new(storage));
+        await using (var other = TenantRegistryTests.Open(storage))
+        {
+            await other.ExecuteAsync(TenantRegistryTests.Register("kept", "a"), default);
+            await other.ExecuteAsync(TenantRegistryTests.Register("lost", "b"), default);
+        }
+
+        await using var running = TenantRegistryTests.Open(log);
+        await running.CaughtUp;
+        Assert.Equal(["kept", "lost"], running.Image.Subjects.Keys);
+        storage.CutTo(1);
+        await using (var other = TenantRegistryTests.Open(storage))
+        {
+            await other.ExecuteAsync(TenantRegistryTests.Register("new", "c"), default);
+        }
+
+        log.Released.SetResult();
+        await Patience.UntilAsync(() => Task.FromResult(string.Join(' ', running.Image.Subjects.Keys)), subjects => subjects == "kept new");
+    }
+
     /// <summary>A region returns after a failover: its log is truncated, and gets as many records of the new home.</summary>
     [Theory]
     [InlineData(true)]
@@ -115,5 +140,25 @@ public class CutLogTests
         {
             folder.Delete(recursive: true);
         }
+    }
+
+    /// <summary>Lets all reads but those from the start wait until they are released.</summary>
+    private sealed class HeldLog(MemorySchemaLog log) : ISchemaLog
+    {
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<SchemaLogBounds> OpenAsync(CancellationToken cancel) => log.OpenAsync(cancel);
+
+        public Task<long> AppendAsync(IReadOnlyList<SchemaLogEntry> entries, long expectedOffset, CancellationToken cancel) => log.AppendAsync(entries, expectedOffset, cancel);
+
+        public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) => ContinueAsync(new(offset, -1), cancel);
+
+        public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
+        {
+            await (position.Next == 0 ? Task.CompletedTask : Released.Task.WaitAsync(cancel));
+            return await log.ContinueAsync(position, cancel);
+        }
+
+        public ValueTask DisposeAsync() => log.DisposeAsync();
     }
 }

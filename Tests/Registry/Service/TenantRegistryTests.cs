@@ -17,7 +17,7 @@ public class TenantRegistryTests
     internal static TenantRegistry Open(MemorySchemaLog.Storage storage, SnapshotFile? snapshot = null, Func<WriteHome>? home = null) =>
         Open(new MemorySchemaLog(storage), snapshot, home);
 
-    private static TenantRegistry Open(ISchemaLog log, SnapshotFile? snapshot = null, Func<WriteHome>? home = null) => new("demo", log, new TenantRegistryOptions
+    internal static TenantRegistry Open(ISchemaLog log, SnapshotFile? snapshot = null, Func<WriteHome>? home = null) => new("demo", log, new TenantRegistryOptions
     {
         Languages = WordLanguage.Of,
         Settings = new RegistrySettings(),

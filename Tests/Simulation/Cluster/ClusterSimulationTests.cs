@@ -71,6 +71,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     {
         var result = SeedRuns.FindFailure(1, 200, static seed => Try(seed, StorageBug.None, static _ => { }, comparesLogs: false));
         Assert.True(result.Failure is not null, $"not found in {result.Runs} runs");
+        Assert.Contains($"{nameof(InvariantViolatedException)}: P", result.Failure, StringComparison.Ordinal);
         output.WriteLine($"{result}: {result.Failure}");
     }
 

@@ -7,9 +7,11 @@ namespace Tests.Unit.Mirroring;
 /// <summary>Records of __consumer_offsets, as our brokers write them.</summary>
 internal static class OffsetsBatch
 {
+    public const int LeaderEpoch = 7;
+
     public static WireRecords Of(long appendedMs, params GroupRecord[] records)
     {
-        var builder = new RecordBatchBuilder();
+        var builder = new RecordBatchBuilder { PartitionLeaderEpoch = LeaderEpoch };
         foreach (var record in records)
         {
             using var key = new FrameWriter();
@@ -21,6 +23,6 @@ internal static class OffsetsBatch
         return new(builder.Build());
     }
 
-    public static GroupRecord Commit(string group, string topic, long committedMs) =>
-        new GroupRecord.OffsetStored(group, topic, 0, new CommittedOffset(5, -1, "", committedMs, -1, Guid.Empty));
+    public static GroupRecord Commit(string group, string topic, long committedMs, Guid topicId = default) =>
+        new GroupRecord.OffsetStored(group, topic, 0, new CommittedOffset(5, -1, "", committedMs, -1, topicId));
 }

@@ -72,6 +72,39 @@ public class OffsetsLogTests
         Assert.Equal(2, (await log.ReadAsync()).Commits.Count);
     }
 
+    /// <summary>The log has grown again beyond the reader's position, so only the leader epoch shows that it was truncated.</summary>
+    [Fact]
+    public async Task A_log_that_was_truncated_is_read_again_from_its_start()
+    {
+        await using var broker = new FakeBroker(port: Ports.Free());
+        var records = OffsetsBatch.Of(9, OffsetsBatch.Commit("a", "t", 9), OffsetsBatch.Commit("b", "t", 9));
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => Described(broker, 1),
+            FetchRequest fetch => new FetchResponse
+            {
+                Responses =
+                [
+                    new()
+                    {
+                        TopicId = Guid.AllBitsSet,
+                        Partitions = fetch.Topics[0].Partitions[0].LastFetchedEpoch == 3
+                            ? [new() { HighWatermark = 2, DivergingEpoch = new() { Epoch = 3, EndOffset = 0 } }]
+                            : [new() { HighWatermark = 2, Records = records }],
+                    },
+                ],
+            },
+            ListOffsetsRequest => new ListOffsetsResponse { Topics = [new() { Partitions = [new() { Offset = 0 }] }] },
+            _ => null,
+        });
+        await using var log = new OffsetsLog([new("127.0.0.1", broker.EndPoint.Port)], "test");
+        log.Seek(0, new(1, 0) { LastEpoch = 3 });
+        Assert.True(await log.FindAsync());
+        Assert.Empty((await log.ReadAsync()).Commits);
+        Assert.Equal(["a", "b"], (await log.ReadAsync()).Commits.Select(commit => commit.Group));
+        Assert.Equal(OffsetsBatch.LeaderEpoch, log.Positions[0].LastEpoch);
+    }
+
     /// <summary>Metadata of __consumer_offsets with one partition for each leader.</summary>
     internal static MetadataResponse Described(FakeBroker broker, params int[] leaders)
     {

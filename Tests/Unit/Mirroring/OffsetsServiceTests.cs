@@ -71,6 +71,39 @@ public class OffsetsServiceTests
         Assert.Equal(4, Assert.Single(call.ResponseStream.Current.Positions).Offset);
     }
 
+    /// <summary>The link was down while a group committed, and while its topic was deleted and created again.</summary>
+    [Fact]
+    public async Task The_offsets_of_a_deleted_topic_are_not_sent_for_a_new_one_with_its_name()
+    {
+        var (deleted, created) = (Guid.NewGuid(), Guid.NewGuid());
+        var records = OffsetsBatch.Of(
+            9, OffsetsBatch.Commit("old", "demo.t", 1, deleted), OffsetsBatch.Commit("without-id", "demo.t", 2), new GroupRecord.OffsetRemoved("without-id", "demo.t", 0),
+            OffsetsBatch.Commit("new", "demo.t", 3, created));
+        await using var broker = new FakeBroker(port: Ports.Free());
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => OffsetsLogTests.Described(broker, 1),
+            FetchRequest => new FetchResponse { Responses = [new() { TopicId = Guid.AllBitsSet, Partitions = [new() { HighWatermark = 4, Records = records }] }] },
+            _ => null,
+        });
+        var view = new TestView();
+        var topic = new FederatedTopic(new TenantId("demo"), "t", 1, new("eu"), [new RegionId("us")], 1, ImmutableSortedDictionary<string, string>.Empty) { HomeId = created };
+        view.Swap(image => image with { Topics = image.Topics.SetItem(topic.ClusterName, topic) });
+
+        await using var eu = await StartAsync(broker, view, Clock.System);
+        using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{eu.LinkEndPoint.Port}");
+        using var call = new GroupOffsets.GroupOffsetsClient(channel).Follow(new() { SourceRegion = "eu", DestinationRegion = "us" });
+        var sent = new List<(string Group, string TopicId)>();
+        do
+        {
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+            sent.AddRange(call.ResponseStream.Current.Commits_.Select(commit => (commit.Group, commit.TopicId)));
+        }
+        while (call.ResponseStream.Current.Positions.Count == 0);
+
+        Assert.Equal(("new", $"{created}"), Assert.Single(sent));
+    }
+
     private static Task<MirrorNode> StartAsync(FakeBroker broker, TestView view, Clock clock) => MirrorNode.StartAsync(new MirrorOptions
     {
         Region = new("eu"),

@@ -15,7 +15,7 @@ internal sealed record ClusterPosition(string Topic, int Partition, long Offset)
 /// <summary>Reads consumer groups from one cluster: each group from the broker that coordinates it.</summary>
 internal static class ClusterGroups
 {
-    // The versions of Kafka 4.0. Every cluster that a region may use supports them.
+    // The highest versions that this class understands.
     private const short ListVersion = 4;
     private const short DescribeVersion = 5;
     private const short OffsetFetchVersion = 8;

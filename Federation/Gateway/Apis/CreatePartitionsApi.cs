@@ -15,7 +15,7 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal sealed class CreatePartitionsApi : GatewayApi<CreatePartitionsRequest, CreatePartitionsResponse>
 {
-    // The version of Kafka 4.0. Every cluster that a region may use supports it.
+    // Every cluster that a gateway accepts serves this version.
     private const short MetadataVersion = 12;
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(50);

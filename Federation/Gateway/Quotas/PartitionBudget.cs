@@ -11,7 +11,7 @@ namespace Federation.Gateway.Quotas;
 /// </summary>
 internal sealed class PartitionBudget
 {
-    // The version of Kafka 4.0. Every cluster that a region may use supports it.
+    // Every cluster that a gateway accepts serves this version.
     private const short MetadataVersion = 12;
 
     private readonly GatewayRequest _request;

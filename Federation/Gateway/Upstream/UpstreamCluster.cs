@@ -246,10 +246,9 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
 
     private async Task<MetadataResponse> AskMetadataAsync(FrameClient client, CancellationToken cancel)
     {
-        var versions = await UpstreamBroker.AskVersionsAsync(client, cancel).ConfigureAwait(false);
-        var metadata = versions.Find(v => v.ApiKey == (short)ApiKey.Metadata) ?? throw new IOException("the broker does not serve Metadata");
+        // This refuses a cluster that is too old for the gateway's look-ups.
+        var version = BrokerVersions.Choose<MetadataRequest>(await UpstreamBroker.AskVersionsAsync(client, cancel).ConfigureAwait(false));
         _refresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        var version = Math.Min(metadata.MaxVersion, MetadataRequest.Versions.Max);
         var topics = _followed.Keys.Select(static topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name.Length > 0 ? topic.Name : null, TopicId = topic.Id });
         MetadataResponse? answer = null;
         foreach (var question in TopicLookUp.Requests(topics))

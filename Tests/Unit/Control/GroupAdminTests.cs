@@ -8,6 +8,7 @@ using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Control;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Unit.Gateway;
 
@@ -69,6 +70,16 @@ public sealed class GroupAdminTests : IDisposable
         var there = Assert.Single(group.Regions);
         Assert.Equal(("acme", "billing", "Stable", 3L), (group.Tenant, group.Name, there.State, there.Lag));
         Assert.Equal([new GroupPosition("orders", 0, 7, 10)], there.Positions);
+    }
+
+    [Fact]
+    public async Task A_broker_that_still_loads_its_groups_is_not_taken_for_one_without_groups()
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(
+            received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress });
+        await using var calls = new ClusterCalls(new("127.0.0.1", broker.EndPoint.Port), Clock.System);
+        await Assert.ThrowsAsync<IOException>(() => ClusterGroups.ReadAsync(calls, "eu", tenant: null, name: null, CancellationToken.None));
     }
 
     private static GroupResource Group(string tenant, string name, string region, int members) => new()

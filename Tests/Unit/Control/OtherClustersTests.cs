@@ -61,6 +61,16 @@ public sealed class OtherClustersTests : IAsyncDisposable
         Assert.Empty(_broker.Requests);
     }
 
+    /// <summary>Such a broker would close a client's connection whenever the gateway looks up a leader on it.</summary>
+    [Fact]
+    public async Task A_gateway_says_that_its_cluster_is_too_old()
+    {
+        Serve(ApiKey.Metadata, 11);
+        await using var door = await Door.OpenAsync(_broker, waitReady: false);
+        await Wait.UntilAsync(() => door.Node.NotReadyReason?.Contains("Apache Kafka 3.1 and later", StringComparison.Ordinal) == true);
+        Assert.Empty(_broker.Requests);
+    }
+
     [Fact]
     public async Task Private_requests_need_no_entry_in_the_list_of_versions()
     {

@@ -300,7 +300,9 @@ public class ManyBrokersTests
             FindCoordinatorRequest f => new FindCoordinatorResponse { Coordinators = f.CoordinatorKeys.ConvertAll(k => new FindCoordinatorResponse.Coordinator { Key = k, NodeId = k[^1] - '0', Host = "x", Port = 1 }) },
             HeartbeatRequest => new HeartbeatResponse(),
             DescribeGroupsRequest d => new DescribeGroupsResponse { Groups = d.Groups.ConvertAll(g => new DescribeGroupsResponse.DescribedGroup { GroupId = g, GroupState = $"at {broker.NodeId}" }) },
-            ListGroupsRequest => new ListGroupsResponse { Groups = [new() { GroupId = $"demo.g{broker.NodeId}" }, new() { GroupId = "acme.g" }] },
+
+            // While a group gets another coordinator, several brokers may list it.
+            ListGroupsRequest => new ListGroupsResponse { Groups = [new() { GroupId = $"demo.g{broker.NodeId}" }, new() { GroupId = "demo.g1" }, new() { GroupId = "acme.g" }] },
             _ => null,
         }));
         await using var door = await Door.OpenAsync(cluster.Brokers[0]);

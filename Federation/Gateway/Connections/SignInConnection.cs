@@ -221,7 +221,9 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
 
         _mechanism = request.Mechanism;
-        _exchange = SaslMechanisms.Begin(request.Mechanism, services.SignInContext(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)));
+        _exchange = _mechanism == SaslMechanisms.OAuthBearer
+            ? new OAuthBearerExchange(services.SignInContext())
+            : SaslMechanisms.Begin(_mechanism, services.SignInContext(), Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes)));
         _takesBareTokens = header.ApiVersion == 0;
         return Write(header, response);
     }

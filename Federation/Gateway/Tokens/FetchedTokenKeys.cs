@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy.Authentication.Tokens;
 using Hosting;
 using Microsoft.Extensions.Logging;
 

@@ -1,3 +1,4 @@
+using Federation.Core.Tenancy.Authentication.Tokens;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 

@@ -1,3 +1,5 @@
+using Federation.Core.Tenancy.Authentication.Tokens;
+
 namespace Federation.Gateway.Tokens;
 
 /// <summary>The identity provider's present keys.</summary>

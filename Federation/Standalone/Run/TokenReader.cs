@@ -1,6 +1,6 @@
 using System.Net;
+using Federation.Core.Tenancy.Authentication.Tokens;
 using Federation.Gateway;
-using Federation.Gateway.Tokens;
 using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Run;

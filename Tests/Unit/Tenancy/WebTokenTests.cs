@@ -69,6 +69,30 @@ public sealed class WebTokenTests
         Assert.Contains("suspended", (await SignInAsync(token)).Failure, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true, "RS256")]
+    [InlineData(false, "ES256")]
+    public void Tokens_and_signatures_can_be_checked_without_a_gateway(bool isRsa, string algorithm)
+    {
+        var (rules, issuer) = (new TokenRules(_keys, Issuer: null, "federation"), isRsa ? Rsa : Curve);
+        var token = issuer.Token(Expires);
+        Assert.Equal((new WebToken("acme", "service-7", Expires * 1000), null), (WebToken.Check(token, rules, Now * 1000, out var problem), problem));
+        Assert.Equal((null, "the token has expired"), (WebToken.Check(token, rules, (Expires + 30) * 1000, out problem), problem));
+        Assert.Null(WebToken.Check(issuer.Token(Expires, """{"tenant":["acme","globex"]}"""), rules, Now * 1000, out _));
+
+        var context = new SignInContext(_ledger.Image.Tenants, new RegionId("eu"), Now * 1000, new byte[32]);
+        Assert.Null(SaslMechanisms.Begin(SaslMechanisms.OAuthBearer, context, ""));
+        var step = SaslMechanisms.Begin(SaslMechanisms.OAuthBearer, context, "", rules)!.Next(Encoding.UTF8.GetBytes($"n,,\u0001auth=Bearer {token}\u0001\u0001"));
+        Assert.Equal("service-7", step.Identity?.Principal);
+
+        var dot = token.LastIndexOf('.');
+        var (signed, signature) = (Encoding.ASCII.GetBytes(token[..dot]), Base64Url.DecodeFromChars(token.AsSpan(dot + 1)));
+        Assert.True(_keys.Verify(algorithm, keyId: null, signed, signature));
+        Assert.False(_keys.Verify(algorithm, keyId: null, signed.AsSpan(1), signature));
+        Assert.False(_keys.Verify(algorithm, keyId: null, signed, signature.AsSpan(1)));
+        Assert.False(_keys.Verify("HS256", keyId: null, signed, signature));
+    }
+
     [Fact]
     public async Task A_token_within_the_allowed_difference_of_clocks_gets_a_session() =>
         Assert.Equal((Now + 20) * 1000, (await SignInAsync(Curve.Token(Now - 10))).Identity?.ExpiresAtMs);

@@ -17,13 +17,14 @@ public static class SaslMechanisms
     public static ImmutableArray<string> All { get; } = [ScramSha512, ScramSha256, Plain];
 
     /// <summary>Begins an exchange; null for an unknown mechanism.</summary>
+    /// <param name="tokens">The rules for bearer tokens; null disables OAUTHBEARER.</param>
     /// <param name="serverNonce">Random printable characters without a comma, different for every exchange.</param>
-    public static ISaslExchange? Begin(string mechanism, SignInContext context, string serverNonce) => mechanism switch
+    public static ISaslExchange? Begin(string mechanism, SignInContext context, string serverNonce, TokenRules? tokens = null) => mechanism switch
     {
         Plain => new PlainExchange(context),
         ScramSha256 => new ScramExchange(context, HashAlgorithmName.SHA256, serverNonce),
         ScramSha512 => new ScramExchange(context, HashAlgorithmName.SHA512, serverNonce),
-        OAuthBearer => new OAuthBearerExchange(context),
+        OAuthBearer when tokens is not null => new OAuthBearerExchange(context, tokens),
         _ => null,
     };
 }

@@ -2,11 +2,9 @@ using Federation.Core.Tenancy.Accounts;
 
 namespace Federation.Core.Tenancy.Authentication.Tokens;
 
-/// <summary>
-/// The server's side of OAUTHBEARER (RFC 7628): one message with a signed token. The host verifies the token in <see cref="SaslStep.Bearer"/>, and passes the result to
-/// <see cref="Finish"/>.
-/// </summary>
-public sealed class OAuthBearerExchange(SignInContext context) : ISaslExchange
+/// <summary>The server's side of OAUTHBEARER (RFC 7628): one message with a signed token.</summary>
+/// <param name="rules">Null: the host verifies the token in <see cref="SaslStep.Bearer"/>, and passes the result to <see cref="Finish"/>. So it can wait for new keys.</param>
+public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules = null) : ISaslExchange
 {
     private const char Separator = '\u0001';
     private const int MaxReasonChars = 1000;
@@ -32,7 +30,7 @@ public sealed class OAuthBearerExchange(SignInContext context) : ISaslExchange
         }
 
         (_authorization, _chosenTenant) = (message.Authorization, message.Tenant);
-        return SaslStep.Verify(message.Token);
+        return rules is null ? SaslStep.Verify(message.Token) : Finish(rules.Verify(message.Token, context.WallMs));
     }
 
     /// <summary>Continues with the result of verifying the token.</summary>

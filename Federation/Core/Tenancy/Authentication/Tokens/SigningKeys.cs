@@ -2,13 +2,16 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using Microsoft.IdentityModel.Tokens;
 
-namespace Federation.Gateway.Tokens;
+namespace Federation.Core.Tenancy.Authentication.Tokens;
 
 /// <summary>The public keys of an identity provider, from a JSON Web Key Set (RFC 7517). Immutable.</summary>
 public sealed class SigningKeys
 {
     private const int MaxKeys = 100;
     private const int MinRsaBits = 1024;
+
+    /// <summary>The algorithms with which tokens may be signed.</summary>
+    internal static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
 
     private readonly List<(JsonWebKey Published, SecurityKey Key)> _keys;
 
@@ -37,6 +40,22 @@ public sealed class SigningKeys
         {
             throw new InvalidDataException($"this is not a JSON Web Key Set: {e.Message}", e);
         }
+    }
+
+    /// <summary>Verifies a signature with the keys that fit the algorithm and key id.</summary>
+    /// <param name="keyId">The key id in the token's header; null tries all keys.</param>
+    public bool Verify(string algorithm, string? keyId, ReadOnlySpan<byte> signed, ReadOnlySpan<byte> signature)
+    {
+        foreach (var key in For(algorithm, keyId ?? "").Where(key => Algorithms.Contains(algorithm) && key.IsSupportedAlgorithm(algorithm)))
+        {
+            using var provider = new AsymmetricSignatureProvider(key, algorithm, willCreateSignatures: false);
+            if (!signed.IsEmpty && !signature.IsEmpty && provider.Verify(signed.ToArray(), signature.ToArray()))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>The keys that may have signed a token with this header.</summary>

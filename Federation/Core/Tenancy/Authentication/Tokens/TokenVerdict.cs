@@ -3,6 +3,9 @@ namespace Federation.Core.Tenancy.Authentication.Tokens;
 /// <summary>The result of verifying a bearer token with the identity provider's keys. A closed hierarchy.</summary>
 public abstract record TokenVerdict
 {
+    /// <summary>No known key has signed the token. The provider may have a new one.</summary>
+    public static readonly TokenVerdict UnknownKey = new Invalid("the token is not signed with a known key");
+
     private TokenVerdict()
     {
     }

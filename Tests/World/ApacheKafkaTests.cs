@@ -171,6 +171,16 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
         var names = resources.Message.ConfigResources.ConvertAll(r => r.ResourceName);
         Assert.Contains("tools", names);
         Assert.DoesNotContain(names, name => name.Contains("secret", StringComparison.Ordinal));
+
+        // What RealClusterTests expects of our brokers: each one lists all brokers, and refuses the empty group even if it is not its coordinator.
+        foreach (var broker in kafka.EndPoints)
+        {
+            await using var direct = await FrameClient.ConnectAsync(broker.Host, broker.Port, "test");
+            using var brokers = await direct.CallAsync<ListConfigResourcesRequest, ListConfigResourcesResponse>(new() { ResourceTypes = [4] }, 1, CancellationToken.None);
+            Assert.Equal(kafka.EndPoints.Count, brokers.Message.ConfigResources.Count);
+            using var heartbeat = await direct.CallAsync<HeartbeatRequest, HeartbeatResponse>(new(), 4, CancellationToken.None);
+            Assert.Equal((short)Protocol.Wire.ErrorCode.InvalidGroupId, heartbeat.Message.ErrorCode);
+        }
     }
 
     /// <summary>Operators decide on a failover by the mirror's status. So the status must tell a source that does not respond from one that has no new records.</summary>

@@ -33,27 +33,51 @@ public sealed class DifferTests(ITestOutputHelper output)
         "share.coordinator.state.topic.min.isr=1",
     ];
 
+    internal static string Allowed { get; } = Path.Combine(AppContext.BaseDirectory, "differ-allow.txt");
+
     [Fact]
     public async Task Our_broker_answers_as_Apache_Kafka_does()
+    {
+        var folder = Directory.CreateTempSubdirectory("federation-differ-").FullName;
+
+        // Kafka shows records to consumers when the system has them. With --flush batch they are shown when they are on the disk, which a fetch right behind an
+        // acks=1 answer may come before.
+        await using var broker = new BrokerProcess(folder, ["--flush", "os", .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
+        try
+        {
+            await broker.StartAsync();
+            var only = Environment.GetEnvironmentVariable("DIFFER_ONLY");
+            var reports = await CompareAsync(broker.Bootstrap, only ?? Scenarios, [Allowed], output);
+            if (only is null)
+            {
+                var unused = Unused(Allowed, reports);
+                Assert.True(unused.Count == 0, $"Nothing differs any more as these lines allow; take them out:\n{string.Join('\n', unused)}");
+            }
+        }
+        finally
+        {
+            await broker.KillAsync();
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    /// <summary>Sends the scenarios to a new Apache Kafka broker and to ours, and fails if a difference is left. Returns the differ's reports.</summary>
+    /// <param name="allowed">Files with the differences that are meant.</param>
+    internal static async Task<IReadOnlyList<string>> CompareAsync(string ours, string scenarios, string[] allowed, ITestOutputHelper output)
     {
         RealParts.Program("java");
         var differ = RealParts.SharedFile("peers/differ/run");
         var cluster = RealParts.SharedFile("peers/kafka/bin/cluster");
-        var folder = Directory.CreateTempSubdirectory("federation-differ-").FullName;
+        var folder = Directory.CreateTempSubdirectory("federation-oracle-").FullName;
         var kafka = Path.Combine(folder, "kafka");
-
-        // Kafka shows records to consumers when the system has them. With --flush batch they are shown when they are on the disk, which a fetch right behind an
-        // acks=1 answer may come before.
-        await using var broker = new BrokerProcess(Path.Combine(folder, "ours"), ["--flush", "os", .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
         try
         {
             var oracle = (await Run.AsyncOk(cluster, ["up", kafka, "--port", $"{Ports.Block(2)}"])).Trim();
-            await broker.StartAsync();
-            var allow = Path.Combine(AppContext.BaseDirectory, "differ-allow.txt");
-            var only = Environment.GetEnvironmentVariable("DIFFER_ONLY");
+            var allow = Path.Combine(folder, "allow.txt");
+            await File.WriteAllLinesAsync(allow, allowed.SelectMany(static file => File.ReadLines(file)));
             var runs = new List<DifferRun>();
             var reports = new List<string>();
-            var findings = await FindingsAsync(only ?? Scenarios);
+            var findings = await FindingsAsync(scenarios);
             for (var again = 0; again < Repeats && findings.Count > 0; again++)
             {
                 output.WriteLine($"once more, to tell a late read of Kafka's from a difference:\n{string.Join('\n', findings)}");
@@ -61,17 +85,13 @@ public sealed class DifferTests(ITestOutputHelper output)
             }
 
             Assert.True(findings.Count == 0, string.Join('\n', findings.Take(40)));
-            if (only is null)
-            {
-                var unused = Unused(allow, reports);
-                Assert.True(unused.Count == 0, $"Nothing differs any more as these lines allow; take them out:\n{string.Join('\n', unused)}");
-            }
+            return reports;
 
-            async Task<IReadOnlyList<string>> FindingsAsync(string scenarios)
+            async Task<IReadOnlyList<string>> FindingsAsync(string only)
             {
                 var report = Path.Combine(folder, $"report-{runs.Count}.json");
                 var ended = await Run.AsyncToEnd(differ,
-                    ["--a", oracle, "--b", broker.Bootstrap, "--dump", "--json", report, "--allow", allow, "--only", scenarios], TimeSpan.FromMinutes(40));
+                    ["--a", oracle, "--b", ours, "--dump", "--json", report, "--allow", allow, "--only", only], TimeSpan.FromMinutes(40));
                 var tables = Math.Max(0, ended.Output.IndexOf("\nAPI  ", StringComparison.Ordinal));
                 Assert.True(ended.ExitCode is 0 or 1 or 2 && tables > 0, $"differ ended with {ended.ExitCode} and without its tables:\n{ended.Errors}");
                 output.WriteLine(ended.Output[tables..]);
@@ -83,7 +103,6 @@ public sealed class DifferTests(ITestOutputHelper output)
         finally
         {
             await Run.AsyncOk(cluster, ["down", kafka]);
-            await broker.KillAsync();
             Directory.Delete(folder, recursive: true);
         }
     }

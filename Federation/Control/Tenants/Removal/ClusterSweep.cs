@@ -16,7 +16,7 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     private const int TimeoutMs = 20_000;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    // The versions of Kafka 4.0. Every cluster that a region may use supports them.
+    // The highest versions that this class understands.
     private const short MetadataVersion = 12;
     private const short DeleteTopicsVersion = 6;
     private const short ListGroupsVersion = 4;

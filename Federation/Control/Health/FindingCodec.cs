@@ -27,5 +27,5 @@ internal static class FindingCodec
     /// <summary>The findings of a region's report. Older versions send only sentences, one for each partition of a mirror.</summary>
     public static IReadOnlyList<Finding> Read(ReportReply reply) => reply.Findings is { } findings
         ? Read(findings)
-        : FindingSummary.Of(reply.Troubles.Select(static text => FindingKind.OlderRegionProblem.About(FindingSubject.OwnRegion, text)));
+        : FindingSummary.Of(Finding.FromSentences(reply.Troubles));
 }

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.Runtime.CompilerServices;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -20,8 +21,19 @@ namespace Federation.Control.Regions;
 /// <param name="Findings">The problems that the control node's process knows without asking; empty when there are none.</param>
 public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<Finding> Findings)
 {
+    /// <summary>A report whose problems are only sentences.</summary>
+    [OverloadResolutionPriority(-1)]
+    public RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, IReadOnlyDictionary<string, string?> Unready, IReadOnlyList<string> Troubles)
+        : this(Mirrors, Unready, Finding.FromSentences(Troubles))
+    {
+    }
+
     /// <summary>The findings that need an operator, as sentences.</summary>
-    public IReadOnlyList<string> Troubles => [.. Findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)];
+    public IReadOnlyList<string> Troubles
+    {
+        get => Finding.ToSentences(Findings);
+        init => Findings = Finding.FromSentences(value);
+    }
 
     /// <summary>Since when the region has not answered, in milliseconds since the Unix epoch; null when it does.</summary>
     public long? SilentSinceMs { get; init; }
@@ -109,10 +121,11 @@ public interface IRegionPeer
     /// Waits until the region's processes that clients connect to have a version of the ledger, and returns the names of those that have not confirmed it in time. Throws
     /// <see cref="IOException"/> when the region does not answer.
     /// </summary>
-    Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel);
+    Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel) =>
+        Task.FromException<IReadOnlyList<string>>(new IOException("it does not confirm versions of the ledger"));
 
     /// <summary>Tells the region which version of the ledger another of its processes has. Throws <see cref="IOException"/> when the region does not answer.</summary>
-    Task NoteLedgerAsync(string node, long version, CancellationToken cancel);
+    Task NoteLedgerAsync(string node, long version, CancellationToken cancel) => Task.CompletedTask;
 
     /// <summary>
     /// Returns when the region's mirror of the topic is open. Throws <see cref="MirrorFailedException"/> when that needs an operator, and

@@ -49,7 +49,10 @@ public interface IRegionLink
     IReadOnlyList<AcknowledgedEnd> Acknowledged();
 
     /// <summary>Problems of the region's parts, summarized; empty when there are none.</summary>
-    IReadOnlyList<Finding> Findings();
+    IReadOnlyList<Finding> Findings() => Finding.FromSentences(Troubles());
+
+    /// <summary>The problems that need an operator, as sentences.</summary>
+    IReadOnlyList<string> Troubles();
 }
 
 /// <summary>A region that runs in this process: its reconcilers, the admin client of its cluster, and its link. Owns all but the link.</summary>

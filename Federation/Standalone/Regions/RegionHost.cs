@@ -136,6 +136,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public IReadOnlyList<Finding> Findings() => FindingSummary.Of(Parts.SelectMany(static part => part.Findings()));
 
+    public IReadOnlyList<string> Troubles() => Finding.ToSentences(Findings());
+
     /// <summary>Writes the metrics of all parts.</summary>
     public void WriteMetrics(TextWriter writer)
     {

@@ -34,6 +34,15 @@ public sealed class HealthCheckTests
     }
 
     [Fact]
+    public void A_report_can_be_made_from_sentences()
+    {
+        string[] problems = ["the disk is full"];
+        var report = new RegionReport([], new Dictionary<string, string?>(), problems);
+        Assert.Equal(problems, PeerCodec.Read(PeerCodec.Write(report), "us").Troubles);
+        Assert.Equal("another one", Assert.Single((report with { Troubles = ["another one"] }).Findings).Evidence);
+    }
+
+    [Fact]
     public void The_manual_explains_every_code()
     {
         var manual = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "findings.md"));

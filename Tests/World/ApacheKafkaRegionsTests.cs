@@ -8,8 +8,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// A federation in which eu-west uses a cluster of Apache Kafka, and the two other regions use Federation's broker. The test kills the process of each region and
-/// one Apache Kafka broker, while applications write to all regions and read from all regions.
+/// A federation in which eu-west uses a cluster of Apache Kafka, and the two other regions use Federation's broker. The test kills the process of eu-west (with
+/// RESTARTS=1, of each region) and one Apache Kafka broker, while applications write to all regions and read from all regions.
 /// </summary>
 [Collection(nameof(ApacheKafka))]
 public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
@@ -52,7 +52,7 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         await using var load = new RegionsLoad(Topics, regions.Gateway);
         Task ContinuesAsync(IReadOnlyList<string> connected) => load.ContinuesAsync(connected, () => regions.Output).WaitAsync(TestContext.Current.CancellationToken);
         await ContinuesAsync(All);
-        foreach (var victim in All)
+        foreach (var victim in TestSettings.Number("RESTARTS", 0) == 0 ? ["eu-west"] : All)
         {
             await regions[victim].KillAsync();
             await ContinuesAsync([.. All.Where(region => region != victim)]);

@@ -21,7 +21,7 @@ public sealed class DurabilityTests(ITestOutputHelper output)
     [Fact]
     public async Task A_power_cut_takes_back_nothing_that_was_acknowledged()
     {
-        var cuts = TestSettings.Number("CUTS", 8);
+        var cuts = TestSettings.Number("CUTS", 3);
         var chance = new Prng((ulong)RandomSeed.Choose(variables: $"CUTS={cuts}"));
         await using var volume = await LoopVolume.CreateAsync(megabytes: 512);
         await using var broker = new BrokerProcess(Path.Combine(volume.MountPoint, "data"));

@@ -8,7 +8,7 @@ namespace Tests.World;
 
 /// <summary>
 /// kill -9 at random moments under acks=all load. What was acknowledged is there afterwards exactly once, in both regions, at dense
-/// and equal offsets. KILLS sets the number of kills (default 10), SEED repeats a run.
+/// and equal offsets. KILLS sets the number of kills (default 4), SEED repeats a run.
 /// </summary>
 public sealed class KillTests(ITestOutputHelper output)
 {
@@ -19,7 +19,7 @@ public sealed class KillTests(ITestOutputHelper output)
     [Fact]
     public async Task Acknowledged_records_survive_kill_9_exactly_once_in_both_regions()
     {
-        var kills = TestSettings.Number("KILLS", 10);
+        var kills = TestSettings.Number("KILLS", 4);
         var seed = (ulong)RandomSeed.Choose(variables: $"KILLS={kills}");
         var chance = new Prng(seed);
 

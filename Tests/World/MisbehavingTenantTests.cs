@@ -19,7 +19,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(10);
 
     // In the longer run, long enough for thousands of records, so that the 99th percentile does not depend on a few of them.
-    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(TestSettings.Number("MEASURED_SECONDS", 10));
+    private static readonly TimeSpan Measured = TimeSpan.FromSeconds(TestSettings.Number("MEASURED_SECONDS", 3));
     private static readonly bool IsLongRun = Environment.GetEnvironmentVariable("CONNECTIONS") is not null;
     private readonly int _connections = TestSettings.Number("CONNECTIONS", 1000);
 

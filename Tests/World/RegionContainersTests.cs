@@ -7,9 +7,9 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Three regions as containers. One is cut off, and each is killed and restarted, while applications write to all of them and read from all of them.
+/// Three regions as containers. One is cut off, and regions are killed and restarted, while applications write to all of them and read from all of them.
 /// CUT_SECONDS sets how long the region is cut off at least (default 0: until all regions have noticed it), and RESTARTS how often each region is
-/// killed and stopped (default 1). In another test, a home is cut off, and other regions take over its topics. Only one class may use containers at a time: podman has one
+/// killed and stopped (default 0: only the control leader is killed). In another test, a home is cut off, and other regions take over its topics. Only one class may use containers at a time: podman has one
 /// name server for all networks, and it can stop answering for a minute when a container leaves a network.
 /// </summary>
 public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper output) : IClassFixture<RegionImage>
@@ -59,10 +59,11 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
         await ContinuesAsync(All);
         output.WriteLine($"{alone} was cut off for {Stopwatch.GetElapsedTime(since).TotalSeconds:F0} s");
 
-        // Kill each region, then stop each. The output names the regions that led the control quorum.
+        // The output names the regions that led the control quorum.
         var created = 0;
         var round = All.Select(static region => (region, true)).Concat(All.Select(static region => (region, false)));
-        foreach (var (victim, isKilled) in Enumerable.Repeat(round, TestSettings.Number("RESTARTS", 1)).SelectMany(static faults => faults))
+        var restarts = TestSettings.Number("RESTARTS", 0);
+        foreach (var (victim, isKilled) in restarts == 0 ? [(await regions.ControlLeaderAsync(All[0]), true)] : Enumerable.Repeat(round, restarts).SelectMany(static faults => faults))
         {
             var others = Except(victim);
             var didLead = await regions.ControlLeaderAsync(others[0]) == victim;

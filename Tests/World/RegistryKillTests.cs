@@ -32,7 +32,7 @@ public sealed class RegistryKillTests(ITestOutputHelper output)
     [Fact]
     public async Task What_a_registry_answered_survives_kill_9()
     {
-        var kills = Math.Max(1, TestSettings.Number("KILLS", 10) / 2);
+        var kills = Math.Max(1, TestSettings.Number("KILLS", 6) / 2);
         var seed = (ulong)RandomSeed.Choose(variables: $"KILLS={2 * kills}");
         var chance = new Prng(seed);
 

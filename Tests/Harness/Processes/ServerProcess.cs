@@ -27,6 +27,9 @@ internal sealed class ServerProcess : IAsyncDisposable
             // The runtime's diagnostic sockets stay behind when a process is killed.
             Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
         };
+
+        // Compiling methods a second time takes a quarter of the processor time of a server that runs for seconds. .ci/long measures times, and sets 1.
+        start.Environment.TryAdd("DOTNET_TC_CallCounting", "0");
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
         {
             start.Environment[name] = value;

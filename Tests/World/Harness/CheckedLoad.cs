@@ -42,14 +42,15 @@ internal sealed class CheckedLoad : IAsyncDisposable
     private readonly Task[] _running;
 
     /// <param name="perSecond">Records per second of all producers together.</param>
-    public CheckedLoad(string bootstrap, string topic, int partitions, int perSecond)
+    /// <param name="lingerMs">The producers' linger.ms.</param>
+    public CheckedLoad(string bootstrap, string topic, int partitions, int perSecond, int lingerMs = 1)
     {
         (_bootstrap, _topic, _group, _partitions, _perSecond, _committed) = (bootstrap, topic, $"readers-of-{topic}", partitions, perSecond, new long[partitions]);
         (_read, _highWatermarks) = ([.. Enumerable.Range(0, partitions).Select(static _ => new List<(int, int)>())], new long[partitions]);
         _listed = [.. Enumerable.Range(0, partitions).Select(static _ => new List<ListedOffsets>())];
         _running =
         [
-            .. Enumerable.Range(0, Producers).Select(i => Task.Factory.StartNew(() => Produce(i), TaskCreationOptions.LongRunning)),
+            .. Enumerable.Range(0, Producers).Select(i => Task.Factory.StartNew(() => Produce(i, lingerMs), TaskCreationOptions.LongRunning)),
             Task.Factory.StartNew(Consume, TaskCreationOptions.LongRunning),
         ];
     }
@@ -186,11 +187,11 @@ internal sealed class CheckedLoad : IAsyncDisposable
         RetryBackoffMs = 20,
     };
 
-    private void Produce(int producerId)
+    private void Produce(int producerId, int lingerMs)
     {
         var config = new ProducerConfig(Client(_bootstrap))
         {
-            EnableIdempotence = true, LingerMs = 1, MessageTimeoutMs = 300_000, RetryBackoffMaxMs = 100, QueueBufferingMaxMessages = 1_000_000,
+            EnableIdempotence = true, LingerMs = lingerMs, MessageTimeoutMs = 300_000, RetryBackoffMaxMs = 100, QueueBufferingMaxMessages = 1_000_000,
         };
         using var producer = new ProducerBuilder<Null, byte[]>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, error) =>
         {

@@ -130,7 +130,8 @@ internal static class FederationContents
     /// <param name="where">The region, and whose topics they are.</param>
     private static void DescribeLogs(StringBuilder text, string where, Dictionary<string, string> client)
     {
-        var config = new ConsumerConfig(client) { GroupId = "contents", EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest };
+        // The first fetch of each partition waits for the last fetch of the one before it.
+        var config = new ConsumerConfig(client) { GroupId = "contents", EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, FetchWaitMaxMs = 10 };
         using var consumer = new ConsumerBuilder<byte[], byte[]>(config).Build();
         using var admin = new DependentAdminClientBuilder(consumer.Handle).Build();
         foreach (var topic in admin.GetMetadata(TimeSpan.FromSeconds(30)).Topics.Where(t => !t.Topic.StartsWith('_')).OrderBy(t => t.Topic, StringComparer.Ordinal))

@@ -16,6 +16,9 @@ internal sealed class RegionsLoad : IAsyncDisposable
 {
     public const int Partitions = 3;
     private const int PerSecond = 100;
+
+    // Each batch is synced in every region and read in every region. With a batch for each record, this load takes both processors.
+    private static readonly int LingerMs = TestSettings.Number("LINGER_MS", 200);
     private readonly IReadOnlyList<LoadedTopic> _topics;
     private readonly Func<string, string> _gateway;
     private readonly Dictionary<string, CheckedLoad> _writers;
@@ -26,7 +29,7 @@ internal sealed class RegionsLoad : IAsyncDisposable
     public RegionsLoad(IReadOnlyList<LoadedTopic> topics, Func<string, string> gateway)
     {
         (_topics, _gateway) = (topics, gateway);
-        _writers = topics.ToDictionary(topic => topic.Name, topic => new CheckedLoad(gateway(topic.Writers), topic.Name, Partitions, PerSecond));
+        _writers = topics.ToDictionary(topic => topic.Name, topic => new CheckedLoad(gateway(topic.Writers), topic.Name, Partitions, PerSecond, LingerMs));
         _readers = topics.SelectMany(topic => topic.Regions).Distinct().ToDictionary(
             region => region, region => new TopicReader(gateway(region), [.. topics.Where(topic => topic.Regions.Contains(region)).Select(topic => topic.Name)], Partitions));
     }

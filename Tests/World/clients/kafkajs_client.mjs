@@ -33,7 +33,8 @@ async function produce() {
 async function consume() {
   const count = Number(argument);
   const group = { groupId: `world-${which}-${Date.now()}` };
-  const consumer = kafka.consumer(native ? { kafkaJS: { ...group, fromBeginning: true, autoCommit: false } } : group);
+  // A consumer of kafkajs disconnects when its last fetch has ended, by default after 5 s.
+  const consumer = kafka.consumer(native ? { kafkaJS: { ...group, fromBeginning: true, autoCommit: false } } : { ...group, maxWaitTimeInMs: 200 });
   await consumer.connect();
   await consumer.subscribe(native ? { topics: [topic] } : { topics: [topic], fromBeginning: true });
   // The consumer commits no offsets. So after a rebalance, it reads from the beginning again.

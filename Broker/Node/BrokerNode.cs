@@ -35,6 +35,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
     private Task? _stop;
     private long _failedLogs;
     private bool _isServing;
+    private volatile bool _hasJoinedIsrs;
 
     private BrokerNode(BrokerOptions options, DirectoryLock directoryLock, MetadataStore metadata, NodeListeners listeners, ClusterMember? cluster)
     {
@@ -97,6 +98,16 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>The broker's settings as of now.</summary>
     public BrokerConfigView Settings => Metadata.Settings;
+
+    /// <summary>
+    /// Whether the broker has joined the ISRs of its partitions since its start, so that another broker may be restarted. It stays ready if it falls behind later: it still
+    /// serves the partitions that it leads.
+    /// </summary>
+    public bool IsReady => Volatile.Read(ref _stop) is null
+        && (_hasJoinedIsrs || (_hasJoinedIsrs = InSyncCheck.HasJoined(Metadata.Image.Topics.Values.SelectMany(static topic => topic.Partitions), Options.NodeId)));
+
+    /// <summary>Whether the broker reaches the controller of its cluster. If not, the broker may be cut off from the others.</summary>
+    public bool HasController => Cluster?.HasController != false;
 
     /// <summary>The cluster's id.</summary>
     public string ClusterId => Metadata.Image.ClusterId;

@@ -5,8 +5,7 @@ using System.Text;
 namespace Broker.Node;
 
 /// <summary>
-/// Serves the metrics as text over HTTP/1.1, with one request per connection. Every request gets the metrics, so only the end of the
-/// request matters.
+/// Serves a process's health and metrics as text over HTTP/1.1, with one request per connection: /health/live, /health/ready, and the metrics for every other path.
 /// </summary>
 public sealed class MetricsEndpoint : IDisposable
 {
@@ -16,19 +15,22 @@ public sealed class MetricsEndpoint : IDisposable
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
 
     private readonly TcpListener _listener;
-    private readonly Func<string> _text;
+    private readonly Func<string?> _text;
+    private readonly Func<bool> _isReady;
     private readonly CancellationTokenSource _stop = new();
 
-    private MetricsEndpoint(IPEndPoint bind, Func<string> text)
+    private MetricsEndpoint(IPEndPoint bind, Func<string?> text, Func<bool> isReady)
     {
         _listener = new TcpListener(bind);
-        _text = text;
+        (_text, _isReady) = (text, isReady);
     }
 
     /// <summary>Opens the port. Throws <see cref="SocketException"/> when it is taken.</summary>
-    public static MetricsEndpoint Start(IPEndPoint bind, Func<string> text)
+    /// <param name="text">Returns the metrics; null while the process starts.</param>
+    /// <param name="isReady">Whether the process can serve; null if it always can.</param>
+    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text, Func<bool>? isReady = null)
     {
-        var endpoint = new MetricsEndpoint(bind, text);
+        var endpoint = new MetricsEndpoint(bind, text, isReady ?? (static () => true));
         endpoint._listener.Start();
         _ = endpoint.AcceptAsync();
         return endpoint;
@@ -69,6 +71,16 @@ public sealed class MetricsEndpoint : IDisposable
         }
     }
 
+    /// <summary>The body of the answer; null if the process is not ready for the request.</summary>
+    private string? TextFor(ReadOnlySpan<byte> request)
+    {
+        var target = request[(request.IndexOf((byte)' ') + 1)..];
+        var path = target[..Math.Max(0, target.IndexOfAny(" ?\r"u8))];
+        return path.SequenceEqual("/health/live"u8) ? "live"
+            : path.SequenceEqual("/health/ready"u8) ? (_isReady() ? "ready" : null)
+            : _text();
+    }
+
     private async Task AnswerAsync(TcpClient client)
     {
         using var owned = client;
@@ -90,9 +102,10 @@ public sealed class MetricsEndpoint : IDisposable
                 length += read;
             }
 
-            var body = Encoding.UTF8.GetBytes(_text());
+            var text = TextFor(request.AsSpan(0, length));
+            var body = Encoding.UTF8.GetBytes(text ?? "starting");
             var head = Encoding.ASCII.GetBytes(
-                "HTTP/1.1 200 OK\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
+                $"HTTP/1.1 {(text is null ? "503 Service Unavailable" : "200 OK")}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
                 + $"Content-Length: {body.Length}\r\nConnection: close\r\n\r\n");
             await stream.WriteAsync(head, limit.Token).ConfigureAwait(false);
             await stream.WriteAsync(body, limit.Token).ConfigureAwait(false);

@@ -44,8 +44,12 @@ using var interrupted = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop)
 
 try
 {
-    await using var node = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker") });
-    using var metrics = line.Metrics is { } endPoint ? MetricsEndpoint.Start(endPoint, () => MetricsOf(node)) : null;
+    // Liveness probes get an answer while the broker recovers its logs or waits for its controllers.
+    BrokerNode? started = null;
+    using var metrics = line.Metrics is { } endPoint
+        ? MetricsEndpoint.Start(endPoint, () => started is null ? null : MetricsOf(started), () => started?.IsReady == true)
+        : null;
+    await using var node = started = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker") });
     Console.Out.WriteLine($"READY {node.EndPoints[0]} {node.ClusterId}");
     await Task.WhenAny(stop.Task, node.StoppedItself);
     await node.StopAsync();

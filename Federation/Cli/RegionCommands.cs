@@ -27,7 +27,9 @@ internal static class RegionCommands
         new Command("nodes", "The processes of all regions, with the addresses that they have announced").Does(async (client, _, format, cancel) =>
         {
             var (nodes, code) = await client.GetAsync("/v1/nodes", ControlJson.Default.NodeList, cancel).ConfigureAwait(false);
-            Output.Print(nodes, ControlJson.Default.NodeList, format, ["REGION", "NODE", "ADDRESSES"], nodes.Nodes.Select(static n => new[] { n.Region, n.Name, AddressesOf(n) }));
+            Output.Print(nodes, ControlJson.Default.NodeList, format,
+                ["REGION", "NODE", "ADDRESSES", "ACTIVE"],
+                nodes.Nodes.Select(static n => new[] { n.Region, n.Name, AddressesOf(n), string.Join(' ', n.Active ?? []) }));
             return code;
         });
 

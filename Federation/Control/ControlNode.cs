@@ -8,6 +8,7 @@ using Federation.Control.Tenants;
 using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Regions;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Wire;
@@ -73,7 +74,20 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     }
 
     /// <summary>The processes that have announced their addresses. Some of them may not run any more.</summary>
-    public NodeResource[] Nodes => [.. ledger.Image.Nodes.Values.Select(static node => new NodeResource(node.Region.Name, node.Name, node.Addresses.ToDictionary()))];
+    public NodeResource[] Nodes
+    {
+        get
+        {
+            var image = ledger.Image;
+            return
+            [
+                .. image.Nodes.Values.Select(node => new NodeResource(node.Region.Name, node.Name, node.Addresses.ToDictionary())
+                {
+                    Active = [.. ActiveRoles.All.Where(role => node.Addresses.ContainsKey(role) && ActiveRoles.IsActive(image, node.Region.Name, role, node.Name))],
+                }),
+            ];
+        }
+    }
 
     /// <summary>Removes the addresses of a process that will not run again. If it does run, it announces them again.</summary>
     public ValueTask<FederationReply> ForgetNodeAsync(string region, string node, CancellationToken cancel) =>

@@ -116,7 +116,8 @@ public sealed class MirrorNode : IAsyncDisposable
 
     /// <summary>
     /// Completed once every partition of the topic has a copy here that is open and follows its source. It also waits for the topic to appear in the
-    /// image. Throws <see cref="MirrorFailedException"/> when that needs a person, <see cref="OperationCanceledException"/> when cancelled or stopped.
+    /// image. Throws <see cref="MirrorFailedException"/> when that needs a person, <see cref="OperationCanceledException"/> when cancelled or stopped, and
+    /// <see cref="IOException"/> when this node is not the active one.
     /// </summary>
     /// <param name="clusterTopicName">The topic's name on the clusters.</param>
     public async Task WaitUntilMirroredAsync(string clusterTopicName, CancellationToken cancel = default)
@@ -185,6 +186,12 @@ public sealed class MirrorNode : IAsyncDisposable
     private void MatchLoops()
     {
         var wanted = _options.View.Image.Topics.Values.Where(t => t.Home != _options.Region && t.Mirrors.Contains(_options.Region)).Select(t => t.Home).ToHashSet();
+        if (!_options.IsActive())
+        {
+            wanted.Clear();
+            LookForWaiters();
+        }
+
         List<MirrorLoop> ended = [];
         lock (_gate)
         {
@@ -263,6 +270,12 @@ public sealed class MirrorNode : IAsyncDisposable
         lock (_gate)
         {
             waiters = [.. _waiters];
+        }
+
+        if (!_options.IsActive())
+        {
+            waiters.ForEach(waiter => waiter.Done.TrySetException(new IOException($"another process of {_options.Region} has taken over its mirrors")));
+            return;
         }
 
         foreach (var waiter in waiters)

@@ -30,6 +30,12 @@ public sealed record MirrorOptions
     /// <summary>What the federation's topics are.</summary>
     public required IFederationView View { get; init; }
 
+    /// <summary>
+    /// Whether this node keeps the region's mirrors and committed offsets up to date. If not, another process does, and this node only serves other regions. The answer may
+    /// change only with <see cref="View"/>.
+    /// </summary>
+    public Func<bool> IsActive { get; init; } = static () => true;
+
     /// <summary>Configures TLS for the link's listener; null for no TLS.</summary>
     public Action<ListenOptions>? SecureListener { get; init; }
 

@@ -29,7 +29,10 @@ internal sealed class AddressBook(FederationOptions options, IFederationView led
 
     private IReadOnlyList<RegionAddresses> Of(FederationImage image) => options.Node is null
         ? [.. options.Regions.Select(region => _here[region.Region])]
-        : [.. RegionAddresses.Of(image).Select(region => _here.TryGetValue(region.Region, out var here) ? here.Or(region) : region)];
+        : [.. RegionAddresses.Of(image).Select(region => _here.TryGetValue(region.Region, out var here) ? Join(here, region) : region)];
+
+    /// <summary>This process uses its own services. But only the active control node answers for the region, and the ledger says which one that is.</summary>
+    private static RegionAddresses Join(RegionAddresses here, RegionAddresses announced) => here.Or(announced) with { Peers = announced.Peers ?? here.Peers };
 
     private sealed record Entry(FederationImage Image, IReadOnlyList<RegionAddresses> Regions);
 }

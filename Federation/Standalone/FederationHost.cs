@@ -7,6 +7,7 @@ using Federation.Control.Peers;
 using Federation.Control.Quorum;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Federation.Gateway;
 using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
@@ -30,10 +31,15 @@ public sealed class FederationStartException(string message, Exception? cause = 
 /// </summary>
 public sealed class FederationHost : IAsyncDisposable
 {
+    // An election of a control leader is shorter.
+    private static readonly TimeSpan AnnouncementLimit = TimeSpan.FromSeconds(10);
     private readonly List<IAsyncDisposable> _parts = [];
     private readonly List<RegionHost> _regions = [];
     private readonly FederationOptions _options;
     private volatile bool _isStarted;
+
+    // The regions for requests from other threads; empty until their parts run.
+    private volatile RegionHost[] _serving = [];
 
     private FederationHost(FederationOptions options) => _options = options;
 
@@ -82,6 +88,7 @@ public sealed class FederationHost : IAsyncDisposable
         }
         finally
         {
+            _serving = [];
             await Disposal.ReverseAsync(_parts).ConfigureAwait(false);
         }
 
@@ -98,6 +105,7 @@ public sealed class FederationHost : IAsyncDisposable
         }
 
         PortCheck.Run(_options.Regions, _options.Node is null ? "shift all ports with --port-offset" : "give the listener another port in the configuration");
+        ServeHealth();
         if (_options.Regions is [{ Access: { } access }])
         {
             BrokerAccess.OfProcess = access.Open(loggers.CreateLogger("tls"));
@@ -106,18 +114,28 @@ public sealed class FederationHost : IAsyncDisposable
         var listed = SchemaTenants.Open(_options.TenantsFile, clock, loggers);
         Own(listed as IDisposable);
         var tls = _options.Tls is { } files ? new MachineTls(files, loggers.CreateLogger("tls")) : null;
-        await CheckAloneAsync(tls, clock, cancel).ConfigureAwait(false);
+        await CheckAloneAsync([_options.OwnControlNode, _options.Regions[0].Control?.Peers?.Url], tls, clock, cancel).ConfigureAwait(false);
         var ledger = await LedgerAccess.OpenAsync(_options, tls, clock, loggers.CreateLogger("control"), cancel).ConfigureAwait(false);
         _parts.Add(ledger);
         if (_options.Node is not null)
         {
+            // A control node that the list of control nodes does not have is known only by its announcement.
+            if (_options.OwnControlNode is null && Uri.TryCreate(OwnNodeIn(ledger.Ledger.Image)?.Addresses.GetValueOrDefault("peers"), UriKind.Absolute, out var announced)
+                && announced != _options.Regions[0].Control?.Peers?.Url)
+            {
+                await CheckAloneAsync([announced], tls, clock, cancel).ConfigureAwait(false);
+            }
+
             RegionMark.Write(_options.DataFolder, _options.Regions[0].Region);
         }
 
         var addresses = new AddressBook(_options, ledger.Ledger);
         var directory = new RegionDirectory(ledger.Ledger, () => addresses.Regions, () => listed.Names);
         Own(directory);
-        var peers = new RegionPeers(() => addresses.Regions, clock, tls is null ? null : tls.Connect);
+        var peers = new RegionPeers(() => addresses.Regions, clock, tls is null ? null : tls.Connect)
+        {
+            IsActive = region => _options.Node is not { } own || ActiveRoles.IsActive(ledger.Ledger.Image, region.Name, ActiveRoles.Control, own),
+        };
         Own(peers);
         var context = new FederationContext
         {
@@ -143,7 +161,7 @@ public sealed class FederationHost : IAsyncDisposable
 
             // A region without roles only reports when the machine's certificate expires.
             await StartRegionsAsync([new(_options.Regions[0], Slot: 0, context)], cancel).ConfigureAwait(false);
-            ServeMetrics();
+            _serving = [.. _regions];
             return;
         }
 
@@ -164,6 +182,7 @@ public sealed class FederationHost : IAsyncDisposable
         if (_options.Node is { } node)
         {
             _parts.Add(new Announcement(node, _options.Regions, ledger.Ledger, clock, loggers.CreateLogger("control")));
+            await UntilControlIsAnnouncedAsync(ledger.Ledger, clock, cancel).ConfigureAwait(false);
         }
 
         await StartRegionsAsync(contexts, cancel).ConfigureAwait(false);
@@ -172,7 +191,7 @@ public sealed class FederationHost : IAsyncDisposable
             await region.StartControlAsync(cancel).ConfigureAwait(false);
         }
 
-        ServeMetrics();
+        _serving = [.. _regions];
         await Task.WhenAll(_regions.Select(region => region.StartRegistryAsync(cancel))).ConfigureAwait(false);
 
         // Update the front ends' view of the registries before this process reports readiness. Otherwise the first requests could be refused.
@@ -180,22 +199,35 @@ public sealed class FederationHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Throws <see cref="FederationStartException"/> if another process is the region's control node. Usually, one of the two machines has a copy of the other one's configuration.
+    /// Throws <see cref="FederationStartException"/> if a control node of the region answers at one of this process's addresses. Usually, one of the two
+    /// machines has a copy of the other one's configuration.
     /// </summary>
-    private async Task CheckAloneAsync(MachineTls? tls, Clock clock, CancellationToken cancel)
+    private async Task CheckAloneAsync(Uri?[] own, MachineTls? tls, Clock clock, CancellationToken cancel)
     {
-        if (_options.Node is null || _options.Regions[0] is not { Control.Peers: { } own } region)
+        if (_options.Node is null || _options.Regions[0] is not { Control.Peers: not null } region)
         {
             return;
         }
 
-        var addresses = new[] { _options.OwnControlNode, own.Url }.OfType<Uri>().Distinct();
+        var addresses = own.OfType<Uri>().Distinct();
         if (await RunningRegion.FindAsync(region.Region, addresses, tls is null ? null : tls.Connect, clock, cancel).ConfigureAwait(false) is { } other)
         {
             throw new FederationStartException(
                 $"region {region.Region} runs already: its control node answers at {other.Authority}. If this machine belongs to another region, correct `region` and `host` in its "
-                + "configuration. To move the region to this machine, stop the other process first");
+                + "configuration. To add it to the region, give it a `node` name of its own and set `control.standby`. To move the region to this machine, stop the other process first");
         }
+    }
+
+    private RegionNode? OwnNodeIn(FederationImage image) => image.Nodes.GetValueOrDefault(RegionNode.KeyOf(_options.Regions[0].Region.Name, _options.Node!));
+
+    /// <summary>If several control nodes of a new region start together, each would take itself for the only one until the ledger has their announcements.</summary>
+    private async Task UntilControlIsAnnouncedAsync(IControlLedger ledger, Clock clock, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(AnnouncementLimit, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        await ledger.UntilAsync(image => _options.Regions[0].Control is null || OwnNodeIn(image)?.Addresses.ContainsKey(ActiveRoles.Control) == true, both.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancel.ThrowIfCancellationRequested();
     }
 
     private async Task StartPeersAsync(RegionContext region, CancellationToken cancel)
@@ -231,12 +263,13 @@ public sealed class FederationHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Serves the metrics of each region that has a listener for them.</summary>
-    private void ServeMetrics()
+    /// <summary>Serves the health and metrics of each region that has a listener for them. It opens first, so that a process that waits for others counts as live.</summary>
+    private void ServeHealth()
     {
-        foreach (var region in _regions)
+        foreach (var options in _options.Regions.Where(static region => region.Metrics is not null))
         {
-            Own(region.Options.Metrics is { } listener ? MetricsEndpoint.Start(listener.Bind, () => MetricsOf(region)) : null);
+            RegionHost? Find() => Array.Find(_serving, region => region.Region == options.Region);
+            Own(MetricsEndpoint.Start(options.Metrics!.Bind, () => Find() is { } region ? MetricsOf(region) : null, () => Find()?.IsReady == true));
         }
     }
 

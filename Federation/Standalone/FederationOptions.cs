@@ -21,11 +21,14 @@ public sealed record FederationOptions
     /// <summary>The control node that keeps the ledger; null: this process keeps it.</summary>
     public Uri? ControlNode { get; init; }
 
-    /// <summary>The address of this region's control node in the list that all regions have; null if the list does not name the region.</summary>
+    /// <summary>The name of this process in the list of control nodes, which need not have it. By default, the name of its region.</summary>
+    public string ControlName { get => field ?? Regions[0].Region.Name; init; }
+
+    /// <summary>The address of <see cref="ControlName"/> in the list that all regions have; null if the list does not have that name.</summary>
     public Uri? OwnControlNode { get; init; }
 
     /// <summary>
-    /// Three or more control nodes that replicate the ledger, by region. The federation tolerates the loss of a minority of them. Empty: one control node
+    /// Three or more control nodes that replicate the ledger, by name. The federation tolerates the loss of a minority of them. Empty: one control node
     /// keeps the ledger.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, Uri>> ControlQuorum { get; init; } = [];

@@ -36,7 +36,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
 
         if (options.ControlNode is not { } control)
         {
-            var store = ControlStore.Open(folder, options.Regions[0].Region.Name, clock, logger);
+            var store = ControlStore.Open(folder, options.ControlName, clock, logger);
             try
             {
                 return new(store, FederationSecret.ReadOrCreate(folder));
@@ -77,12 +77,12 @@ internal sealed class LedgerAccess : IAsyncDisposable
     {
         var region = options.Regions[0];
         var listener = options.Witness ?? region.Control?.Peers;
-        var isVoter = listener is not null && options.ControlQuorum.Any(v => v.Key == region.Region.Name);
+        var isVoter = listener is not null && options.ControlQuorum.Any(v => v.Key == options.ControlName);
         var quorum = new QuorumLedger(
             new QuorumOptions
             {
                 Folder = folder,
-                Node = isVoter ? region.Region.Name : RegionNode.KeyOf(region.Region.Name, options.Node!),
+                Node = isVoter ? options.ControlName : RegionNode.KeyOf(region.Region.Name, options.Node!),
                 Voters = options.ControlQuorum,
                 Secure = tls is null ? null : tls.Connect,
             },

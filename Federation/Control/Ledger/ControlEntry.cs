@@ -33,6 +33,7 @@ internal static class ControlEntry
         ("topicRemoved", typeof(FederationRecord.TopicRemoved)),
         ("nodeAnnounced", typeof(FederationRecord.NodeAnnounced)),
         ("nodeRemoved", typeof(FederationRecord.NodeRemoved)),
+        ("rolesClaimed", typeof(FederationRecord.RolesClaimed)),
         ("quotaChanged", typeof(FederationRecord.QuotaChanged)),
         ("settingsChanged", typeof(FederationRecord.SettingsChanged)),
         ("onboardingStarted", typeof(FederationRecord.OnboardingStarted)),
@@ -84,9 +85,9 @@ internal static class ControlEntry
         using (var writer = new Utf8JsonWriter(bytes))
         {
             writer.WriteStartObject();
-            if (record is FederationRecord.TenantsUsed or FederationRecord.RecordsSkipped)
+            if (record is FederationRecord.TenantsUsed or FederationRecord.RecordsSkipped or FederationRecord.RolesClaimed)
             {
-                // Clients cause these records at any time, so also while some regions still run an older version. That version skips members that it does not know, but
+                // Clients and processes cause these records at any time, so also while some regions still run an older version. That version skips members that it does not know, but
                 // does not accept an entry without one that it knows.
                 writer.WritePropertyName("topicDeleted");
                 writer.WriteRawValue(NoChange);
@@ -151,6 +152,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.TopicRemoved))]
 [JsonSerializable(typeof(FederationRecord.NodeAnnounced))]
 [JsonSerializable(typeof(FederationRecord.NodeRemoved))]
+[JsonSerializable(typeof(FederationRecord.RolesClaimed))]
 [JsonSerializable(typeof(FederationRecord.QuotaChanged))]
 [JsonSerializable(typeof(FederationRecord.SettingsChanged))]
 [JsonSerializable(typeof(FederationRecord.OnboardingStarted))]

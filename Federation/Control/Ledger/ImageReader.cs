@@ -57,6 +57,9 @@ internal static class ImageReader
                 case nameof(FederationImage.Nodes):
                     image = image with { Nodes = ReadPart(ref reader, image.Nodes) };
                     break;
+                case nameof(FederationImage.Holders):
+                    image = image with { Holders = ReadPart(ref reader, image.Holders) };
+                    break;
                 case nameof(FederationImage.Leaving):
                     image = image with { Leaving = ReadPart(ref reader, image.Leaving) };
                     break;

@@ -3,7 +3,6 @@ using System.Text;
 using Federation.Control.Tenants;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
-using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Onboarding;
@@ -12,8 +11,8 @@ namespace Federation.Control.Onboarding;
 /// The first credential of each tenant that is being set up. Until an operator gets its password, only the memory of this process has it. Another process that continues
 /// the set-up therefore replaces the credential. It does not replace a password that an operator has set, because clients may use that one. Thread-safe.
 /// </summary>
-/// <param name="region">The region of this process.</param>
-internal sealed class FirstCredentials(RegionId region, TenantAdmin tenants)
+/// <param name="coordinator">Returns the name under which this process sets up tenants.</param>
+internal sealed class FirstCredentials(Func<string> coordinator, TenantAdmin tenants)
 {
     private readonly ConcurrentDictionary<string, IssuedCredential> _issued = new();
 
@@ -60,7 +59,7 @@ internal sealed class FirstCredentials(RegionId region, TenantAdmin tenants)
             return;
         }
 
-        var reply = await tenants.Ledger.ExecuteAsync(new FederationCommand.WithdrawCredential(tenant, TenantOnboarder.CredentialName, region.Name), cancel).ConfigureAwait(false);
+        var reply = await tenants.Ledger.ExecuteAsync(new FederationCommand.WithdrawCredential(tenant, TenantOnboarder.CredentialName, coordinator()), cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             throw new IOException(reply.Message);

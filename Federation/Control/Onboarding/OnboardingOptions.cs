@@ -12,6 +12,9 @@ public sealed record OnboardingOptions
 {
     public required RegionId Region { get; init; }
 
+    /// <summary>The name of this process in the ledger; null if it runs the whole federation.</summary>
+    public string? Node { get; init; }
+
     public required IControlLedger Ledger { get; init; }
 
     public required ControlNode Control { get; init; }

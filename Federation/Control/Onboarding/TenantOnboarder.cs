@@ -54,8 +54,8 @@ public sealed class TenantOnboarder : IAsyncDisposable
     public TenantOnboarder(OnboardingOptions options)
     {
         _options = options;
-        _credentials = new FirstCredentials(options.Region, options.Control.Tenants);
-        _schedule = new ResumeSchedule(options.Region, options.ResumeInterval, options.TakeOverAfter);
+        _credentials = new FirstCredentials(() => Coordinator, options.Control.Tenants);
+        _schedule = new ResumeSchedule(options.Region, options.ResumeInterval, options.TakeOverAfter) { Node = options.Node };
         _bus = options.Bus?.Invoke(HandleAsync) ?? new MassTransitBus(HandleAsync);
         _resuming = new("continuing interrupted set-ups of tenants", options.ResumeInterval, options.Clock, options.Logger);
         _resuming.Start(ResumeAsync);
@@ -167,7 +167,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
     private async Task<(FederationReply Reply, OnboardingResource? Result)> RunOnceAsync(
         FederationCommand.StartOnboarding start, TimeSpan patience, Instant began, CancellationToken cancel)
     {
-        var reply = await _options.Ledger.ExecuteAsync(start with { Coordinator = _options.Region.Name }, cancel).ConfigureAwait(false);
+        var reply = await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             // The set-up was completed after its request was interrupted. No caller has received the credential yet, so this one does.
@@ -274,7 +274,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
     private async Task<bool> StepAsync(string tenant, CancellationToken cancel)
     {
         var image = _options.Ledger.Image;
-        if (image.Onboardings.GetValueOrDefault(tenant) is not { } onboarding || onboarding.Coordinator != _options.Region.Name || onboarding.Next(image) is not { } step)
+        if (image.Onboardings.GetValueOrDefault(tenant) is not { } onboarding || onboarding.Coordinator != Coordinator || onboarding.Next(image) is not { } step)
         {
             return false;
         }
@@ -393,6 +393,8 @@ public sealed class TenantOnboarder : IAsyncDisposable
     private SignInAddress AddressOf(string region) => _options.Regions().FirstOrDefault(r => r.Region.Name == region)?.SignIn
         ?? throw new IOException($"region {region} has no listener where clients sign in, or does not run");
 
+    private string Coordinator => _schedule.CoordinatorIn(_options.Ledger.Image);
+
     private bool HasCaller(string tenant) => _callers.ContainsKey(tenant);
 
     private async Task<TimeSpan> ResumeAsync(CancellationToken cancel)
@@ -415,13 +417,13 @@ public sealed class TenantOnboarder : IAsyncDisposable
     /// <summary>Makes this region the one that carries out a set-up. Returns false if the ledger refuses.</summary>
     private async Task<bool> TakeOverAsync(TenantOnboarding onboarding, CancellationToken cancel)
     {
-        if (onboarding.Coordinator == _options.Region.Name)
+        if (onboarding.Coordinator == Coordinator)
         {
             return true;
         }
 
         // For a tenant that exists, the ledger only changes the region. All else in the command is for new tenants.
-        var reply = await _options.Ledger.ExecuteAsync(new FederationCommand.StartOnboarding(onboarding.Tenant, [], null, [], [], _options.Region.Name), cancel).ConfigureAwait(false);
+        var reply = await _options.Ledger.ExecuteAsync(new FederationCommand.StartOnboarding(onboarding.Tenant, [], null, [], [], Coordinator), cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             return false;

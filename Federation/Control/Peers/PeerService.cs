@@ -278,8 +278,8 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
             throw new RpcException(new(StatusCode.NotFound, $"this node serves {region?.Region.Name ?? "no region yet"}, not {name}: check the control nodes' addresses"));
         }
 
-        // While this process starts, it knows its own region only by the address, and would send the request to itself.
-        return region is not RemoteRegion ? region : throw new RpcException(new(StatusCode.Unavailable, "this control node is starting"));
+        // A process that starts knows its own region only by the address, and would send the request to itself. Two standbys could send it to each other.
+        return region is not RemoteRegion ? region : throw new RpcException(new(StatusCode.FailedPrecondition, "this control node is starting, or is a standby"));
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{Node} of region {Region} follows the ledger")]

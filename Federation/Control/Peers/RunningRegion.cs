@@ -25,6 +25,11 @@ public static class RunningRegion
                     new() { Region = region.Name }, deadline: clock.Provider.GetUtcNow().UtcDateTime + Patience, cancellationToken: cancel).ConfigureAwait(false);
                 return address;
             }
+            catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
+            {
+                // It starts, or is a standby.
+                return address;
+            }
             catch (RpcException)
             {
                 // Nothing listens there yet, or the control node of another region does.

@@ -36,10 +36,14 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which all processes send a proof with the requests that grant leases, report what mirrors have and import offsets.</summary>
     public const int ApiProofs = 7;
 
-    public int Level => ApiProofs;
+    /// <summary>The first feature level at which several processes of a region share a role.</summary>
+    public const int Standbys = 8;
+
+    public int Level => Standbys;
 
     public int LevelOf(FederationRecord record) => record switch
     {
+        FederationRecord.RolesClaimed => Standbys,
         FederationRecord.RecordsSkipped => SizesAndSkipped,
         FederationRecord.TenantsUsed or FederationRecord.TenantStateChanged { State: TenantState.ReadOnly } => Uses,
         FederationRecord.PolicySet { Policy.MaxRecordBytes: not null } => SizesAndSkipped,

@@ -13,7 +13,6 @@ using Federation.Core.Routing;
 using Federation.Core.Verification;
 using Hosting;
 using Kernel.Ids;
-using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Control;
 using Protocol.Contracts.Quotas;
 using Protocol.Transport;
@@ -55,29 +54,26 @@ public interface IRegionLink
     IReadOnlyList<string> Troubles();
 }
 
-/// <summary>A region that runs in this process: its reconcilers, the admin client of its cluster, and its link. Owns all but the link.</summary>
+/// <summary>A region as its control node in this process knows it: from its cluster, its link and its reconciler. Owns the cluster's admin client.</summary>
 public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 {
     private readonly IControlLedger _ledger;
     private readonly ReportedVersions _versions;
     private readonly ClusterAdmin _cluster;
     private readonly IRegionLink _link;
-    private readonly TopicReconciler _reconciler;
-    private readonly HomeSettings _settings;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly ReportedEnds _ends = new(Clock.System);
+    private volatile TopicReconciler? _reconciler;
     private ProcessReports _processes = new(Clock.System.Monotonic);
 
     /// <param name="cluster">The region's cluster; disposed with this.</param>
-    public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link, ILogger logger)
+    public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link)
     {
         Region = region;
         _ledger = ledger;
         _versions = new(region, link.Node, ledger, Clock.System);
         _cluster = cluster;
         _link = link;
-        _reconciler = new TopicReconciler(region, ledger, cluster, logger);
-        _settings = new HomeSettings(region, ledger, cluster, logger);
     }
 
     public RegionId Region { get; }
@@ -86,6 +82,16 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 
     public RegionReport Latest => Report();
+
+    /// <summary>This process has begun to apply the ledger to the cluster. The region's other processes have reported to another one until now, so they are not silent yet.</summary>
+    public void Activate(TopicReconciler reconciler)
+    {
+        _reconciler = reconciler;
+        Volatile.Write(ref _processes, new(Clock.System.Monotonic));
+    }
+
+    /// <summary>This process has stopped its reconciler.</summary>
+    public void Deactivate() => _reconciler = null;
 
     public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(Report());
 
@@ -190,12 +196,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task WaitUntilMirroredAsync(FederatedTopic topic, CancellationToken cancel) => _link.WaitUntilMirroredAsync(topic.ClusterName, cancel);
 
-    public async ValueTask DisposeAsync()
-    {
-        await _reconciler.DisposeAsync().ConfigureAwait(false);
-        await _settings.DisposeAsync().ConfigureAwait(false);
-        await _cluster.DisposeAsync().ConfigureAwait(false);
-    }
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     private void NoteProcess(string node, IReadOnlyList<Finding>? findings)
     {
@@ -207,10 +208,12 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     private RegionReport Report()
     {
+        const string NoLease = "no control node of the region has the lease to change its cluster";
+        var reconciler = _reconciler;
         var unready = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var topic in _ledger.Image.Topics.Values.Where(topic => topic.Home == Region))
         {
-            if (_reconciler.HomeOf(topic) is { IsThere: false } home)
+            if ((reconciler?.HomeOf(topic) ?? (IsThere: topic.HomeId is not null, Reason: NoLease)) is { IsThere: false } home)
             {
                 unready.Add(topic.ClusterName, home.Reason);
             }
@@ -218,7 +221,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
         foreach (var topic in _ledger.Image.Leaving.Values.Where(topic => topic.IsIn(Region) && !topic.RemovedFrom.Contains(Region)))
         {
-            unready.Add(topic.ClusterName, _reconciler.RemovalOf(topic));
+            unready.Add(topic.ClusterName, reconciler is null ? NoLease : reconciler.RemovalOf(topic));
         }
 
         return new(_link.Mirrors(), unready, _link.Findings())

@@ -14,13 +14,16 @@ public sealed class RegionPeers(Func<IReadOnlyList<RegionAddresses>> regions, Cl
     private readonly ConcurrentDictionary<RegionId, IRegionPeer> _local = new();
     private readonly Dictionary<RegionId, RemoteRegion> _remote = [];
 
+    /// <summary>Whether this process is the active control node of a region that runs in it. If not, requests go to the process that is.</summary>
+    public Func<RegionId, bool> IsActive { get; init; } = static _ => true;
+
     /// <summary>Adds a region that runs in this process. Its owner disposes it.</summary>
     public void Add(IRegionPeer region) => _local[region.Region] = region;
 
     /// <summary>The region's peer; null when no process of the region is known.</summary>
     public IRegionPeer? Find(RegionId region)
     {
-        if (_local.TryGetValue(region, out var local))
+        if (_local.TryGetValue(region, out var local) && IsActive(region))
         {
             return local;
         }

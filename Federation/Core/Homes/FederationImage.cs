@@ -29,6 +29,9 @@ public sealed record FederationImage
     /// <summary>The processes of all regions, by region/name.</summary>
     public ImmutableSortedDictionary<string, RegionNode> Nodes { get; init; } = ImmutableSortedDictionary.Create<string, RegionNode>(StringComparer.Ordinal);
 
+    /// <summary>The active processes for roles that several processes of a region run, by region/role.</summary>
+    public ImmutableSortedDictionary<string, RoleHolder> Holders { get; init; } = ImmutableSortedDictionary.Create<string, RoleHolder>(StringComparer.Ordinal);
+
     /// <summary>Topics that were given up and may still stand on some cluster, by the name that they have there. A name is free again when it is in neither list.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Leaving { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
 

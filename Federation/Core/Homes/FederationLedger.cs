@@ -43,7 +43,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         var decision = Quotas.PartitionQuota.Check(Image, DecideOnce(command, now));
 
         // Commands about homes, leases and uses are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
-        if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.NoteUses || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
+        if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses
+            || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
         }
@@ -81,6 +82,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.NoteRemoved removed => PlacementRules.Decide(Image, removed),
         FederationCommand.AnnounceNode announce => RegionRules.Decide(Image, announce),
         FederationCommand.RemoveNode remove => RegionRules.Decide(Image, remove),
+        FederationCommand.ClaimRoles claim => ActiveRoles.Decide(Image, claim),
         FederationCommand.StartOnboarding start => Onboarding.OnboardingRules.Decide(Image, start, now),
         FederationCommand.NoteVerified verified => Onboarding.OnboardingRules.Decide(Image, verified),
         FederationCommand.WithdrawCredential withdraw => Onboarding.OnboardingRules.Decide(Image, withdraw),
@@ -116,6 +118,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.TopicRemoved removed => PlacementRules.Apply(image, removed),
             FederationRecord.NodeAnnounced announced => RegionRules.Apply(image, announced),
             FederationRecord.NodeRemoved removed => RegionRules.Apply(image, removed),
+            FederationRecord.RolesClaimed claimed => ActiveRoles.Apply(image, claimed),
             FederationRecord.OnboardingStarted started => Onboarding.OnboardingRules.Apply(image, started),
             FederationRecord.RegionVerified verified => Onboarding.OnboardingRules.Apply(image, verified),
             FederationRecord.OnboardingCompleted completed => Onboarding.OnboardingRules.Apply(image, completed),

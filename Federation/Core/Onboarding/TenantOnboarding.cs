@@ -11,7 +11,7 @@ public sealed record OnboardingTopic(string Name, int Partitions, string Home, I
 /// The progress of a tenant's onboarding. The ledger holds the wanted state and the finished steps. If the control node that carries it out fails, another one
 /// continues. Immutable.
 /// </summary>
-/// <param name="Coordinator">The region whose control node carries it out.</param>
+/// <param name="Coordinator">The region whose control node carries it out; region/node if the region has several.</param>
 /// <param name="Topics">The topics to create.</param>
 public sealed record TenantOnboarding(string Tenant, string Coordinator, ImmutableArray<OnboardingTopic> Topics)
 {

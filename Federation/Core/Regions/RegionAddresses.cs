@@ -106,13 +106,19 @@ public sealed record RegionAddresses(RegionId Region)
             ("registry", Registry?.OriginalString), ("schemas", Schemas?.AbsoluteUri), ("link", Link?.OriginalString), ("quota", Quota?.OriginalString), ("peers", Peers?.OriginalString),
         }.Where(static pair => pair.Value is not null).ToDictionary(static pair => pair.Name, static pair => pair.Value!, StringComparer.Ordinal);
 
-    /// <summary>The addresses of all regions, in the order in which the regions joined. If several processes of a region run the same service, the first by name is used.</summary>
+    /// <summary>
+    /// The addresses of all regions, in the order in which the regions joined. If several processes of a region run the same service, this uses the holder of that role, else
+    /// the active control node, else the first by name.
+    /// </summary>
     public static ImmutableArray<RegionAddresses> Of(FederationImage image) =>
-        [.. image.Regions.OrderBy(static region => region.Value).Select(region => Of(new(region.Key), [.. image.Nodes.Values.Where(node => node.Region.Name == region.Key)]))];
+        [.. image.Regions.OrderBy(static region => region.Value).Select(region => Of(image, new(region.Key)))];
 
-    private static RegionAddresses Of(RegionId region, IReadOnlyList<RegionNode> nodes)
+    private static RegionAddresses Of(FederationImage image, RegionId region)
     {
-        string? Text(string name) => nodes.Select(node => node.Addresses.GetValueOrDefault(name)).FirstOrDefault(static value => value is not null);
+        bool Holds(RegionNode node, string role) => ActiveRoles.HolderOf(image, region.Name, role)?.Node == node.Name;
+        var nodes = image.Nodes.Values.Where(node => node.Region == region).OrderByDescending(node => Holds(node, ActiveRoles.Control)).ToList();
+        string? Text(string name) =>
+            nodes.OrderByDescending(node => Holds(node, name)).Select(node => node.Addresses.GetValueOrDefault(name)).FirstOrDefault(static value => value is not null);
         Uri? Url(string name) => Uri.TryCreate(Text(name), UriKind.Absolute, out var url) ? url : null;
         return new(region)
         {

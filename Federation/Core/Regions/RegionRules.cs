@@ -32,7 +32,7 @@ internal static class RegionRules
 
         var isSame = known is not null && known.Addresses.Count == announce.Addresses.Count
             && announce.Addresses.All(a => known.Addresses.TryGetValue(a.Key, out var value) && value == a.Value);
-        return isSame ? Done() : Done(new FederationRecord.NodeAnnounced(announce.Region, announce.Node, announce.Addresses));
+        return isSame ? Done() : Done([.. ActiveRoles.Before(image, announce), new FederationRecord.NodeAnnounced(announce.Region, announce.Node, announce.Addresses)]);
     }
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RemoveNode remove) =>

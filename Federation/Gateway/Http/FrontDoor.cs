@@ -86,6 +86,11 @@ public sealed partial class FrontDoor : IAsyncDisposable
             }
         });
         var app = builder.Build();
+        if (options.IsReady is { } isReady)
+        {
+            app.Use(new HealthProbes(isReady).HandleAsync);
+        }
+
         app.Use(new Reception(options.Region, metrics).HandleAsync);
         if (options.Quotas is { } quotas)
         {

@@ -31,6 +31,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private GrpcChannel? _channel;
     private Uri? _channelUri;
     private LinkStream? _stream;
+    private int _streamNumber;
 
     public MirrorLoop(MirrorOptions options, RegionId source, Action stepped, Action<MirrorLoop> failed)
     {
@@ -56,7 +57,22 @@ internal sealed class MirrorLoop : IAsyncDisposable
     public (bool IsMirrored, string? Failure) Look(string topic) => _loop.Read(() => (_machine.IsMirrored(topic), _machine.FailureOf(topic)));
 
     /// <summary>The federation's image has been swapped.</summary>
-    public void OnImageChanged() => _loop.Post(new MirrorInput.ImageChanged(_options.View.Image));
+    public void OnImageChanged()
+    {
+        _loop.Post(new MirrorInput.ImageChanged(_options.View.Image));
+        Uri? used;
+        int stream;
+        lock (_streamGate)
+        {
+            (used, stream) = (_channelUri, _streamNumber);
+        }
+
+        // The former process may still send heartbeats, although it has lost its role because it cannot reach its cluster.
+        if (used is not null && _options.LinkOf(Source) is { } present && present != used)
+        {
+            _loop.Post(new MirrorInput.StreamLost(stream, $"the link of {Source} is now at {present.Authority}"));
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -132,7 +148,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private void OpenStream(int number)
     {
         _stream?.Dispose();
-        _stream = null;
+        (_stream, _streamNumber) = (null, number);
         if (_options.LinkOf(Source) is not { } uri)
         {
             _loop.Post(new MirrorInput.StreamLost(number, $"where region {Source} has its link is not known"));

@@ -12,10 +12,11 @@ internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
     /// <summary>Starts followers for regions that now share topics, and stops those for regions that no longer do.</summary>
     public void OnImageChanged()
     {
+        var isActive = options.IsActive();
         var shared = options.View.Image.Topics.Values
             .Where(topic => topic.Home == options.Region || topic.Mirrors.Contains(options.Region))
             .SelectMany(topic => topic.Mirrors.Add(topic.Home))
-            .Where(region => region != options.Region)
+            .Where(region => isActive && region != options.Region)
             .ToHashSet();
         List<OffsetsFollower> ended = [];
         lock (_gate)

@@ -21,6 +21,11 @@ internal sealed class ClusterPart : IRegionPart
     /// <summary>The effective properties of the first broker. All brokers have the same, except the node id and addresses.</summary>
     public BrokerConfigView Settings => _brokers[0].Settings;
 
+    public bool IsReady => _brokers.All(static broker => broker.IsReady);
+
+    /// <inheritdoc cref="BrokerNode.HasController"/>
+    public bool HasController => _brokers.Any(static broker => broker.HasController);
+
     public static async Task<ClusterPart> StartAsync(RegionContext context, IReadOnlyList<BrokerRole> roles, CancellationToken cancel)
     {
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);

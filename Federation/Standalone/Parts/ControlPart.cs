@@ -6,7 +6,6 @@ using Federation.Control.Peers;
 using Federation.Control.Quorum;
 using Federation.Control.Quotas;
 using Federation.Control.Regions;
-using Federation.Control.Tenants.Removal;
 using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Core.Tenancy.Accounts;
@@ -17,21 +16,23 @@ using SchemaRegistry.Service.Tenants;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>The region's control node: the control API, and the tasks that apply the ledger to the region's cluster.</summary>
+/// <summary>The region's control node: the control API, and the set-up of tenants. Standbys run it too.</summary>
 internal sealed class ControlPart : IRegionPart
 {
     private readonly LocalRegion _region;
     private TenantOnboarder? _onboarder;
-    private TenantSweeper? _sweeper;
     private readonly RegionContext _context;
     private RegionHttp? _http;
 
     private ControlPart(LocalRegion region, RegionContext context) => (_region, _context) = (region, context);
 
+    /// <summary>The region as this process reports it.</summary>
+    public LocalRegion Region => _region;
+
     /// <param name="host">The region, with its other parts.</param>
     public static async Task<ControlPart> StartAsync(RegionContext context, ControlRole role, RegionHost host, CancellationToken cancel)
     {
-        var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Options.Cluster, context.Clock), host, context.Logger("control"))
+        var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Options.Cluster, context.Clock), host)
         {
             SecureConnections = context.Federation.SecureConnections,
         };
@@ -42,6 +43,7 @@ internal sealed class ControlPart : IRegionPart
             part._onboarder = new TenantOnboarder(new OnboardingOptions
             {
                 Region = context.Region,
+                Node = context.Federation.Node,
                 Ledger = context.Ledger,
                 Control = context.Federation.Control,
                 Regions = context.Federation.Regions,
@@ -52,7 +54,6 @@ internal sealed class ControlPart : IRegionPart
                 Clock = context.Clock,
                 Logger = context.Logger("onboarding"),
             });
-            part._sweeper = new TenantSweeper(context.Region, context.Ledger, context.Options.Cluster, context.Logger("tenants"));
             part._http = await RegionHttp.StartAsync(OptionsOf(context, role, host) with { Onboarder = part._onboarder }, cancel).ConfigureAwait(false);
             return part;
         }
@@ -92,11 +93,6 @@ internal sealed class ControlPart : IRegionPart
         if (_onboarder is { } onboarder)
         {
             await onboarder.DisposeAsync().ConfigureAwait(false);
-        }
-
-        if (_sweeper is { } sweeper)
-        {
-            await sweeper.DisposeAsync().ConfigureAwait(false);
         }
 
         await _region.DisposeAsync().ConfigureAwait(false);
@@ -149,7 +145,7 @@ internal sealed class ControlPart : IRegionPart
                 SecureConnections = context.Federation.SecureConnections,
             }
             : null,
-        IsReady = () => context.Federation.IsStarted() && host.IsReady,
+        IsReady = () => host.IsReady,
         Cluster = new ClusterInspector(context.Options.Cluster, context.Clock),
         Loggers = context.Federation.Loggers,
     };

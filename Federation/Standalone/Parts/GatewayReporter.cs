@@ -4,7 +4,7 @@ using Federation.Standalone.Regions;
 namespace Federation.Standalone.Parts;
 
 /// <summary>
-/// Tells the region's control node, which runs in another process, which clients are connected to this process's gateways, and what homes in other regions have
+/// Tells the region's active control node, if that is another process, which clients are connected to this process's gateways, and what homes in other regions have
 /// acknowledged to them. `fed failover plan` shows the clients. The loss report of a failover uses the acknowledgements. Also passes on the findings of this
 /// process, with or without gateways: `fed status` shows them, and shows the process as silent if they do not arrive.
 /// </summary>
@@ -37,7 +37,7 @@ internal sealed class GatewayReporter : IRegionPart
         {
             try
             {
-                if (_context.Federation.Peers.Find(_context.Region) is { } control)
+                if (!_context.IsActive && _context.Federation.Peers.Find(_context.Region) is { } control)
                 {
                     await control.NoteGatewaysAsync(_node, _host.Clients(), _host.Acknowledged(), _stop.Token).ConfigureAwait(false);
                     await control.NoteFindingsAsync(_node, _host.Findings(), _stop.Token).ConfigureAwait(false);

@@ -32,6 +32,7 @@ internal sealed class LinkPart : IRegionPart
                 SecureListener = context.Federation.Tls is { } server ? server.Listen : null,
                 SecureConnections = context.Federation.SecureConnections,
                 View = context.Ledger,
+                IsActive = () => context.IsActive,
                 Logger = context.Logger("link"),
                 Clock = context.Clock,
             },

@@ -33,6 +33,7 @@ internal sealed class QuotaPart : IRegionPart
     private readonly HeldConnections _connections = new();
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _starting;
+    private volatile RegionAllocator _allocator;
     private volatile QuotaNode? _node;
     private volatile StorageMeter? _storage;
     private volatile string? _trouble;
@@ -44,7 +45,7 @@ internal sealed class QuotaPart : IRegionPart
         _role = role;
         _log = context.Logger("quotas");
         Limits = new LedgerQuotas(context.Ledger);
-        Allocator = new RegionAllocator(() => [.. context.Federation.Regions().Select(static region => region.Region.Name)], Limits, context.Clock);
+        _allocator = NewAllocator();
         Limits.Changed += StartWhenNeeded;
         StartWhenNeeded();
         _starting = role is null ? Task.CompletedTask : Task.Run(() => StartAsync(role));
@@ -53,8 +54,8 @@ internal sealed class QuotaPart : IRegionPart
     /// <summary>The limits in the ledger.</summary>
     public LedgerQuotas Limits { get; }
 
-    /// <summary>Divides the quotas between the regions. All regions use the allocator of the first region.</summary>
-    public RegionAllocator Allocator { get; }
+    /// <summary>Divides the quotas between the regions. All regions use the allocator of the first region's active control node.</summary>
+    public RegionAllocator Allocator => _allocator;
 
     /// <summary>The bytes that tenants with a quota for storage store in the region, as far as they are known.</summary>
     public IReadOnlyDictionary<string, long> Stored => _storage?.Stored ?? ReadOnlyDictionary<string, long>.Empty;
@@ -99,6 +100,9 @@ internal sealed class QuotaPart : IRegionPart
         return quotas;
     }
 
+    /// <summary>Another process may have divided the quotas until now. A new allocator first learns which parts the regions have, so that it gives none away twice.</summary>
+    public void RestartAllocator() => _allocator = NewAllocator();
+
     public IReadOnlyList<Finding> Findings() =>
     [
         .. new (FindingKind Kind, string? Evidence)[]
@@ -140,6 +144,8 @@ internal sealed class QuotaPart : IRegionPart
 
         _stop.Dispose();
     }
+
+    private RegionAllocator NewAllocator() => new(() => [.. _context.Federation.Regions().Select(static region => region.Region.Name)], Limits, _context.Clock);
 
     private void StartWhenNeeded()
     {

@@ -68,6 +68,12 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
 
     public Clock Clock => Federation.Clock;
 
+    /// <summary>The name of this process among those of the region.</summary>
+    public string NodeName => Federation.Node ?? Region.Name;
+
+    /// <summary>Whether this process is the region's active control node, as far as its copy of the ledger knows.</summary>
+    public bool IsActive => Federation.Peers.IsActive(Region);
+
     /// <summary>A region's addresses; null for an unknown region.</summary>
     public RegionAddresses? AddressesOf(RegionId region) => Federation.Regions().FirstOrDefault(r => r.Region == region);
 

@@ -32,8 +32,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public string? Node => _context.Federation.Node;
 
-    /// <summary>Whether all parts can serve requests.</summary>
-    public bool IsReady => Parts.All(static part => part.IsReady);
+    /// <summary>Whether the process has started, and all parts can serve requests.</summary>
+    public bool IsReady => _context.Federation.IsStarted() && Parts.All(static part => part.IsReady);
 
     /// <summary>Starts the parts that serve Kafka clients and other regions, and returns when they are running. If one fails to start, stops the others.</summary>
     public static async Task<RegionHost> StartAsync(RegionContext context, CancellationToken cancel)
@@ -59,7 +59,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, cancel).ConfigureAwait(false));
             }
 
-            if (options.Control is null && context.Federation.Node is { } node)
+            if (context.Federation.Node is { } node)
             {
                 host.Add(new GatewayReporter(context, node, host));
             }
@@ -67,8 +67,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             if (options.Link is { } link)
             {
                 host.Add(await LinkPart.StartAsync(context, link, cancel).ConfigureAwait(false));
-                host.Add(new HomesPart(context));
-                host.Add(new VerificationPart(context));
+                host.Add(new LeasePart(context));
             }
 
             if (CertificatePart.FilesOf(options, context.Federation.Tls?.Files) is { Count: > 0 } certificates)
@@ -98,9 +97,15 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             Add(await ControlPart.StartAsync(_context, control, this, cancel).ConfigureAwait(false));
         }
 
+        if (Options.Control is not null || Options.Registry is not null || Options.Http is not null)
+        {
+            bool ReachesCluster() => Find<ClusterPart>()?.HasController != false && Find<GatewayPart>()?.IsReady != false;
+            Add(new RolesPart(_context, Find<ControlPart>()?.Region, Find<QuotaPart>(), ReachesCluster));
+        }
+
         if (Options.Http is { } http)
         {
-            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), cancel).ConfigureAwait(false);
+            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), () => IsReady, cancel).ConfigureAwait(false);
             Add(_http);
         }
     }

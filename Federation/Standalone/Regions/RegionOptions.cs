@@ -204,7 +204,7 @@ public sealed record RegionOptions
 
     public QuotaRole? Quotas { get; init; }
 
-    /// <summary>Where this process serves its metrics; null: only at the control API, if it runs that.</summary>
+    /// <summary>Where this process serves its health and metrics; null: only at the control API, if it runs that.</summary>
     public ListenerOptions? Metrics { get; init; }
 
     /// <summary>The addresses of these roles for other machines.</summary>

@@ -180,7 +180,7 @@ internal static class ControlCommand
             + $"{image.Topics.Count} topics, {image.Tenants.Tenants.Count} tenants{unconfirmed}{lost}";
     }
 
-    private static string NodeOf(FederationOptions options) => options.Regions[0].Region.Name;
+    private static string NodeOf(FederationOptions options) => options.ControlName;
 
     private static bool Answers(Uri address)
     {

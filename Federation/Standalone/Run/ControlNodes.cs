@@ -9,11 +9,12 @@ internal static class ControlNodes
 {
     private const int DefaultPort = 18082;
 
-    /// <summary>The control nodes by region, in the file's order.</summary>
-    /// <param name="own">This region's listener for other control nodes; null if it has no control node.</param>
-    public static List<KeyValuePair<string, Uri>> Read(ConfigNode root, string region, string scheme, ListenerOptions? own)
+    /// <summary>The control nodes in the file's order. Each has the name of its region, or that of its process.</summary>
+    /// <param name="nodes">The section `control-nodes`.</param>
+    /// <param name="region">The name that this process has among them.</param>
+    /// <param name="own">This process's listener for other control nodes; null if it has no control node.</param>
+    public static List<KeyValuePair<string, Uri>> Read(ConfigNode root, ConfigNode nodes, string region, string scheme, ListenerOptions? own)
     {
-        var nodes = root.Section("control-nodes");
         var addresses = new List<KeyValuePair<string, Uri>>();
         foreach (var node in nodes.Names)
         {

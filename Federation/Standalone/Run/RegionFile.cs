@@ -75,6 +75,7 @@ internal sealed class RegionFile
         var controlSection = _root.Section("control");
         var operators = controlSection.ExistingFile("operators", static path => _ = new Operators(path, null));
         var adminToken = controlSection.Secret("admin-token");
+        var isStandby = controlSection.Choice("standby", false, ("true", true), ("false", false));
         var control = _listeners.Read(controlSection, ("api", 8082), ("peers", 18082));
         var (registry, tenants) = ReadRegistry();
         var (http, https) = _listeners.ReadHttp(_root.Section("http"));
@@ -102,7 +103,17 @@ internal sealed class RegionFile
             Metrics = ReadMetrics(),
         };
         var witness = Has(Witness) ? control[1] with { Security = security } : null;
-        var controlNodes = ControlNodes.Read(_root, _region, _tls is null ? "http" : "https", region.Control?.Peers ?? witness);
+
+        // The process with the region's first control node has the region's name.
+        var name = _root.Text("node") ?? (broker.Controllers.Count > 0 && (isStandby || !Has("control")) ? $"{_region}-{broker.NodeId}" : _region);
+        var listed = _root.Section("control-nodes");
+        var controlName = Has("control") && (isStandby || listed.Names.Contains(name)) ? name : _region;
+        var controlNodes = ControlNodes.Read(_root, listed, controlName, _tls is null ? "http" : "https", region.Control?.Peers ?? witness);
+        if (isStandby)
+        {
+            CheckStandby(controlSection, name, controlNodes);
+        }
+
         if (witness is not null && (controlNodes.Count < MinQuorum || controlNodes.All(node => node.Key != _region)))
         {
             _root.Mistake("control-nodes", $"needs at least {MinQuorum} nodes for the role witness, with this one; name it {_region}, as in `region`");
@@ -126,11 +137,10 @@ internal sealed class RegionFile
         {
             DataFolder = data,
             Regions = [region],
-
-            // The process with the region's control node has the region's name.
-            Node = _root.Text("node") ?? (broker.Controllers.Count > 0 && !Has("control") ? $"{_region}-{broker.NodeId}" : _region),
-            ControlNode = controlNodes.Count < MinQuorum ? ControlNodeOf(controlNodes) : null,
-            OwnControlNode = controlNodes.Find(node => node.Key == _region).Value,
+            Node = name,
+            ControlName = controlName,
+            ControlNode = controlNodes.Count < MinQuorum ? ControlNodeOf(controlNodes, controlName) : null,
+            OwnControlNode = controlNodes.Find(node => node.Key == controlName).Value,
             ControlQuorum = controlNodes.Count < MinQuorum ? [] : controlNodes,
             Witness = witness,
             Tls = _tls,
@@ -158,6 +168,27 @@ internal sealed class RegionFile
         }
 
         return certificate is not null && key is not null && authority is not null ? new(certificate, key, authority) : null;
+    }
+
+    private void CheckStandby(ConfigNode control, string name, List<KeyValuePair<string, Uri>> controlNodes)
+    {
+        if (!Has("control"))
+        {
+            control.Mistake("standby", "is for a process with the role control; add the roles control and link, or remove the setting");
+        }
+        else if (name == _region)
+        {
+            control.Mistake("standby", $"needs a name for this process that differs from the region's; add it, as `node: {_region}-2`");
+        }
+        else if (controlNodes.Count == 0)
+        {
+            control.Mistake("standby", "needs the control nodes; add the same `control-nodes` as in all other processes");
+        }
+        else if (controlNodes.Count < MinQuorum && controlNodes[0].Key == _region)
+        {
+            control.Mistake(
+                "standby", $"cannot take over from {_region}, because only that node keeps the ledger; name at least {MinQuorum} `control-nodes`", preventsStart: false);
+        }
     }
 
     private bool Has(string role) => _roles.Contains(role);
@@ -241,7 +272,7 @@ internal sealed class RegionFile
         return null;
     }
 
-    /// <summary>Adds a mistake if `metrics` uses the port of a listener. The process opens it last, so its start would fail late, and without the setting's name.</summary>
+    /// <summary>Adds a mistake if `metrics` uses the port of a listener. Otherwise the start would fail without the setting's name.</summary>
     private void CheckMetricsPort(RegionOptions region, ListenerOptions? witness)
     {
         if (region.Metrics is not { } metrics)
@@ -339,6 +370,6 @@ internal sealed class RegionFile
         (Has("broker") || Has("controller")) && broker.Listeners[0].Security == ListenerSecurity.Mtls && _tls is not null ? ClusterAccessReader.OfMachine(_tls) : null;
 
     /// <summary>For a single control node: the address of the first one in the file; null if it is this process.</summary>
-    private Uri? ControlNodeOf(List<KeyValuePair<string, Uri>> nodes) =>
-        nodes.Count == 0 || (Has("control") && nodes[0].Key == _region) ? null : nodes[0].Value;
+    private Uri? ControlNodeOf(List<KeyValuePair<string, Uri>> nodes, string controlName) =>
+        nodes.Count == 0 || (Has("control") && nodes[0].Key == controlName) ? null : nodes[0].Value;
 }

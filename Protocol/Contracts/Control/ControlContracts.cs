@@ -120,7 +120,11 @@ public sealed record RegionList(RegionResource[] Regions);
 /// <summary>A process of a region.</summary>
 /// <param name="Name">The setting `node` of the process.</param>
 /// <param name="Addresses">What the process has announced: its addresses, and what clients need to use them, by name.</param>
-public sealed record NodeResource(string Region, string Name, Dictionary<string, string> Addresses);
+public sealed record NodeResource(string Region, string Name, Dictionary<string, string> Addresses)
+{
+    /// <summary>Those of the roles control, registry and http for which the process is the active one of its region; null in answers of older versions.</summary>
+    public string[]? Active { get; init; }
+}
 
 /// <summary>Answer of `GET /v1/nodes`.</summary>
 public sealed record NodeList(NodeResource[] Nodes);

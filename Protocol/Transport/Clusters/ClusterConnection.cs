@@ -12,7 +12,7 @@ namespace Protocol.Transport.Clusters;
 /// them. Otherwise, that is part of connecting.
 /// </param>
 /// <param name="answerLimit">Time limit of a request; null: <see cref="AppendLimit"/>. If it is shorter than <see cref="QueryLimit"/>, it also limits connecting.</param>
-/// <param name="time">The clock for time limits; null: the system's.</param>
+/// <param name="time">The clock for time limits; null: the system's. See also <see cref="LeasedTime"/>.</param>
 public sealed class ClusterConnection(
     string host, int port, string clientId, bool hasFixedVersions = false, TimeSpan? answerLimit = null, TimeProvider? time = null) : IAsyncDisposable
 {
@@ -68,6 +68,7 @@ public sealed class ClusterConnection(
         try
         {
             var version = await client.NegotiateAsync<TRequest>(minVersion, maxVersion, end.Token).ConfigureAwait(false);
+            (_time as LeasedTime)?.CheckLease();
             return await client.CallAsync<TRequest, TResponse>(request, version, end.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)

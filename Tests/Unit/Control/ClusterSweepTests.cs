@@ -1,4 +1,5 @@
 using Federation.Control.Tenants.Removal;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Unit.Gateway;
@@ -22,6 +23,17 @@ public sealed class ClusterSweepTests
 
         await sweep.RunAsync(default).WaitAsync(TimeSpan.FromSeconds(30));
         Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
+    }
+
+    /// <summary>Another process may have finished the sweep, and a new tenant may have the name.</summary>
+    [Fact]
+    public async Task A_process_whose_lease_has_ended_removes_nothing()
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse());
+        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>(), new(new LeasedTime(TimeProvider.System, static () => false)));
+        await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
+        Assert.Empty(broker.RequestsOf(ApiKey.Metadata));
     }
 
     /// <summary>A broker that still loads its groups lists none. A new tenant of the same name would get the old one's offsets.</summary>

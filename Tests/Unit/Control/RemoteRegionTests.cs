@@ -98,7 +98,7 @@ public sealed class RemoteRegionTests : IDisposable
         foreach (var request in new Func<Task>[] { () => region.TryTopicAsync(topic, CancellationToken.None), () => region.ShareQuotasAsync([], CancellationToken.None) })
         {
             var failure = await Assert.ThrowsAsync<IOException>(() => request().WaitAsync(Limit));
-            Assert.EndsWith("this control node is starting", failure.Message, StringComparison.Ordinal);
+            Assert.EndsWith("this control node is starting, or is a standby", failure.Message, StringComparison.Ordinal);
         }
     }
 

@@ -52,6 +52,52 @@ public sealed class LinkTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_mirror_leaves_a_link_that_still_answers_when_another_process_of_the_source_has_taken_over()
+    {
+        var id = await DeclareAsync("orders", partitions: 1);
+        await _us.Mirror.WaitUntilMirroredAsync("demo.orders", _limit.Token);
+        var port = Ports.Free();
+        await using var successor = await _eu.StartMirrorAsync(port, static () => true);
+        _links["eu"] = new($"http://127.0.0.1:{port}");
+        _view.Swap(static image => image with { Version = image.Version + 1 });
+        await Wait.UntilAsync(() => successor.Status().Count > 0);
+        await ProduceAsync(id, partitions: 1, batches: 3);
+        await EqualAsync("orders", id, partitions: 1);
+    }
+
+    /// <summary>A process that is cut off from the control ledger does not know that another one has taken over.</summary>
+    [Fact]
+    public async Task A_mirror_stays_equal_while_a_former_active_node_continues()
+    {
+        var isActive = true;
+        await using var former = await _us.StartMirrorAsync(Ports.Free(), () => isActive);
+        var id = await DeclareAsync("orders", partitions: 3);
+        for (var round = 0; round < 3; round++)
+        {
+            // Each new stream has replaced that of the other node.
+            var before = Reconnects(former);
+            await Wait.UntilAsync(async () =>
+            {
+                await ProduceAsync(id, partitions: 3, batches: 6);
+                return Reconnects(former) != before;
+            });
+        }
+
+        isActive = false;
+        _view.Swap(static image => image with { Version = image.Version + 1 });
+        await Assert.ThrowsAsync<IOException>(() => former.WaitUntilMirroredAsync("demo.orders", _limit.Token));
+        await Wait.UntilAsync(() => former.Status().Count == 0);
+        await EqualAsync("orders", id, partitions: 3);
+
+        static string? Reconnects(MirrorNode node)
+        {
+            var metrics = new StringWriter();
+            node.WriteMetrics(metrics);
+            return metrics.ToString().Split('\n').FirstOrDefault(static line => line.StartsWith("federation_mirror_reconnects_total", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
     public async Task The_source_knows_how_far_a_copy_is()
     {
         var id = await DeclareAsync("orders", partitions: 1);

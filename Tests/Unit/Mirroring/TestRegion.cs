@@ -105,11 +105,19 @@ internal sealed class TestRegion : IAsyncDisposable
 
     public async Task StartMirrorAsync()
     {
-        Mirror = await MirrorNode.StartAsync(new MirrorOptions
+        Mirror = await StartMirrorAsync(_linkPort, static () => true);
+        _links[Id.Name] = new Uri($"http://127.0.0.1:{_linkPort}");
+    }
+
+    /// <summary>Starts a mirror node for the region's cluster. The caller stops it.</summary>
+    public Task<MirrorNode> StartMirrorAsync(int port, Func<bool> isActive)
+    {
+        return MirrorNode.StartAsync(new MirrorOptions
         {
+            IsActive = isActive,
             Region = Id,
             Bootstrap = _bootstrap,
-            LinkBind = new IPEndPoint(IPAddress.Loopback, _linkPort),
+            LinkBind = new IPEndPoint(IPAddress.Loopback, port),
             LinkOf = region => _links.GetValueOrDefault(region.Name),
             View = _view,
             Logger = NullLogger.Instance,
@@ -120,7 +128,6 @@ internal sealed class TestRegion : IAsyncDisposable
                 MinBackoff = TimeSpan.FromMilliseconds(10), MaxBackoff = TimeSpan.FromMilliseconds(200), AheadPatience = TimeSpan.FromMinutes(1),
             },
         });
-        _links[Id.Name] = new Uri($"http://127.0.0.1:{_linkPort}");
     }
 
     public async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request)

@@ -20,7 +20,7 @@ public sealed class FirstCredentialsTests : IDisposable
     public FirstCredentialsTests()
     {
         _ledger = ControlStore.Open(_folder, Clock.System);
-        _credentials = new FirstCredentials(new RegionId("eu"), new TenantAdmin(_ledger, static () => [], Clock.System));
+        _credentials = new FirstCredentials(static () => "eu", new TenantAdmin(_ledger, static () => [], Clock.System));
         _ledger.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
         _ledger.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
         _ledger.Execute(Begin("eu"));

@@ -49,6 +49,21 @@ public sealed class ResumeScheduleTests
         Assert.False(Continues(isSilent: false, 1));
     }
 
+    [Fact]
+    public void Only_the_active_control_node_continues_for_another_process_of_its_region_and_only_after_a_request_has_ended()
+    {
+        var schedules = ((string[])["a", "b", "c"]).Select(node =>
+        {
+            _ledger.Do(new FederationCommand.AnnounceNode("eu", node, new Dictionary<string, string> { ["control"] = $"http://{node}:1" }));
+            return new ResumeSchedule(new("eu"), TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(30)) { Node = node };
+        }).ToList();
+        Begin(schedules[1].CoordinatorIn(_ledger.Image));
+        int[] Found(int second) => [.. schedules.Select(schedule => schedule.Find(_ledger.Image, static _ => false, At(second)).Count)];
+        Assert.Equal([0, 1, 0], Found(0));
+        Assert.Equal([0, 1, 0], Found(59));
+        Assert.Equal([1, 1, 0], Found(60));
+    }
+
     private static Instant At(int second) => new Instant(0) + TimeSpan.FromSeconds(second);
 
     private void Begin(string coordinator) => _ledger.Do(new FederationCommand.StartOnboarding("acme", [], null, [], [], coordinator));

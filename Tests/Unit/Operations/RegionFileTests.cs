@@ -106,6 +106,25 @@ public class RegionFileTests
         }
     }
 
+    [Theory]
+    [InlineData("node: one", "eu", "a")]
+    [InlineData("node: eu-2", "eu-2", "b")]
+    [InlineData("node: eu-3\ncontrol: {standby: true}", "eu-3", null)]
+    public void A_control_node_has_the_vote_of_its_own_name_or_else_that_of_its_region_unless_it_is_a_standby(string settings, string name, string? host)
+    {
+        var (options, mistakes) = Read($"region: eu\ncontrol-nodes: {{eu: a, eu-2: b, us: c}}\n{settings}");
+        Assert.Empty(mistakes);
+        Assert.Equal((name, host), (options!.ControlName, options.OwnControlNode?.Host));
+    }
+
+    [Theory]
+    [InlineData("control-nodes: {eu: a, us: b, ap: c}", "needs a name for this process")]
+    [InlineData("node: eu-2", "needs the control nodes")]
+    [InlineData("node: eu-2\ncontrol-nodes: {eu: a, us: b}", "cannot take over from eu")]
+    [InlineData("node: eu-2\ncontrol-nodes: {us: b}\nroles: [broker]", "is for a process with the role control")]
+    public void A_standby_that_could_not_take_over_is_a_mistake(string settings, string mistake) =>
+        Assert.Contains(mistake, Assert.Single(Read($"region: eu\ncontrol: {{standby: true}}\n{settings}").Mistakes).Message, StringComparison.Ordinal);
+
     [Fact]
     public void The_environment_overrides_the_file()
     {

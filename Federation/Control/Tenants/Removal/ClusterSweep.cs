@@ -10,7 +10,8 @@ namespace Federation.Control.Tenants.Removal;
 /// <param name="brokers">Brokers of the cluster. Each attempt uses the next one, which names the others.</param>
 /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
 /// <param name="federated">Topics that the reconciler removes at the same time. They are not counted.</param>
-internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string prefix, IReadOnlySet<string> federated)
+/// <param name="clock">The clock of the calls to the cluster; null: the system's.</param>
+internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string prefix, IReadOnlySet<string> federated, Clock? clock = null)
 {
     // The cluster's own time limit is shorter than ours, so that we get its error and not only a timeout.
     private const int TimeoutMs = 20_000;
@@ -35,7 +36,7 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     /// <summary>Throws <see cref="IOException"/> when something could not be removed. Run it again to continue.</summary>
     public async Task RunAsync(CancellationToken cancel)
     {
-        await using var calls = new ClusterCalls(brokers[(int)((uint)_turn++ % (uint)brokers.Count)], Clock.System, Limit);
+        await using var calls = new ClusterCalls(brokers[(int)((uint)_turn++ % (uint)brokers.Count)], clock ?? Clock.System, Limit);
         var metadata = await calls.AskAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, MetadataVersion, cancel).ConfigureAwait(false);
         var topics = metadata.Topics.Where(topic => topic.Name?.StartsWith(prefix, StringComparison.Ordinal) == true).ToList();
         if (topics.Count > 0)

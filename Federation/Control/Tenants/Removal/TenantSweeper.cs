@@ -20,6 +20,7 @@ public sealed class TenantSweeper : IAsyncDisposable
     private readonly IControlLedger _ledger;
     private readonly IReadOnlyList<DnsEndPoint> _brokers;
     private readonly ILogger _logger;
+    private readonly Clock _clock;
     private readonly BackgroundLoop _loop;
 
     // The sweeps that have begun. They count what all attempts removed.
@@ -28,10 +29,11 @@ public sealed class TenantSweeper : IAsyncDisposable
     private object? _seen;
 
     /// <param name="brokers">Brokers of the region's cluster.</param>
-    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger)
+    /// <param name="clock">The clock of pauses and of the calls to the cluster; null: the system's.</param>
+    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock? clock = null)
     {
-        (_region, _ledger, _brokers, _logger) = (region, ledger, brokers, logger);
-        _loop = new("removing deleted tenants from the cluster", RetryAfter, Clock.System, logger);
+        (_region, _ledger, _brokers, _logger, _clock) = (region, ledger, brokers, logger, clock ?? Clock.System);
+        _loop = new("removing deleted tenants from the cluster", RetryAfter, _clock, logger);
         ledger.Changed += OnLedgerChanged;
         _loop.Start(RunAsync);
     }
@@ -71,7 +73,7 @@ public sealed class TenantSweeper : IAsyncDisposable
     {
         if (!_sweeps.TryGetValue(tenant, out var sweep))
         {
-            _sweeps[tenant] = sweep = new ClusterSweep(_brokers, $"{tenant}.", _ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal));
+            _sweeps[tenant] = sweep = new ClusterSweep(_brokers, $"{tenant}.", _ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), _clock);
         }
 
         using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -1,0 +1,80 @@
+using Federation.Control.Regions;
+using Federation.Control.Tenants.Removal;
+using Federation.Control.Topics;
+using Federation.Core.Health;
+using Federation.Core.Regions;
+using Federation.Standalone.Regions;
+using Hosting;
+
+namespace Federation.Standalone.Parts;
+
+/// <summary>Claims the roles that other processes of the region run too, and runs the reconcilers while this process is the region's active control node.</summary>
+internal sealed class RolesPart : IRegionPart
+{
+    private readonly RegionContext _context;
+    private readonly RoleClaims _claims;
+    private readonly QuotaPart? _quotas;
+
+    // The parts of the active control node that have findings.
+    private volatile IRegionPart[] _active = [];
+
+    /// <param name="region">The region as this process reports it; null without the role control.</param>
+    /// <param name="quotas">Has the allocator that this process uses while it is active.</param>
+    /// <param name="reachesCluster">Whether this process can use the region's cluster.</param>
+    public RolesPart(RegionContext context, LocalRegion? region, QuotaPart? quotas, Func<bool> reachesCluster)
+    {
+        (_context, _quotas) = (context, quotas);
+
+        // The registry's start waits for the reconcilers, so these must not wait for the start.
+        bool CanServe(string role) => reachesCluster() && (role == ActiveRoles.Control || context.Federation.IsStarted());
+        _claims = new(
+            context.Region, context.NodeName, context.Ledger, CanServe, region is null ? null : clock => new Reconcilers(this, region, clock), context.Clock, context.Logger("control"));
+    }
+
+    public IReadOnlyList<Finding> Findings() => [.. _active.SelectMany(static part => part.Findings())];
+
+    public void WriteMetrics(TextWriter writer, string labels)
+    {
+        if (_context.Options.Control is not null)
+        {
+            new MetricWriter(writer, labels).Write("federation_control_active", "gauge", "1 on the region's active control node, 0 on a standby.", _context.IsActive ? 1 : 0);
+        }
+    }
+
+    public ValueTask DisposeAsync() => _claims.DisposeAsync();
+
+    /// <summary>Everything that applies the ledger to the region's cluster, or checks its mirrors. Two processes must not run it at the same time.</summary>
+    private sealed class Reconcilers : IAsyncDisposable
+    {
+        private readonly RolesPart _part;
+        private readonly LocalRegion _region;
+        private readonly List<IAsyncDisposable> _running;
+
+        /// <param name="clock">Refuses calls to the cluster after the lease has ended.</param>
+        public Reconcilers(RolesPart part, LocalRegion region, Clock clock)
+        {
+            (_part, _region) = (part, region);
+            var context = part._context with { Federation = part._context.Federation with { Clock = clock } };
+            var cluster = new ClusterAdmin(context.Options.Cluster, clock);
+            var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
+            region.Activate(topics);
+            part._quotas?.RestartAllocator();
+            part._active = [new HomesPart(context), new VerificationPart(part._context)];
+            _running =
+            [
+                cluster,
+                topics,
+                new HomeSettings(context.Region, context.Ledger, cluster, context.Logger("control")),
+                new TenantSweeper(context.Region, context.Ledger, context.Options.Cluster, context.Logger("tenants"), clock),
+                .. part._active,
+            ];
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            _part._active = [];
+            _region.Deactivate();
+            await Disposal.ReverseAsync(_running).ConfigureAwait(false);
+        }
+    }
+}

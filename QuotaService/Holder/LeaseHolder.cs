@@ -20,7 +20,7 @@ public sealed class LeaseHolder : IAsyncDisposable
     private readonly ILogger _log;
     private readonly Func<LeaseRequest, CancellationToken, Task<LeaseResponse>> _send;
     private readonly CancellationTokenSource _stop = new();
-    private readonly SemaphoreSlim _changed = new(0, 1);
+    private readonly PeriodicTimer _timer;
     private readonly Task _renewing;
 
     // Held while limits are applied, leases are requested or answers are processed.
@@ -41,6 +41,7 @@ public sealed class LeaseHolder : IAsyncDisposable
         (_name, _tick, _limits, _clock, _log, _send) = (name, tick, limits, clock, log, send);
         _incarnation = clock.WallMs;
         Buckets = new HeldBuckets(name, _incarnation, times);
+        _timer = new PeriodicTimer(Timeout.InfiniteTimeSpan, clock.Provider);
         limits.Changed += Refresh;
         Refresh();
         _renewing = Task.Run(RunAsync);
@@ -59,7 +60,10 @@ public sealed class LeaseHolder : IAsyncDisposable
         await _renewing.ConfigureAwait(false);
         await _asked.ConfigureAwait(false);
         _stop.Dispose();
-        _changed.Dispose();
+        lock (_gate)
+        {
+            _timer.Dispose();
+        }
     }
 
     private void Refresh()
@@ -67,33 +71,24 @@ public sealed class LeaseHolder : IAsyncDisposable
         lock (_gate)
         {
             Buckets.Apply(_limits.Table);
-        }
 
-        try
-        {
-            _changed.Release();
-        }
-        catch (Exception e) when (e is SemaphoreFullException or ObjectDisposedException)
-        {
-            // The loop was already notified, or has ended.
+            // A timer wakes the process also while no task waits for it. So it runs only while there are limits.
+            var period = Buckets.Table.IsEmpty ? Timeout.InfiniteTimeSpan : _tick;
+            if (period != _timer.Period && !_stop.IsCancellationRequested)
+            {
+                _timer.Period = period;
+            }
         }
     }
 
     private async Task RunAsync()
     {
         var asks = new List<(QuotaKey Key, LeaseAsk Ask)>();
-        using var timer = new PeriodicTimer(_tick, _clock.Provider);
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                if (Buckets.Table.IsEmpty)
-                {
-                    await _changed.WaitAsync(_stop.Token).ConfigureAwait(false);
-                    continue;
-                }
-
-                await timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false);
+                await _timer.WaitForNextTickAsync(_stop.Token).ConfigureAwait(false);
                 asks.Clear();
                 lock (_gate)
                 {

@@ -131,7 +131,7 @@ public sealed class GrowthTests
     /// <summary>Reads every partition up to the old release's log end. Returns a line for each partition, with a digest of its records.</summary>
     private static async Task<List<string>> ReadAllAsync(string bootstrap, IEnumerable<string> expected)
     {
-        var config = new ConsumerConfig { BootstrapServers = bootstrap, GroupId = "reader", EnableAutoCommit = false };
+        var config = new ConsumerConfig { BootstrapServers = bootstrap, GroupId = "reader", EnableAutoCommit = false, FetchWaitMaxMs = 10 };
         using var consumer = new ConsumerBuilder<byte[], byte[]>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         var read = new List<string>();
         foreach (var line in Lines(expected, "log").Where(IsInEu))

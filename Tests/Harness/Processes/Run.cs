@@ -87,6 +87,7 @@ internal static class Run
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             RedirectStandardInput = input is not null,
+            Environment = { [ServerProcess.ShortLived.Key] = ServerProcess.ShortLived.Value },
         };
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
         {

@@ -8,6 +8,12 @@ namespace Tests.Harness;
 /// <summary>One of the product's programs, as a process that runs until it is ended. Dispose kills it.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
+    /// <summary>
+    /// An environment variable for .NET programs that run for seconds: compiling methods a second time would take a quarter of their processor time. .ci/long measures
+    /// times, and sets it to 1.
+    /// </summary>
+    public static readonly KeyValuePair<string, string> ShortLived = new("DOTNET_TC_CallCounting", Environment.GetEnvironmentVariable("DOTNET_TC_CallCounting") ?? "0");
+
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(60) };
     private readonly StringBuilder _output = new();
     private readonly Process _process;
@@ -25,11 +31,8 @@ internal sealed class ServerProcess : IAsyncDisposable
             RedirectStandardError = true,
 
             // The runtime's diagnostic sockets stay behind when a process is killed.
-            Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
+            Environment = { ["DOTNET_EnableDiagnostics"] = "0", [ShortLived.Key] = ShortLived.Value },
         };
-
-        // Compiling methods a second time takes a quarter of the processor time of a server that runs for seconds. .ci/long measures times, and sets 1.
-        start.Environment.TryAdd("DOTNET_TC_CallCounting", "0");
         foreach (var (name, value) in environment ?? new Dictionary<string, string>())
         {
             start.Environment[name] = value;

@@ -58,7 +58,7 @@ public sealed class RegionImage : IAsyncDisposable
                 await Run.AsyncOk("cp", ["-r", Path.Combine(SourceTree.Root, "artifacts", "bin", program, configuration) + "/.", Path.Combine(context, "app")]);
             }
 
-            await podman.OkAsync("build", "-q", "--pull=never", "--layers=false", "-t", name, context);
+            await podman.OkAsync("build", "-q", "--pull=never", "--layers=false", "--env", $"{ServerProcess.ShortLived.Key}={ServerProcess.ShortLived.Value}", "-t", name, context);
         }
         finally
         {

@@ -78,7 +78,13 @@ internal sealed class FetchedTokenKeys : ITokenKeys, IAsyncDisposable
     {
         try
         {
-            _keys = SigningKeys.Parse(await _http.GetByteArrayAsync(_url, _stop.Token).ConfigureAwait(false));
+            var keys = SigningKeys.Parse(await _http.GetByteArrayAsync(_url, _stop.Token).ConfigureAwait(false));
+            if (keys.WhyUseless is { } why && _keys?.WhyUseless is null)
+            {
+                _log.LogWarning("{Url} {Reason}", _url, why);
+            }
+
+            _keys = keys;
             if (_problem is not null)
             {
                 _problem = null;

@@ -16,7 +16,7 @@ internal sealed class FileTokenKeys : ITokenKeys
         {
             _keys = new(
                 [file],
-                () => SigningKeys.Parse(File.ReadAllBytes(file)),
+                () => Read(file, log),
                 renewed: null,
                 reason => log.LogError("{File} cannot be used; the previous keys stay in use: {Reason}", file, reason));
         }
@@ -28,4 +28,15 @@ internal sealed class FileTokenKeys : ITokenKeys
 
     /// <inheritdoc />
     public SigningKeys Current() => _keys.Newest;
+
+    private static SigningKeys Read(string file, ILogger log)
+    {
+        var keys = SigningKeys.Parse(File.ReadAllBytes(file));
+        if (keys.WhyUseless is { } why)
+        {
+            log.LogWarning("{File} {Reason}", file, why);
+        }
+
+        return keys;
+    }
 }

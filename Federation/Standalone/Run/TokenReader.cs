@@ -14,7 +14,7 @@ internal static class TokenReader
     {
         var source = oauth.Text("keys");
         var url = source?.Contains("://", StringComparison.Ordinal) == true ? ReadUrl(oauth, source) : null;
-        var keys = source is null ? null : url is not null ? "" : oauth.ExistingFile("keys", static path => _ = SigningKeys.Parse(File.ReadAllBytes(path)));
+        var keys = source is null ? null : url is not null ? "" : oauth.ExistingFile("keys", path => CheckKeys(oauth, path));
         var (issuer, audience) = (oauth.Text("issuer"), oauth.Text("audience"));
         var (tenantClaim, principalClaim) = (oauth.Text("tenant-claim"), oauth.Text("principal-claim"));
         if (keys is null && issuer is null && audience is null && tenantClaim is null && principalClaim is null)
@@ -40,6 +40,15 @@ internal static class TokenReader
 
         return keys is null || audience is null ? null
             : new TokenOptions { KeysFile = keys, KeysUrl = url, Issuer = issuer, Audience = audience, TenantClaim = tenantClaim ?? "tenant", PrincipalClaim = principalClaim ?? "sub" };
+    }
+
+    /// <summary>A gateway whose keys were all withdrawn still starts, for the clients that sign in otherwise.</summary>
+    private static void CheckKeys(ConfigNode oauth, string path)
+    {
+        if (SigningKeys.Parse(File.ReadAllBytes(path)).WhyUseless is { } why)
+        {
+            oauth.Mistake("keys", $"names {path}, which {why}", preventsStart: false);
+        }
     }
 
     /// <summary>The address of the keys. It needs https: an attacker who replaces the keys on their way to the gateway could sign in as any user.</summary>

@@ -41,6 +41,22 @@ public sealed class FetchedTokenKeysTests : IDisposable
         Assert.True(Knows(keys, "second"));
     }
 
+    [Theory]
+    [InlineData("""{"keys":[]}""")]
+    [InlineData("""{"keys":[{"kty":"oct","k":"AAAA"}]}""")]
+    public async Task A_key_set_without_a_usable_key_withdraws_the_last_one(string set)
+    {
+        await using var provider = await FakeService.StartAsync("provider");
+        provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
+        var (time, log) = (new FakeTimeProvider(), new LogLines());
+        await using var keys = new FetchedTokenKeys(provider.Url, new Clock(time), log);
+        await Wait.UntilAsync(() => Knows(keys, "first"));
+
+        provider.Handler = http => http.Response.WriteAsync(set);
+        await UntilAsync(time, () => !Knows(keys, "first"));
+        Assert.Contains("all tokens are refused", log.Lines[0], StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task An_answer_without_keys_is_logged_and_the_provider_is_asked_again()
     {

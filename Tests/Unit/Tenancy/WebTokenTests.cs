@@ -125,6 +125,10 @@ public sealed class WebTokenTests
         Assert.Contains("the tenants acme, globex: choose one", (await SignInAsync(token)).Failure, StringComparison.Ordinal);
         Assert.Equal("globex", (await SignInAsync(token, "tenant=globex\u0001")).Identity?.Tenant.Name);
         Assert.NotNull((await SignInAsync(token, "tenant=initech\u0001")).Failure);
+
+        var single = Curve.Token(Expires, """{"tenant":["reader","acme"]}""");
+        Assert.Equal("acme", (await SignInAsync(single, "tenant=acme\u0001")).Identity?.Tenant.Name);
+        Assert.Contains("'tenant' names globex", (await SignInAsync(single, "tenant=globex\u0001")).Failure, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -140,7 +144,7 @@ public sealed class WebTokenTests
     [InlineData("7")]
     public async Task An_unusable_key_does_not_affect_the_others(string key)
     {
-        Assert.Throws<InvalidDataException>(() => Parse(TestIssuer.KeySet(key)));
+        Assert.NotNull(Parse(TestIssuer.KeySet(key)).WhyUseless);
         _keys = Parse(TestIssuer.KeySet(key, Curve.PublicKey));
         Assert.NotNull((await SignInAsync(Curve.Token(Expires, header: """{"kid":null}"""))).Identity);
     }
@@ -148,10 +152,9 @@ public sealed class WebTokenTests
     [Theory]
     [InlineData("{}")]
     [InlineData("[]")]
-    [InlineData("""{"keys":[]}""")]
     [InlineData("""{"keys":7}""")]
     [InlineData("nothing")]
-    public void A_file_that_holds_no_keys_is_refused(string json) => Assert.Throws<InvalidDataException>(() => Parse(json));
+    public void A_file_that_is_no_key_set_is_refused(string json) => Assert.Throws<InvalidDataException>(() => Parse(json));
 
     [Fact]
     public Task A_changed_token_is_refused_without_an_exception()

@@ -9,7 +9,7 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules
     private const char Separator = '\u0001';
     private const int MaxReasonChars = 1000;
 
-    /// <summary>The SASL extension with which a client chooses one of several tenants in its token.</summary>
+    /// <summary>The SASL extension with which a client chooses among the tenants in its token. It never gets another tenant than this one.</summary>
     private const string TenantExtension = "tenant=";
 
     private string _authorization = "";
@@ -47,9 +47,11 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules
             return Refuse(token.Tenants is [var only] ? $"there is no tenant {only}" : $"none of the token's {token.Tenants.Count} values for the tenant is the name of a tenant");
         }
 
-        if ((accounts.Count == 1 ? accounts[0] : accounts.Find(account => account.Id.Name == _chosenTenant)) is not { } chosen)
+        if ((accounts.Count == 1 && string.IsNullOrEmpty(_chosenTenant) ? accounts[0] : accounts.Find(account => account.Id.Name == _chosenTenant)) is not { } chosen)
         {
-            return Refuse($"the token names the tenants {string.Join(", ", accounts.Select(static account => account.Id))}: choose one with the SASL extension 'tenant'");
+            return Refuse(accounts is [var named]
+                ? $"the token names the tenant {named.Id}, but the SASL extension 'tenant' names {_chosenTenant}"
+                : $"the token names the tenants {string.Join(", ", accounts.Select(static account => account.Id))}: choose one with the SASL extension 'tenant'");
         }
 
         return _authorization.Length > 0 && _authorization != token.Principal ? Refuse($"the authorization id '{_authorization}' is not the token's principal '{token.Principal}'")

@@ -17,9 +17,12 @@ public sealed class SigningKeys
 
     private SigningKeys(List<(JsonWebKey, SecurityKey)> keys) => _keys = keys;
 
+    /// <summary>Why no token can be verified with these keys; null if there is a usable one.</summary>
+    public string? WhyUseless => _keys.Count == 0 ? "has no usable key for signatures with RSA, P-256, P-384 or P-521, so all tokens are refused" : null;
+
     /// <summary>
-    /// Reads a key set. Ignores keys that are broken, not for signatures, or of unknown types and curves. Throws <see cref="InvalidDataException"/> if the text is not a key set,
-    /// or if no key is left.
+    /// Reads a key set. Ignores keys that are broken, not for signatures, or of unknown types and curves. Throws <see cref="InvalidDataException"/> if the text is not a key set.
+    /// The result may be empty: that is how a provider withdraws its last key.
     /// </summary>
     public static SigningKeys Parse(ReadOnlyMemory<byte> json)
     {
@@ -27,14 +30,13 @@ public sealed class SigningKeys
         {
             using var document = JsonDocument.Parse(json);
             var keys = document.RootElement.GetProperty("keys");
-            if (keys.GetArrayLength() is 0 or > MaxKeys)
+            if (keys.GetArrayLength() > MaxKeys)
             {
-                throw new InvalidDataException($"a key set has 1 to {MaxKeys} keys, not {keys.GetArrayLength()}");
+                throw new InvalidDataException($"a key set has at most {MaxKeys} keys, not {keys.GetArrayLength()}");
             }
 
             // The library would refuse the whole set because of one key that it cannot read.
-            var usable = keys.EnumerateArray().SelectMany(Read).ToList();
-            return usable.Count == 0 ? throw new InvalidDataException("the key set has no usable key for signatures with RSA, P-256, P-384 or P-521") : new(usable);
+            return new([.. keys.EnumerateArray().SelectMany(Read)]);
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {

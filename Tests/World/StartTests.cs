@@ -34,7 +34,7 @@ public sealed partial class StartTests
                 continue;
             }
 
-            var what = $"region us: port {port} for tenants' Kafka clients is taken";
+            var what = $"region us: port {port} for Kafka clients without a credential (tenant demo) is taken";
             Assert.Equal((1, $"fed up: {what}; stop what listens there, or shift all ports with --port-offset\n"), (code, errors));
             return;
         }

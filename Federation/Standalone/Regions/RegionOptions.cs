@@ -228,13 +228,16 @@ public sealed record RegionOptions
     /// <summary>All listeners, with their purpose for messages.</summary>
     public IEnumerable<(ListenerOptions Listener, string Use)> Listeners =>
     [
-        .. Gateways.SelectMany(static gateway => gateway.Listeners).Select(static listener => (listener, "tenants' Kafka clients")),
+        .. Gateways.SelectMany(static gateway => gateway.Listeners).Select(static listener => (listener, ClientsOf(listener))),
         .. Brokers.SelectMany(static broker => broker.Listeners).Select(static listener => (listener, "the broker")),
         .. One(Http?.Listener, "HTTP"), .. One(Http?.Https, "HTTPS"), .. One(Registry?.Listener, "the schema registry"), .. One(Control?.Api, "the control API"),
         .. One(Control?.Peers, "other control nodes"),
         .. One(Link?.Listener, "other regions' links"), .. One(Quotas?.Listener, "the quota service"),
         .. One(Metrics, "metrics"),
     ];
+
+    private static string ClientsOf(ListenerOptions listener) =>
+        listener.Security is ListenerSecurity.Open or ListenerSecurity.Tls ? $"Kafka clients without a credential (tenant {TenantId.Development})" : "tenants' Kafka clients";
 
     private static IEnumerable<(ListenerOptions, string)> One(ListenerOptions? listener, string use) => listener is null ? [] : [(listener, use)];
 }

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Federation.Control.Peers;
@@ -102,7 +104,17 @@ internal sealed class CertificateReader(TlsFiles? machine)
             listener.Mistake(name, "is only for listeners with `security: mtls`; remove the line");
         }
 
-        return isPossible && File.Exists(file) && ReadAuthority(listener, file, int.MaxValue, name) is not null ? file : null;
+        if (!isPossible || !File.Exists(file) || ReadAuthority(listener, file, int.MaxValue, name) is not { } authorities)
+        {
+            return null;
+        }
+
+        if (CertificatesIn(authorities).Max(static authority => authority.NotAfter) is var last && last < Clock.System.Provider.GetUtcNow())
+        {
+            listener.Mistake(name, $"is {file}, whose last certificate expired on {last.ToUniversalTime():yyyy-MM-dd}, so all clients are refused; renew it", preventsStart: false);
+        }
+
+        return file;
     }
 
     /// <summary>Checks the certificate files for mutual TLS between the machines of the federation.</summary>
@@ -119,10 +131,39 @@ internal sealed class CertificateReader(TlsFiles? machine)
                 preventsStart: false);
         }
 
-        if (File.Exists(files.Authority))
+        if (File.Exists(files.Authority) && ReadAuthority(tls, files.Authority, int.MaxValue) is { } authorities && certificate is not null)
         {
-            ReadAuthority(tls, files.Authority, int.MaxValue);
+            CheckChain(tls, files.Certificate, files.Authority, authorities);
         }
+    }
+
+    /// <summary>Checks a certificate file as the other side of a connection does, which trusts only the authorities. <see cref="Open"/> reports an expired certificate.</summary>
+    /// <param name="section">The section with the setting `authority`.</param>
+    private static void CheckChain(ConfigNode section, string file, string authorityFile, string authorities)
+    {
+        try
+        {
+            using var sent = new X509Chain();
+            sent.ChainPolicy.ExtraStore.ImportFromPemFile(file);
+            if (sent.ChainPolicy.ExtraStore is [var own, ..] && own.NotAfter >= Clock.System.Provider.GetUtcNow())
+            {
+                new TrustedAuthorities(CertificatesIn(authorities), authorityFile).CheckServer(section, own, sent, SslPolicyErrors.RemoteCertificateChainErrors);
+            }
+        }
+        catch (Exception e) when (e is AuthenticationException or CryptographicException or IOException)
+        {
+            section.Mistake(
+                "authority",
+                $"is {authorityFile}, but {file} has no valid chain to it, so connections would be refused; add the intermediate certificates to that file, and renew expired ones",
+                preventsStart: false);
+        }
+    }
+
+    private static X509Certificate2Collection CertificatesIn(string text)
+    {
+        var certificates = new X509Certificate2Collection();
+        certificates.ImportFromPem(text);
+        return certificates;
     }
 
     private static (ConfigNode Section, string? Certificate, string? Key) ReadPair(ConfigNode section) => (section, section.ExistingFile("certificate"), section.ExistingFile("key"));
@@ -172,7 +213,7 @@ internal sealed class CertificateReader(TlsFiles? machine)
     }
 
     /// <param name="pairs">The certificates, each with the section that gets its mistakes; null for none.</param>
-    private static ListenerCertificate? Load(ConfigNode listener, IReadOnlyList<(ConfigNode? Section, TlsCertificateFiles Files)> pairs, string? authority, string host)
+    private ListenerCertificate? Load(ConfigNode listener, IReadOnlyList<(ConfigNode? Section, TlsCertificateFiles Files)> pairs, string? authority, string host)
     {
         // For each certificate whether it is valid for the host; null after a mistake. To choose among several, a listener uses only their alternative names.
         var matches = pairs.Select(pair =>
@@ -192,6 +233,14 @@ internal sealed class CertificateReader(TlsFiles? machine)
         }
 
         var ca = File.Exists(authority) ? ReadAuthority(listener, authority, RegionLimits.MaxAddressChars) : null;
+
+        // Clients get the authority together with the advertised host. CheckMachine checks the machine's own files.
+        var served = pairs[IPAddress.TryParse(host, out _) ? 0 : Math.Max(0, matches.IndexOf(true))].Files.Certificate;
+        if (isUsable && ca is not null && (served, authority) != (machine?.Certificate, machine?.Authority))
+        {
+            CheckChain(listener, served, authority!, ca);
+        }
+
         return isUsable ? new(pairs[0].Files, ca) { Others = [.. pairs.Skip(1).Select(static pair => pair.Files)] } : null;
     }
 

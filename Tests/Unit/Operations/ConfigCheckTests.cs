@@ -1,6 +1,7 @@
 using Federation.Cli.Machines;
 using Federation.Control.Http;
 using Federation.Standalone.Run;
+using Tests.Unit.Transport;
 
 namespace Tests.Unit.Operations;
 
@@ -300,6 +301,38 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         await File.WriteAllTextAsync(file, Region + files.Complete(settings));
         Assert.Equal(canStart, RegionFile.Read(file, new Dictionary<string, string>()).Options is not null);
         Assert.Equal(code, await RunCommand.Build().Parse(["--check", "--config", file]).InvokeAsync());
+    }
+
+    [Fact]
+    public void Files_with_which_no_client_can_connect_are_mistakes()
+    {
+        using var issuer = new TestAuthority();
+        var root = issuer.Issue("root", null, isCa: true);
+        var (middle, old) = (issuer.Issue("middle", root, isCa: true), issuer.Issue("old", root, isCa: true, isExpired: true));
+        var (server, roots) = (issuer.Issue("localhost", middle), issuer.Write(root).Certificate);
+        var (whole, alone) = (issuer.Write(server, middle), issuer.Write(server));
+        string Mistakes(string settings)
+        {
+            var (options, mistakes) = RegionFile.Read(ConfigFile.Parse("region.yaml", settings, new Dictionary<string, string>()));
+            Assert.NotNull(options);
+            return string.Join('\n', mistakes);
+        }
+
+        string OfListener(Protocol.Transport.TlsCertificateFiles own, string authority, string clients) => Mistakes(
+            $"{Clients}{{security: mtls, advertise: localhost, certificate: {own.Certificate}, key: {own.Key}, authority: {authority}, client-authority: {clients}}}");
+        Assert.Empty(OfListener(whole, roots, issuer.Write(old, middle).Certificate));
+        Assert.Empty(OfListener(alone, issuer.Write(middle).Certificate, roots));
+        Assert.Contains("has no valid chain", OfListener(alone, roots, roots), StringComparison.Ordinal);
+        Assert.Contains("has no valid chain", OfListener(issuer.Write(issuer.Issue("localhost", old), old), roots, roots), StringComparison.Ordinal);
+        Assert.Contains("so all clients are refused", OfListener(whole, roots, issuer.Write(old).Certificate), StringComparison.Ordinal);
+        Assert.Contains("has no valid chain", Mistakes($"{Region}tls: {{certificate: {alone.Certificate}, key: {alone.Key}, authority: {roots}}}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_listener_that_needs_no_credential_is_named_as_such()
+    {
+        var (options, _) = RegionFile.Read(ConfigFile.Parse("region.yaml", Clients + "{}\n    tenants: {bind: '127.0.0.1:9093', security: sasl-plaintext}", new Dictionary<string, string>()));
+        Assert.Equal(["Kafka clients without a credential (tenant demo)", "tenants' Kafka clients"], options!.Regions[0].Listeners.Take(2).Select(static listener => listener.Use));
     }
 
     [Fact]

@@ -66,7 +66,7 @@ public sealed class QuotaControl(IControlLedger ledger, RegionId region, Func<Ur
             long? rate = null;
             if (!text.Trim().Equals(None, StringComparison.OrdinalIgnoreCase))
             {
-                if (!Quantity.TryParse(text, QuotaDimensions.IsRate(dimension), out var amount, out var why))
+                if (!Quantity.TryParse(text, QuotaDimensions.IsBytes(dimension), QuotaDimensions.IsRate(dimension), out var amount, out var why))
                 {
                     return (null, $"{name}: {why}. '{None}' removes the limit");
                 }

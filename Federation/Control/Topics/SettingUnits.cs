@@ -6,12 +6,20 @@ namespace Federation.Control.Topics;
 
 /// <summary>
 /// Converts settings of topics and brokers that have a unit, such as `retention.ms=7d` or `segment.bytes=1GiB`, to the plain numbers that clusters take. The end of a
-/// setting's name says which unit its number has. Pure.
+/// setting's name says which unit its number has. Choices get the spelling that clusters require. Pure.
 /// </summary>
 public static class SettingUnits
 {
     private const string RpoMax = "rpo.max";
     private static readonly (string Suffix, long Ms)[] Times = [(".ms", 1), (".seconds", 1_000), (".minutes", 60_000), (".hours", 3_600_000)];
+
+    /// <summary>The settings of topics that take words. Their defaults for brokers have the same names, or begin with `log.`.</summary>
+    private static readonly (string Name, string[] Words)[] Choices =
+    [
+        ("cleanup.policy", ["compact", "delete"]),
+        ("compression.type", ["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"]),
+        ("message.timestamp.type", ["CreateTime", "LogAppendTime"]),
+    ];
 
     /// <summary>Returns the value for the cluster, or the reason why there is none. Values without a unit are unchanged, because the cluster checks them.</summary>
     public static (string Value, string? Why) Convert(string name, string value)
@@ -19,6 +27,11 @@ public static class SettingUnits
         if (!value.Any(char.IsAsciiLetter))
         {
             return (value, null);
+        }
+
+        if (Array.Find(Choices, choice => name == choice.Name || name == $"log.{choice.Name}").Words is { } words)
+        {
+            return (string.Join(',', value.Split(',').Select(word => Choice.Find(word.Trim(), words) ?? word)), null);
         }
 
         string why;

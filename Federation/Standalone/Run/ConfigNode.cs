@@ -157,7 +157,7 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
             return otherwise;
         }
 
-        if (Quantity.TryParse(text, isRate: true, out var rate, out _) && rate is >= 1 and <= int.MaxValue)
+        if (Quantity.TryParse(text, isBytes: false, isRate: true, out var rate, out _) && rate is >= 1 and <= int.MaxValue)
         {
             return (int)rate;
         }

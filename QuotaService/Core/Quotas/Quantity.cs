@@ -95,6 +95,19 @@ public static class Quantity
         return true;
     }
 
+    /// <summary>Reads a size or a count. A count may have a prefix, as `2k`, but no unit of bytes.</summary>
+    public static bool TryParse(string text, bool isBytes, bool isRate, out long amount, out string why)
+    {
+        var isAmount = TryParse(text, isRate, out amount, out why);
+        if (isBytes || text.Split('/')[0].TrimEnd() is not [.., 'b' or 'B'])
+        {
+            return isAmount;
+        }
+
+        (amount, why) = (0, $"'{text}' is a size, but this limit is a count; write for example 500 or 2k{(isRate ? "/s" : "")}");
+        return false;
+    }
+
     /// <summary>A text that means exactly this amount, in the largest unit that divides it: 2000000 is `2MB`, 2097152 is `2MiB`, 1500 is `1500B`.</summary>
     public static string Text(long amount, bool isBytes, bool isRate)
     {

@@ -30,6 +30,10 @@ public sealed class OrdinaryInputTests
     [InlineData("rpo.max", "5m", "300s")]
     [InlineData("rpo.max", "500ms", "500ms")]
     [InlineData("cleanup.policy", "compact", "compact")]
+    [InlineData("cleanup.policy", "Compact, DELETE", "compact,delete")]
+    [InlineData("cleanup.policy", "Keep", "Keep")]
+    [InlineData("compression.type", "GZIP", "gzip")]
+    [InlineData("log.message.timestamp.type", "logappendtime", "LogAppendTime")]
     public void The_name_of_a_setting_says_which_unit_it_has(string name, string text, string? expected) =>
         Assert.Equal(expected, SettingUnits.Convert(name, text) is (var value, null) ? value : null);
 

@@ -38,6 +38,15 @@ public sealed class QuotaControlTests : IDisposable
         Assert.Equal("the usage in us is unknown: no quota service", Assert.Single(usage.Troubles!));
     }
 
+    [Theory]
+    [InlineData("requests", "5MB", false)]
+    [InlineData("requests", "5 KiB / s", false)]
+    [InlineData("connections", "100B", false)]
+    [InlineData("requests", "5k/s", true)]
+    [InlineData("produce", "5MB", true)]
+    public void Only_limits_for_bytes_take_sizes(string dimension, string text, bool isValid) =>
+        Assert.Equal(isValid, QuotaControl.Read(new Dictionary<string, string> { [dimension] = text }).Changes is not null);
+
     [Fact]
     public async Task A_region_without_a_quota_service_refuses_to_set_quotas()
     {

@@ -98,7 +98,10 @@ internal static class MoveCommands
     public static Command BuildList()
     {
         var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topics (default: all tenants)" };
-        return new Command("moves", "Moves in progress, how long slow ones took, and records that are missing after failovers") { tenant, ForkCommands.BuildReconcile(), ForkCommands.BuildDiscard() }
+        return new Command("moves", "Moves in progress, how long slow ones took, and records that are missing after failovers")
+            {
+                tenant, ForkCommands.BuildReconcile(), ForkCommands.BuildDiscard(), BuildClose(),
+            }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var path = ControlClient.OfTenant(MovesPath, parsed.GetValue(tenant));
@@ -116,12 +119,34 @@ internal static class MoveCommands
             });
     }
 
+    /// <summary>`fed moves close`.</summary>
+    private static Command BuildClose()
+    {
+        var name = new Argument<string>("topic") { Description = "The topic that may lack records" };
+        var region = new Option<string>("--region") { Description = "The region that had them, as `fed moves` shows it under FROM", Required = true };
+        var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topic (default: demo)" };
+        return new Command("close", "Accepts that the records in a loss report are missing. Deletes nothing: if the region returns with them, it still keeps them") { name, region, tenant }
+            .Does(async (client, parsed, format, cancel) =>
+            {
+                var (topic, lost) = (parsed.GetValue(name)!, parsed.GetValue(region)!);
+                var path = ControlClient.OfTenant($"/v1/moves/{Uri.EscapeDataString(topic)}/losses/{Uri.EscapeDataString(lost)}", parsed.GetValue(tenant));
+                var (moves, code) = await client.DeleteAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+                Output.Say($"the loss report of {topic} about {lost} is closed");
+                if (format == Output.Json)
+                {
+                    Output.PrintJson(moves, MoveJson.Default.MoveList, parsed.InvocationConfiguration.Output);
+                }
+
+                return code;
+            });
+    }
+
     /// <summary>Prints which records a failover left out, and how that is known.</summary>
     private static void Explain(MoveList moves)
     {
         foreach (var m in moves.Moves.Where(m => m is { Cause: not null, State: not "altering" }))
         {
-            Output.Say($"{m.Topic}: {m.To} became the home by itself, because {m.Cause}.");
+            Output.Say($"{m.Topic}: {m.To} {(m.From == m.To ? "copies back the records that its mirrors have" : "became the home by itself")}, because {m.Cause}.");
         }
 
         foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
@@ -152,7 +177,7 @@ internal static class MoveCommands
     private static string Explanation(MoveResource m) => (m.Loss, m.Evidence) switch
     {
         ("kept", _) => $"{m.From} has returned. These records are not in the topic; {m.From} keeps them as topic {m.Fork}:",
-        ("lost", _) or (_, "return") => $"{m.From} has returned without all of its data. Records that it acknowledged from these offsets on are lost:",
+        ("lost", _) or (_, "return") => $"{m.From} has returned without all of its data. If it acknowledged records from these offsets on, they are lost:",
         (_, "fence") => $"{m.From} had stopped accepting writes before the failover. These records are missing until it returns with its disk:",
         _ => (m.SilentMs is null ? $"{m.From} has not returned since a failover"
             : m.SilentMs < 0 ? $"no message from {m.From} to the mirror is known"

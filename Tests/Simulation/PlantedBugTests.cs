@@ -61,16 +61,6 @@ public class PlantedBugTests
             yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug));
         }
 
-        foreach (var bug in Enum.GetValues<MoveBug>().Where(bug => bug != MoveBug.None))
-        {
-            yield return ($"moves: {bug}", () => MoveSimulationTests.FindBug(bug));
-        }
-
-        foreach (var bug in Enum.GetValues<LeaseBug>().Where(bug => bug != LeaseBug.None))
-        {
-            yield return ($"leases: {bug}", () => LeaseSimulationTests.FindBug(bug));
-        }
-
         foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))
         {
             yield return ($"routing: {bug}", () => RoutingSimulationTests.FindBug(bug));

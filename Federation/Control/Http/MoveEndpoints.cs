@@ -25,6 +25,8 @@ internal static class MoveEndpoints
         app.MapPost("/v1/moves", (MoveBody body, bool? evidence, CancellationToken cancel) => MoveAsync(moves, body, evidence, cancel));
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel));
+        app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
+            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel));
         app.MapPost("/v1/forks/{fork}/reconcile", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: false, cancel));
         app.MapDelete("/v1/forks/{fork}", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: true, cancel));
     }
@@ -66,6 +68,14 @@ internal static class MoveEndpoints
         var reply = await moves.CancelAsync(tenant, topic, cancel).ConfigureAwait(false);
         return reply.Error == Core.Homes.FederationError.None
             ? Results.Json(ListOf([.. moves.List(tenant).Where(m => m.Topic == topic)], evidence: null), MoveJson.Default.MoveList)
+            : Problems.Result(reply.Error, reply.Message);
+    }
+
+    private static async Task<IResult> CloseLossAsync(HomeMoves moves, string tenant, string topic, string region, CancellationToken cancel)
+    {
+        var reply = await moves.CloseLossAsync(tenant, topic, region, cancel).ConfigureAwait(false);
+        return reply.Error == Core.Homes.FederationError.None
+            ? Results.Json(new MoveList([.. moves.List(tenant).Where(m => m.Topic == topic)]), MoveJson.Default.MoveList)
             : Problems.Result(reply.Error, reply.Message);
     }
 

@@ -28,8 +28,15 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         }
 
         var lost = new RegionId(region!);
-        var topics = await moves.ForecastAsync(lost, to, cancel).ConfigureAwait(false);
-        var gateways = moves.ReadGateways(topics.SelectMany(static forecast => forecast.Topic.Mirrors));
+        var homes = ledger.Image.Topics.Values.Where(topic => topic.Home == lost).ToList();
+        var mirrors = await moves.ReadMirrorsAsync(homes, cancel).ConfigureAwait(false);
+        var topics = homes.ConvertAll(topic =>
+        {
+            RegionId? target = to is null ? mirrors.MostComplete(topic) : topic.Mirrors.Contains(new RegionId(to)) ? new RegionId(to) : null;
+            var replicas = target is { } home ? mirrors.Gathered(topic, home) : [];
+            return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas);
+        });
+        var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
         var known = await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
         var clients = report is { SilentSinceMs: null } ? report.Clients : null;
@@ -38,10 +45,10 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
             : known.Troubles;
         return (null, new(
             lost.Name,
-            [.. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, gateways.Of(forecast.Topic).Ends))],
+            [.. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends))],
             [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, known.Groups))],
             [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
-            unknown));
+            [.. unknown, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
     }
 
     /// <param name="acknowledged">What the home has acknowledged to gateways of other regions, maybe after its last message to the replica.</param>

@@ -27,9 +27,14 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
 
     private Guid Id { get; } = IdOf(topic, fork);
 
-    /// <summary>The id of the fork's topic on the cluster.</summary>
-    public static Guid IdOf(FederatedTopic topic, TopicFork fork) =>
-        new(SHA256.HashData(Encoding.UTF8.GetBytes($"{topic.HomeId}/{fork.Region}/{fork.FencingEpoch}")).AsSpan(0, 16));
+    /// <summary>
+    /// The id of the fork's topic on the cluster. Older versions left the region out of the name. A copy that they have begun has another id than the one that replaces it.
+    /// </summary>
+    public static Guid IdOf(FederatedTopic topic, TopicFork fork)
+    {
+        var name = fork.Topic.EndsWith($"-{fork.Region}", StringComparison.Ordinal) ? $"/{fork.Topic}" : "";
+        return new(SHA256.HashData(Encoding.UTF8.GetBytes($"{topic.HomeId}/{fork.Region}/{fork.FencingEpoch}{name}")).AsSpan(0, 16));
+    }
 
     /// <summary>Returns null when the copy is complete, else the reason why the cluster refuses it.</summary>
     public async Task<string?> RunAsync(CancellationToken cancel)

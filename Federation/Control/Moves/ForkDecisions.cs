@@ -69,7 +69,7 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
     private static ForkResource Describe(FederatedTopic topic, TopicFork fork) => new(
         topic.Tenant.Name,
         topic.Name,
-        fork.Topic,
+        ForkRules.KeyOf(topic, fork),
         fork.Region.Name,
         fork.State.ToString().ToLowerInvariant(),
         fork.Ranges.Sum(static range => range.To - range.From),

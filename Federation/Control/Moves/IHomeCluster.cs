@@ -1,5 +1,6 @@
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.RegionControl;
 using Protocol.Wire;
 
 namespace Federation.Control.Moves;
@@ -21,7 +22,7 @@ public interface IHomeCluster
     Task<HomeAnswer> AlterHomeAsync(Guid topicId, HomeTask task, IReadOnlyList<OffsetRange> cuts, CancellationToken cancel);
 
     /// <summary>
-    /// Compares this replica with the home's log, and lowers the offsets of the cut where they differ earlier. The cluster must refuse writes to the topic.
+    /// Compares this replica with the home's log, and returns the cut with the offsets from which they really differ. The cluster must refuse writes to the topic.
     /// </summary>
     /// <param name="ends">The end offsets of the replica's partitions.</param>
     /// <param name="home">The topic's home region.</param>
@@ -43,6 +44,18 @@ public interface IHomeCluster
 
     /// <summary>Deletes a fork's topic from this cluster. Returns null when it does not exist any more, else the reason why the cluster refuses it.</summary>
     Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel);
+
+    /// <summary>The states of those of some topics that the cluster has; null if it cannot tell, because it is Apache Kafka or has an older version.</summary>
+    Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
+
+    /// <summary>
+    /// Creates a topic whose home is this cluster, or adds partitions to it. Until it is promoted, it accepts only <see cref="AppendAsync"/>. Returns null, or the reason why the
+    /// cluster refuses it.
+    /// </summary>
+    Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel) => throw new NotSupportedException();
+
+    /// <summary>Appends another replica's batches at their own offsets, to a topic whose home is this cluster and that is not promoted yet.</summary>
+    Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => throw new NotSupportedException();
 }
 
 /// <summary>The cluster's answer to a change of the home.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.RegionControl;
 using Hosting;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -71,16 +72,53 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
                     var log = new TopicReader(calls, topic.ClusterName);
                     foreach (var partition in partitions)
                     {
-                        var end = Math.Min(ends[partition], cut.At(partition));
                         var found = await ForkPoint.FindAsync(
                             offset => log.ReadAsync(partition, offset, cancel, maxBytes: 1),
                             offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel),
-                            end).ConfigureAwait(false);
-                        offsets[partition] = found < end ? found : cut.At(partition);
+                            ends[partition],
+                            cut.At(partition),
+                            ForkSearch.IsCompacted(topic)).ConfigureAwait(false);
+                        offsets[partition] = found;
                     }
                 }
             }
         });
+
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+        InTimeAsync(limited => WithCallsAsync(calls => ReplicaReader.ReadAsync(calls, topics, clock, limited)), cancel);
+
+    public Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel) => WithCallsAsync<string?>(async calls =>
+    {
+        var open = new MirrorOpenRequest
+        {
+            Name = topic.ClusterName,
+            TopicId = topic.HomeId!.Value,
+            PartitionCount = partitions,
+            SourceRegion = topic.Home.Name,
+            FencingEpoch = topic.FencingEpoch,
+            Configs = [.. topic.Configs.Select(static config => new MirrorOpenRequest.ConfigEntry { Name = config.Key, Value = config.Value })],
+            Proof = LinkProof.Of(secret.Span, topic.HomeId!.Value, topic.FencingEpoch),
+        };
+        var opened = await calls.AskAsync<MirrorOpenRequest, MirrorOpenResponse>(open, 0, cancel).ConfigureAwait(false);
+        return opened.ErrorCode == 0 ? null : opened.ErrorMessage ?? $"{(ErrorCode)opened.ErrorCode}";
+    });
+
+    public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => WithCallsAsync(async calls =>
+    {
+        var (topic, partition) = (append.Topic, append.Partition);
+        var leaders = (await calls.LayoutAsync([topic.ClusterName], cancel).ConfigureAwait(false)).Leaders;
+        var leader = leaders.GetValueOrDefault((topic.ClusterName, partition)) ?? throw new IOException($"partition {partition} has no leader");
+        var request = new MirrorAppendRequest
+        {
+            TopicId = topic.HomeId!.Value,
+            FencingEpoch = topic.FencingEpoch,
+            Proof = LinkProof.Of(secret.Span, topic.HomeId!.Value, topic.FencingEpoch),
+            Partitions = [new() { Index = partition, SourceLogStartOffset = append.LogStart, CompleteFrom = append.CompleteFrom, Records = new(append.Records.ToArray()) }],
+        };
+        using var reply = await calls.CallAsync<MirrorAppendRequest, MirrorAppendResponse>(leader, request, 0, cancel).ConfigureAwait(false);
+        var result = reply.Message.Partitions[0];
+        return new AppendAnswer((ErrorCode)result.ErrorCode, result.ErrorMessage, result.LogEndOffset);
+    });
 
     public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
     {
@@ -185,6 +223,15 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             throw;
         }
     }
+
+    private Task<T> WithCallsAsync<T>(Func<ClusterCalls, Task<T>> work) => WithOneAsync(async broker =>
+    {
+        var calls = new ClusterCalls(broker, clock);
+        await using (calls.ConfigureAwait(false))
+        {
+            return await work(calls).ConfigureAwait(false);
+        }
+    });
 
     private async Task<(List<DnsEndPoint> Brokers, int Partitions)> FindAsync(DnsEndPoint first, Guid topicId, CancellationToken cancel)
     {

@@ -18,7 +18,7 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
     private IReadOnlyDictionary<(string Topic, int Partition), DnsEndPoint>? _leaders;
 
     /// <summary>
-    /// Returns whole batches from an offset on, and this offset; no batches at the end of the log. If the records there were deleted, returns no batches, and the higher
+    /// Returns whole batches from an offset on, and this offset; no batches at the end of the log, or beyond it. If the records there were deleted, returns no batches, and the higher
     /// offset at which the log starts now. Throws <see cref="IOException"/> when the partition cannot be read.
     /// </summary>
     /// <param name="maxBytes">The first batch is returned even if it is longer.</param>
@@ -43,9 +43,9 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
             return (fetched.Records.Memory.ToArray(), offset);
         }
 
-        if (fetched.ErrorCode == (short)ErrorCode.OffsetOutOfRange && await StartAsync(leader, partition, cancel).ConfigureAwait(false) is var start && start > offset)
+        if (fetched.ErrorCode == (short)ErrorCode.OffsetOutOfRange && await StartAsync(leader, partition, cancel).ConfigureAwait(false) is >= 0 and var start)
         {
-            return ([], start);
+            return ([], Math.Max(start, offset));
         }
 
         throw new IOException($"partition {partition} of {name} cannot be read from offset {offset} on: {(ErrorCode)fetched.ErrorCode}");

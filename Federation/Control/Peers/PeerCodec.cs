@@ -111,6 +111,31 @@ internal static class PeerCodec
         Gateways = reply.Forwarded is { } forwarded ? Read(forwarded) : null,
     };
 
+    public static ByteString Write(Guid topicId) => UnsafeByteOperations.UnsafeWrap(topicId.ToByteArray(bigEndian: true));
+
+    /// <summary>Bytes of another length are the id of no topic.</summary>
+    public static Guid ReadTopicId(ByteString bytes) => bytes.Length == 16 ? new(bytes.Span, bigEndian: true) : Guid.Empty;
+
+    public static ReplicasReply Write(IReadOnlyList<ReplicaState>? replicas)
+    {
+        var reply = new ReplicasReply { IsKnown = replicas is not null };
+        foreach (var replica in replicas ?? [])
+        {
+            var message = new ClusterReplica { TopicId = Write(replica.TopicId), FencingEpoch = replica.FencingEpoch, Ends = { replica.Ends } };
+            if (replica.Source is not null)
+            {
+                message.Source = replica.Source;
+            }
+
+            reply.Replicas.Add(message);
+        }
+
+        return reply;
+    }
+
+    public static IReadOnlyList<ReplicaState>? Read(ReplicasReply reply) => !reply.IsKnown ? null
+        : [.. reply.Replicas.Select(static replica => new ReplicaState(ReadTopicId(replica.TopicId), replica.HasSource ? replica.Source : null, replica.FencingEpoch, [.. replica.Ends]))];
+
     public static ForwardedWrites Write(GatewayReport report)
     {
         var message = new ForwardedWrites { Silent = { report.Silent } };

@@ -223,6 +223,19 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
     }
 
+    public override async Task<ReplicasReply> ReadReplicas(ReplicasRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var topics = request.TopicIds.Select(PeerCodec.ReadTopicId).ToList();
+            return PeerCodec.Write(await RegionOf(request.Region).ReadReplicasAsync(topics, context.CancellationToken).ConfigureAwait(false));
+        }
+        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
+
     public override async Task ReadFork(ForkRequest request, IServerStreamWriter<ForkBytes> responseStream, ServerCallContext context)
     {
         try

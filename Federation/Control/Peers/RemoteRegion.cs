@@ -29,7 +29,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private static readonly TimeSpan TryLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReadLimit = TimeSpan.FromMinutes(1);
 
-    // A little longer than the region waits for its quota service.
+    // A little longer than the region waits for its quota service, or for its brokers.
     private static readonly TimeSpan UsageLimit = TimeSpan.FromSeconds(6);
 
     // A little longer than the region waits for its cluster.
@@ -176,6 +176,26 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
             throw new IOException("it has an older version", e);
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(channel.Explain(e), e);
+        }
+    }
+
+    public async Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        try
+        {
+            var request = new ReplicasRequest { Region = region.Name, TopicIds = { topics.Select(static id => PeerCodec.Write(id)) } };
+            return PeerCodec.Read(await channel.Client.ReadReplicasAsync(request, deadline: Deadline(UsageLimit), cancellationToken: cancel).ConfigureAwait(false));
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            return null;
         }
         catch (RpcException e)
         {

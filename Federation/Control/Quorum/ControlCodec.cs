@@ -39,10 +39,14 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which several processes of a region share a role.</summary>
     public const int Standbys = 8;
 
-    public int Level => Standbys;
+    /// <summary>The first feature level at which homes that lack records, diverged mirrors and an old ledger are repaired, and loss reports can be closed.</summary>
+    public const int Repairs = 9;
+
+    public int Level => Repairs;
 
     public int LevelOf(FederationRecord record) => record switch
     {
+        FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.RecordsSkipped => SizesAndSkipped,
         FederationRecord.TenantsUsed or FederationRecord.TenantStateChanged { State: TenantState.ReadOnly } => Uses,

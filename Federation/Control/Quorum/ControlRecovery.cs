@@ -84,7 +84,7 @@ public static class ControlRecovery
         var before = Empty(folder, clock);
         FederationSecret.Write(folder, backup.Secret);
         var ledger = new FederationLedger();
-        ledger.Return(backup.Image);
+        ledger.Return(RepairRules.AfterRestore(backup.Image));
         var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = QuorumOptions.IdOf(node), Endpoint = address?.ToString() ?? "" };
         LedgerHost<FederationCommand, FederationRecord, FederationReply, FederationImage>.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, NullLogger.Instance)
             .Dispose();

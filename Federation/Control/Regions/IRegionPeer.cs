@@ -98,10 +98,16 @@ public interface IRegionPeer
     /// offset at which the fork starts now. Throws <see cref="IOException"/> when the region does not answer or has no such fork.
     /// </summary>
     /// <param name="fork">
-    /// The name of the fork's topic on the region's cluster; or that of a topic whose home the region is while another region returns after a failover. Then only the batch
-    /// with the offset is returned.
+    /// The name of the fork's topic on the region's cluster; or that of a federated topic. Its home returns only the batch with the offset, for a comparison. Its
+    /// mirrors return more, for a home that lacks their records.
     /// </param>
     Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel);
+
+    /// <summary>
+    /// The states of those of some topics that the region's cluster has; null if it cannot tell, because it is Apache Kafka or has an older version. Throws
+    /// <see cref="IOException"/> when the region or its cluster does not answer.
+    /// </summary>
+    Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
 
     /// <summary>
     /// Reads consumer groups from the region's cluster, with this region alone. Throws <see cref="IOException"/> when the region or its cluster does not answer, and

@@ -147,11 +147,13 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public async Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel)
     {
-        // A region that returns after a failover compares its log with the home's, one batch at a time.
-        var isHome = _ledger.Image.Topics.GetValueOrDefault(fork) is { Cuts.IsEmpty: false } returning && returning.Home == Region;
-        if (!isHome && !_ledger.Image.Topics.Values.Any(topic => topic.Forks.Any(known => known.Region == Region && known.ClusterNameOf(topic.Tenant) == fork)))
+        // A region compares its log with the home's one batch at a time.
+        var replica = _ledger.Image.Topics.GetValueOrDefault(fork);
+        var isHome = replica?.Home == Region;
+        if (replica?.IsIn(Region) != true
+            && !_ledger.Image.Topics.Values.Any(topic => topic.Forks.Any(known => known.Region == Region && known.ClusterNameOf(topic.Tenant) == fork)))
         {
-            throw new IOException($"{Region} has neither a fork {fork}, nor the home of a topic {fork} to which another region returns");
+            throw new IOException($"{Region} has neither a fork {fork}, nor a federated topic {fork}");
         }
 
         var calls = _cluster.Open();
@@ -161,6 +163,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             return await (isHome ? log.ReadAsync(partition, offset, cancel, maxBytes: 1) : log.ReadAsync(partition, offset, cancel)).ConfigureAwait(false);
         }
     }
+
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => _cluster.Homes.ReadReplicasAsync(topics, cancel);
 
     public async Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel)
     {

@@ -24,6 +24,10 @@ public interface IMirrorView
 
     /// <summary>Asks a region whether its cluster has a topic. Returns null if the region or its cluster does not answer.</summary>
     Task<bool?> HasTopicAsync(FederatedTopic topic, RegionId region, CancellationToken cancel) => Task.FromResult<bool?>(true);
+
+    /// <inheritdoc cref="IRegionPeer.ReadReplicasAsync"/>
+    Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(RegionId region, IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+        Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
 }
 
 /// <summary>Reads the mirrors from the regions' last reports.</summary>
@@ -32,6 +36,9 @@ internal sealed class PeerMirrors(Func<RegionId, IRegionPeer?> peerOf) : IMirror
     public IReadOnlyList<PartitionMirrorStatus> StatusOf(RegionId region) => peerOf(region)?.Latest.Mirrors ?? [];
 
     public GatewayReport? GatewaysOf(RegionId region) => peerOf(region)?.Latest.Gateways;
+
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(RegionId region, IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+        (peerOf(region) ?? throw new IOException($"{region} does not run")).ReadReplicasAsync(topics, cancel);
 
     public async Task RefreshAsync(RegionId region, CancellationToken cancel)
     {

@@ -35,6 +35,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, time: clock.Provider);
     private bool _canHaveMirrors;
 
+    /// <summary>The same cluster, for questions about the homes of its topics.</summary>
+    internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(brokers, clock);
+
     /// <summary>Describes the same cluster.</summary>
     internal ClusterInspector Inspector { get; } = new(brokers, clock);
 

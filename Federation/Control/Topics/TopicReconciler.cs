@@ -126,7 +126,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         return present is not null
                 ? WhyNotHome(topic, present) ?? await NoteAsync(topic, present.Id, cancel).ConfigureAwait(false)
             : trouble == ErrorCode.UnknownTopicOrPartition && topic.HomeId is not null
-                ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster. {WayOut(topic, "deletes it in all regions")}"
+                ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic, "deletes it in all regions")}"
             : $"{topic.Home} cannot tell whether it has the topic: {trouble}";
     }
 
@@ -141,7 +141,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         if (topic.HomeId is { } made && made != present.Id)
         {
             return $"{topic.Home} lost the topic, with its records, and has another one of that name: id {present.Id}, not {made}. " +
-                WayOut(topic, "deletes both");
+                WayOut(topic, "deletes both", "Delete that one on the cluster. Then ");
         }
 
         // More partitions are fine: operators may add them on the cluster, and the links copy them.
@@ -149,13 +149,16 @@ public sealed partial class TopicReconciler : IAsyncDisposable
             : $"{topic.Home} has a topic of that name with {present.Partitions} partitions, not {topic.Partitions}";
     }
 
-    /// <summary>
-    /// Tells operators what to do about a home that lost its topic. For a schema log, this must not be a deletion: the mirrors still have the schemas.
-    /// </summary>
-    private static string WayOut(FederatedTopic topic, string what) =>
-        !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` {what}"
-        : "It is the log of the schema registry: the data of the region's broker have to come back from a backup" +
-            (topic.Mirrors.IsEmpty ? "" : $"; the mirrors in {string.Join(", ", topic.Mirrors)} have the schemas meanwhile");
+    /// <summary>Tells operators what to do about a home that lost its topic. While mirrors may have the only copy of its records, this must not be a deletion.</summary>
+    /// <param name="what">What a deletion would do.</param>
+    /// <param name="first">What has to happen before the home can copy the records back.</param>
+    private static string WayOut(FederatedTopic topic, string what, string first = "") =>
+        !topic.Mirrors.IsEmpty
+            ? $"{first}{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them. "
+                + $"If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home"
+                + (topic.IsSchemaLog ? "" : ". Delete the topic only if no mirror has its records")
+        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` {what}"
+        : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
 
     /// <summary>Returns null, or the reason why the ledger could not be written. That is not fatal: the next round tries again.</summary>
     private async Task<string?> TryWriteAsync(FederationCommand command, CancellationToken cancel)

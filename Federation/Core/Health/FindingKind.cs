@@ -65,9 +65,14 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind FailoverRefused = new(
         "failover-refused", Severity.Critical, "Start the lost region. If it will not return soon, `fed failover plan` shows what a failover would lose.");
     public static readonly FindingKind AutomaticFailover = new("automatic-failover", Severity.Warning, "See in `fed moves` which records may be missing.");
+    public static readonly FindingKind LossOpen = new(
+        "loss-open", Severity.Warning, "Start the lost region with its disks. If the records cannot come back, accept that with `fed moves close`.");
     public static readonly FindingKind ForkWaiting = new("fork-waiting", Severity.Warning, "Append the records to the topic with `fed moves reconcile`.");
     public static readonly FindingKind ForkStuck = new(
-        "fork-stuck", Severity.Warning, "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself.");
+        "fork-stuck",
+        Severity.Warning,
+        "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself. "
+        + "Only if that region has lost the fork with its disks, give it up with `fed moves discard`.");
 
     // Quotas.
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");

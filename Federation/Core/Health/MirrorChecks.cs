@@ -47,7 +47,8 @@ public static class MirrorChecks
             + (first.Error ?? $"{first.LagMs / 1000} s and {Count(first.LagRecords, "record")} behind");
         return first.Fault switch
         {
-            MirrorFault.Diverged => FindingKind.MirrorDiverged.About(subject, evidence, Rebuild(first.Topic, first.Region, topic)),
+            MirrorFault.Diverged => FindingKind.MirrorDiverged.About(
+                subject, evidence, $"Wait a minute: the regions usually repair this by themselves. Otherwise repair it by hand. {Rebuild(first.Topic, first.Region, topic)}"),
             MirrorFault.NameTaken => FindingKind.MirrorNameTaken.About(
                 subject, evidence, $"No other region has the records of {first.Topic} in {first.Region}. First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
 

@@ -16,6 +16,7 @@ public static class TopicChecks
     [
         .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs).Select(topic => MoveStuck(topic, topic.Move!, nowMs)),
         .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork is { State: ForkState.Kept, Ranges.Count: > 0 }).Select(fork => ForkWaiting(topic, fork))),
+        .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
         .. AutomaticFailovers(image),
     ];
 
@@ -62,7 +63,18 @@ public static class TopicChecks
     private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
         $"a failover left {Count(fork.Ranges.Sum(static range => range.To - range.From), "record")} out of {topic.ClusterName}, and only the fork {fork.Topic} in {fork.Region} has them",
-        $"Append them to the topic with `fed moves reconcile {Arguments(topic, fork.Topic)}`.") with { Partitions = fork.Ranges.Count };
+        $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.") with { Partitions = fork.Ranges.Count };
+
+    private static Finding LossOpen(FederatedTopic topic, LossReport report)
+    {
+        var (region, hasReturned) = (report.Home!.Region, report.Evidence == LossEvidence.Return);
+        var close = $"`fed moves close {Arguments(topic)} --region {region}`";
+        return FindingKind.LossOpen.About(
+            FindingSubject.Topic(topic.ClusterName),
+            $"{topic.ClusterName} may lack records that {region} has acknowledged, because {region} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
+            hasReturned ? $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
+                : $"Start {region} with its disks. If they are lost, accept that with {close}.");
+    }
 
     /// <summary>Automatic failovers from regions that have not returned yet.</summary>
     private static IEnumerable<Finding> AutomaticFailovers(FederationImage image) => image.Topics.Values

@@ -68,6 +68,27 @@ public sealed record FederatedTopic(
     /// <summary>Records that returned regions had and the home lacks, newest last.</summary>
     public ImmutableArray<TopicFork> Forks { get; init; } = [];
 
+    /// <summary>The open and the recently closed loss reports that are not about <see cref="LastMove"/>. See <see cref="LossRules"/>.</summary>
+    public ImmutableArray<LossFacts> EarlierLosses { get; init; } = [];
+
+    /// <summary>After the ledger was restored from a backup: the fencing epochs up to this one may have been used. Otherwise 0.</summary>
+    public long ReservedEpoch { get; init; }
+
+    /// <summary>The lowest fencing epoch that the topic has certainly never had.</summary>
+    internal long NextFencingEpoch => Math.Max(FencingEpoch, ReservedEpoch) + 1;
+
+    /// <summary>The ledger names a new home, whose cluster has not confirmed yet that it accepts writes.</summary>
+    internal bool IsPromoting => Move is { Phase: MovePhase.Promoting, IsCancelled: false };
+
+    /// <summary>A planned move has begun, and the ledger still names the old home, with the same fencing epoch as before.</summary>
+    internal bool IsHandingOver => Move is { Phase: MovePhase.Fencing or MovePhase.Draining };
+
+    /// <summary>After a failover, the new home must report its start offsets before it accepts writes. Later it could not tell its own records from replicated ones.</summary>
+    internal bool IsStartUnknown => Move is { IsFailover: true, Phase: MovePhase.Promoting, FencedEnds.IsEmpty: true };
+
+    /// <summary>What a region has to remove from its replica; null for nothing.</summary>
+    public ReplicaCut? CutOf(RegionId region) => Cuts.FirstOrDefault(cut => cut.Region == region);
+
     /// <summary>Whether the region must not replicate from the home yet, because its log may have diverged.</summary>
     public bool IsCutDue(RegionId region) =>
         Move is { IsFailover: true, Phase: MovePhase.Promoting } || Cuts.Any(cut => cut.Region == region);

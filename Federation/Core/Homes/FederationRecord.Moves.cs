@@ -16,6 +16,8 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(FailoverSet), "failover")]
     [JsonDerivedType(typeof(ForkSettled), "settled")]
     [JsonDerivedType(typeof(ForkReconciled), "reconciled")]
+    [JsonDerivedType(typeof(EpochRaised), "raised")]
+    [JsonDerivedType(typeof(LossClosed), "closed")]
     public abstract record OfMove(string Tenant, string Name) : FederationRecord;
 
     /// <summary>A topic's home is being moved to another region.</summary>
@@ -25,13 +27,25 @@ public abstract partial record FederationRecord
     public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
 
     /// <summary>
-    /// The home is now another region, with a higher fencing epoch. The old home becomes a mirror.
+    /// The home is now another region, with a higher fencing epoch. The old home becomes a mirror. In a failover, it may also be the same region: see
+    /// <see cref="RepairRules"/>.
     /// </summary>
     /// <param name="AtRisk">After a failover: records that the old home may have acknowledged and the new home lacks, as far as known. Null for a planned move.</param>
     /// <param name="Cause">Why control decided on the failover by itself; null if an operator did.</param>
     public sealed record HomeMoved(
         string Tenant, string Name, string Home, long FencingEpoch, long StartedMs, bool IsFailover, FailoverEvidence? AtRisk = null, string? Cause = null)
         : OfMove(Tenant, Name);
+
+    /// <summary>The home stays where it is, with a higher fencing epoch that its cluster has to confirm. This ends a planned move.</summary>
+    /// <param name="Cause">Why, for operators.</param>
+    public sealed record EpochRaised(string Tenant, string Name, long FencingEpoch, long StartedMs, string Cause) : OfMove(Tenant, Name)
+    {
+        /// <summary>The mirror that has to keep records as a fork of this epoch; null for none.</summary>
+        public DivergedMirror? Diverged { get; init; }
+    }
+
+    /// <summary>An operator has closed the topic's loss reports about a region.</summary>
+    public sealed record LossClosed(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
 
     /// <summary>The move was cancelled. The home does not change, and its cluster must accept writes again.</summary>
     public sealed record MoveCancelled(string Tenant, string Name) : OfMove(Tenant, Name);

@@ -21,8 +21,16 @@ public static class ForkRules
         }).Select(fork => (topic, fork))),
     ];
 
-    /// <summary>A topic's fork, by the name of the fork's own topic; null if there is none.</summary>
-    public static TopicFork? Find(FederatedTopic topic, string name) => topic.Forks.FirstOrDefault(fork => fork.Topic == name && fork.Ranges.Count > 0);
+    /// <summary>A topic's fork, by its <see cref="KeyOf"/>; null if there is none.</summary>
+    public static TopicFork? Find(FederatedTopic topic, string name) =>
+        topic.Forks.FirstOrDefault(fork => fork.Ranges.Count > 0 && (fork.Topic == name || $"{fork.Topic}@{fork.Region}" == name));
+
+    /// <summary>
+    /// The name by which operators refer to a fork: that of the fork's own topic. Older versions gave the same name to forks in several regions. All but the first of them are
+    /// NAME@REGION.
+    /// </summary>
+    public static string KeyOf(FederatedTopic topic, TopicFork fork) =>
+        Find(topic, fork.Topic) is { } first && first.Region != fork.Region ? $"{fork.Topic}@{fork.Region}" : fork.Topic;
 
     internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.OfMove command) => command switch
     {
@@ -61,9 +69,10 @@ public static class ForkRules
         var (tenant, name) = (topic.Tenant.Name, topic.Name);
         return (fork.State, settle.Discard) switch
         {
-            (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, fork.Topic, ForkState.Reconciling)),
-            (ForkState.Kept or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, fork.Topic, ForkState.Discarding)),
-            (ForkState.Reconciling, true) => Refuse(FederationError.Conflict, $"the records of {fork.Topic} are being appended to {name}; discard them afterwards"),
+            (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
+
+            // If the region has lost the fork with its disk, the reconciliation never ends.
+            (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)),
             (ForkState.Discarding or ForkState.Discarded, false) => Refuse(FederationError.Conflict, $"the records of {fork.Topic} are deleted"),
             _ => Unchanged(topic),
         };

@@ -45,7 +45,7 @@ internal static class LeaseRules
     public static FederatedTopic Apply(FederatedTopic topic, FederationRecord.FailoverSet set) => topic with
     {
         Failover = set.Mode,
-        FencingEpoch = topic.FencingEpoch + 1,
+        FencingEpoch = topic.NextFencingEpoch,
         Move = new(topic.Home, topic.Home, MovePhase.Promoting, set.StartedMs) { Cause = "its failover mode was changed" },
     };
 

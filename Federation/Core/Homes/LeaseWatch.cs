@@ -17,9 +17,6 @@ public sealed class LeaseWatch
     private readonly Dictionary<RegionId, (long Lease, Instant Since)> _seen = [];
     private int? _epoch;
 
-    /// <summary>The bug that tests have switched on.</summary>
-    internal PlantedBug Bug { get; init; }
-
     /// <summary>Returns the regions that have topics with automatic failover and have not renewed their lease for <see cref="HomeLease.Duration"/>.</summary>
     /// <param name="image">Read it before the clock: otherwise a renewal could be younger than it seems.</param>
     /// <param name="epoch">The epoch in which this node leads the control quorum; null if it does not.</param>
@@ -36,7 +33,8 @@ public sealed class LeaseWatch
             return [];
         }
 
-        var homes = image.Topics.Values.Where(static topic => topic.IsLeased).Select(static topic => topic.Home).ToHashSet();
+        var leased = image.Topics.Values.Where(static topic => topic.IsLeased).ToList();
+        var homes = leased.Select(static topic => topic.Home).ToHashSet();
         foreach (var gone in _seen.Keys.Where(region => !homes.Contains(region)).ToList())
         {
             // If it becomes a home again, it gets the time to renew its lease.
@@ -51,7 +49,7 @@ public sealed class LeaseWatch
             {
                 _seen[region] = (lease, now);
             }
-            else if (now - seen.Since > (Bug == PlantedBug.LeaseGivenUpTooEarly ? 2 * HomeLease.RenewEvery : HomeLease.Duration))
+            else if (now - seen.Since > (leased[0].Bug == PlantedBug.LeaseGivenUpTooEarly ? 2 * HomeLease.RenewEvery : HomeLease.Duration))
             {
                 ended.Add(new(region, lease, now - seen.Since));
             }

@@ -20,6 +20,9 @@ public enum Loss
 
     /// <summary>The old home has returned, and an operator has deleted its records.</summary>
     Discarded,
+
+    /// <summary>Acknowledged records may be missing, and an operator has accepted that.</summary>
+    Closed,
 }
 
 /// <summary>How the offsets of a loss report are known.</summary>
@@ -39,7 +42,7 @@ public enum LossEvidence
 }
 
 /// <summary>
-/// What is known about the records that the last failover of a topic left out. It contains only what a region has reported, and says what that is. Pure.
+/// What is known about the records that a failover or the loss of a disk left out of a topic. It contains only what a region has reported, and says what that is. Pure.
 /// </summary>
 /// <param name="Ranges">
 /// For each partition, the first offset that is missing, and the end of what the old home is known to have had. With <see cref="LossEvidence.Heartbeat"/> and
@@ -62,54 +65,56 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     /// </summary>
     public IReadOnlyList<OffsetRange> Skipped { get; init; } = [];
 
-    /// <summary>The report on a topic whose home is not moving at the moment.</summary>
-    public static LossReport Of(FederatedTopic topic)
-    {
-        if (topic.LastMove is not { IsFailover: true } last)
-        {
-            return Nothing;
-        }
+    /// <summary>Whether acknowledged records may be missing, and no operator has accepted that.</summary>
+    public bool IsOpen => Loss is Loss.Possible or Loss.Lost;
 
-        return last.LostBefore.Prepend(new(last.From, last.AtRisk)).Select(lost => Of(topic, last, lost) with { Home = lost })
-            .Aggregate(static (report, other) => report.With(other));
+    /// <summary>The fencing epoch in which the topic continued without the records; 0 if the last move was no failover.</summary>
+    public long FencingEpoch { get; init; }
+
+    /// <summary>The report on the last move of a topic whose home is not moving at the moment. <see cref="LossRules.Open"/> has the earlier ones, too.</summary>
+    public static LossReport Of(FederatedTopic topic) =>
+        LossRules.OfLastMove(topic).Select(facts => Of(facts, topic.Bug)).DefaultIfEmpty(Nothing).Aggregate(static (report, other) => report.With(other));
+
+    /// <summary>The report on one lost home.</summary>
+    internal static LossReport Of(LossFacts facts, PlantedBug bug = PlantedBug.None)
+    {
+        var report = Judge(facts, bug) with { Home = facts.Home, FencingEpoch = facts.FencingEpoch };
+        return facts.IsClosed && report.IsOpen ? report with { Loss = Loss.Closed } : report;
     }
 
-    /// <summary>The report on one of the homes that the failover gave up.</summary>
-    private static LossReport Of(FederatedTopic topic, FinishedMove last, LostHome lost)
+    private static LossReport Judge(LossFacts facts, PlantedBug bug)
     {
-        var epoch = last.FencingEpoch > 0 ? last.FencingEpoch : topic.FencingEpoch;
-        var known = KnownRanges(topic, lost.AtRisk);
-        if (topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch) is { } fork)
+        var lost = facts.Home;
+        var known = KnownRanges(facts.Start, lost.AtRisk);
+        if (facts.Fork is { } fork)
         {
             return Returned(known, fork);
         }
 
-        if (topic.IsIn(lost.Region) && !topic.Cuts.Any(cut => cut.Region == lost.Region))
+        if (facts.HasReturned)
         {
-            // It has returned with an empty disk.
+            // It has returned with an empty or an old disk.
             return new(known.Any(static range => range.To > range.From) ? Loss.Lost : Loss.Possible, LossEvidence.Return, known);
         }
 
-        var knownToLink = KnownRanges(topic, lost.AtRisk is { } evidence ? evidence with { Gateways = null } : null);
-        var all = WithSkipped(known, last);
+        var knownToLink = KnownRanges(facts.Start, lost.AtRisk is { } evidence ? evidence with { Gateways = null } : null);
+        var all = WithSkipped(known, facts);
         IReadOnlyList<OffsetRange> acknowledged = [.. known.Except(knownToLink).Intersect(all)];
         IReadOnlyList<OffsetRange> skipped = [.. all.Except(known)];
         return lost.AtRisk switch
         {
             { IsFenced: true } when known.All(static range => range.To == range.From) => Nothing with { Evidence = LossEvidence.Fence },
             { IsFenced: true } => new(Loss.Possible, LossEvidence.Fence, [.. known.Where(static range => range.To > range.From)]),
-            { SilentMs: >= 0 } when topic.Bug == PlantedBug.GuessPresentedAsFact && knownToLink.All(static range => range.To == range.From) => Nothing,
+            { SilentMs: >= 0 } when bug == PlantedBug.GuessPresentedAsFact && knownToLink.All(static range => range.To == range.From) => Nothing,
             { SilentMs: >= 0 } => new(Loss.Possible, LossEvidence.Heartbeat, all) { Acknowledged = acknowledged, Skipped = skipped },
             _ => new(Loss.Possible, LossEvidence.None, all) { Acknowledged = acknowledged, Skipped = skipped },
         };
     }
 
-    /// <summary>
-    /// Extends the ranges to at least as many records as producers have left out. If several homes were lost, it is not known which one had these records.
-    /// </summary>
-    private static List<OffsetRange> WithSkipped(List<OffsetRange> known, FinishedMove last) => !last.LostBefore.IsEmpty ? known :
+    /// <summary>Extends the ranges to at least as many records as producers have left out.</summary>
+    private static List<OffsetRange> WithSkipped(List<OffsetRange> known, LossFacts facts) =>
     [
-        .. known.Select(range => last.Skipped.FirstOrDefault(skipped => skipped.Partition == range.Partition) is { } skipped
+        .. known.Select(range => facts.Skipped.FirstOrDefault(skipped => skipped.Partition == range.Partition) is { } skipped
             ? range with { To = Math.Max(range.To, range.From + skipped.Records) } : range),
     ];
 
@@ -155,14 +160,14 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     /// From the new home's start offsets to the old home's end offsets as far as known. The start offsets are the end of the replica; the evidence may have older ones.
     /// If the failover to the old home had not ended, the replica may have other records than the old home before its end.
     /// </summary>
-    private static List<OffsetRange> KnownRanges(FederatedTopic topic, FailoverEvidence? evidence) =>
+    private static List<OffsetRange> KnownRanges(IReadOnlyList<long> starts, FailoverEvidence? evidence) =>
     [
-        .. topic.HomeStart.Select((end, i) =>
+        .. starts.Select((end, i) =>
         {
             var known = evidence?.Ranges.FirstOrDefault(range => range.Partition == i);
             var acknowledged = evidence?.Gateways?.Ends.FirstOrDefault(last => last.Partition == i)?.Offset ?? 0;
             var start = evidence is { IsOfUnfinishedHome: true } ? Math.Min(end, known?.From ?? 0) : end;
             return new OffsetRange(i, start, Math.Max(Math.Max(start, acknowledged), known?.To ?? start));
-        }),
+        }).Where(static range => range.From >= 0),
     ];
 }

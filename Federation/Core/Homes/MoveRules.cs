@@ -10,7 +10,7 @@ namespace Federation.Core.Homes;
 /// </summary>
 internal static class MoveRules
 {
-    /// <summary>Number of forks that the ledger remembers for a topic. The topics that hold the forked records are not deleted automatically.</summary>
+    /// <summary>Number of forks that the ledger remembers for a topic, besides those with records that are nowhere else. It forgets none of these.</summary>
     private const int MaxForks = 16;
 
     /// <summary>Decides a command about a topic's home.</summary>
@@ -33,6 +33,8 @@ internal static class MoveRules
                     : IsKnown(topic, fork) || topic.Bug == PlantedBug.ForkNotRecorded ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)),
                 FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command),
+                FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
+                FederationCommand.CloseLoss close => LossRules.Decide(topic, close),
                 FederationCommand.NoteSkipped skipped => SkippedRules.Decide(topic, skipped),
                 FederationCommand.NoteRejoined back => IsCut(topic, back.Region, back.FencingEpoch)
                     ? Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)) : Unchanged(topic),
@@ -53,7 +55,7 @@ internal static class MoveRules
             topic with { Move = move with { Phase = MovePhase.Draining, FencedEnds = [.. fenced.Ends] } },
 
         // The new home may lack the newest partitions. It writes them from offset 0 on.
-        FederationRecord.HomeFenced fenced when IsStartUnknown(topic.Move) => topic with
+        FederationRecord.HomeFenced fenced when topic.IsStartUnknown => topic with
         {
             Move = topic.Move! with { FencedEnds = [.. fenced.Ends, .. Enumerable.Repeat(0L, Math.Max(0, topic.Partitions - fenced.Ends.Count))] },
         },
@@ -62,10 +64,12 @@ internal static class MoveRules
         // With the higher epoch, late reports about the cancelled move cannot affect the next move.
         FederationRecord.MoveCancelled when topic.Move is { } move => topic with
         {
-            FencingEpoch = topic.FencingEpoch + 1,
+            FencingEpoch = topic.NextFencingEpoch,
             Move = move with { To = topic.Home, Phase = MovePhase.Promoting, FencedEnds = [] },
         },
         FederationRecord.FailoverSet set => LeaseRules.Apply(topic, set),
+        FederationRecord.EpochRaised raised when raised.FencingEpoch > topic.FencingEpoch => RepairRules.Apply(topic, raised),
+        FederationRecord.LossClosed closed => LossRules.Apply(topic, closed),
         FederationRecord.MoveEnded when topic.Move is null or { IsCancelled: true } => topic with { Move = null },
         FederationRecord.MoveEnded ended => topic with
         {
@@ -81,17 +85,23 @@ internal static class MoveRules
         },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
         FederationRecord.ForkSettled or FederationRecord.ForkReconciled => ForkRules.Apply(topic, record),
-        FederationRecord.ReplicaRejoined back => topic with
-        {
-            Cuts = topic.Cuts.RemoveAll(cut => cut.Region.Name == back.Region && cut.FencingEpoch == back.FencingEpoch),
-
-            // If the region had no diverged records, remember that too, as a fork without ranges. A region without a replica may have lost some.
-            Forks = back.IsEmpty || topic.Forks.Any(fork => fork.Region.Name == back.Region && fork.FencingEpoch == back.FencingEpoch)
-                ? topic.Forks
-                : With(topic.Forks, ForkOf(topic, new(topic.Tenant.Name, topic.Name, back.Region, back.FencingEpoch, []))),
-        },
+        FederationRecord.ReplicaRejoined back => Rejoined(topic, back),
         _ => topic,
     };
+
+    private static FederatedTopic Rejoined(FederatedTopic topic, FederationRecord.ReplicaRejoined back)
+    {
+        // If the region had no diverged records, remember that too, as a fork without ranges. A region without a replica may have lost some.
+        var forks = back.IsEmpty || topic.Forks.Any(fork => fork.Region.Name == back.Region && fork.FencingEpoch == back.FencingEpoch)
+            ? topic.Forks
+            : With(topic.Forks, ForkOf(topic, new(topic.Tenant.Name, topic.Name, back.Region, back.FencingEpoch, [])));
+        return topic with
+        {
+            Cuts = topic.Cuts.RemoveAll(cut => cut.Region.Name == back.Region && cut.FencingEpoch == back.FencingEpoch),
+            Forks = forks,
+            EarlierLosses = LossRules.AfterReturn(topic, new(back.Region), forks),
+        };
+    }
 
     /// <summary>
     /// After a failover, all mirrors must remove the records that the new home lacks. A region that has not returned since an earlier failover must truncate
@@ -102,7 +112,7 @@ internal static class MoveRules
         .. topic.Mirrors.Select(region => new ReplicaCut(
             region,
             topic.FencingEpoch,
-            topic.Cuts.FirstOrDefault(cut => cut.Region == region) is { } earlier && topic.Bug != PlantedBug.EarlierCutForgotten
+            topic.Cuts.FirstOrDefault(cut => cut.Region == region) is { } earlier
                 ? [.. start.Select((offset, i) => i < earlier.Offsets.Length ? Math.Min(offset, earlier.Offsets[i]) : 0)]
                 : [.. start])),
     ];
@@ -112,14 +122,12 @@ internal static class MoveRules
     {
         var earlier = forks.FirstOrDefault(fork => fork.Region == added.Region && fork.FencingEpoch == added.FencingEpoch);
         var ranges = (earlier?.Ranges ?? []).Where(range => added.Ranges.All(other => other.Partition != range.Partition)).Concat(added.Ranges);
-        return [.. forks.Where(fork => fork != earlier).TakeLast(MaxForks - 1), added with { Ranges = [.. ranges.OrderBy(range => range.Partition)] }];
+        var forgotten = forks.Where(fork => fork != earlier && (fork.Ranges.Count == 0 || fork.State is ForkState.Reconciled or ForkState.Discarded)).SkipLast(MaxForks - 1);
+        return [.. forks.Except(forgotten).Where(fork => fork != earlier), added with { Ranges = [.. ranges.OrderBy(range => range.Partition)] }];
     }
 
     private static TopicFork ForkOf(FederatedTopic topic, FederationRecord.ForkKept kept) =>
         new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges);
-
-    /// <summary>After a failover, the new home must report its start offsets before it accepts writes. Later it could not tell its own records from replicated ones.</summary>
-    private static bool IsStartUnknown(TopicMove? move) => move is { IsFailover: true, Phase: MovePhase.Promoting, FencedEnds.IsEmpty: true };
 
     private static ImmutableArray<long> StartOf(FederatedTopic topic, FederationRecord.MoveEnded ended) =>
         topic.Move is { FencedEnds: { IsEmpty: false } ends } ? ends : [.. ended.HomeStart];
@@ -136,7 +144,7 @@ internal static class MoveRules
         var home = new RegionId(moved.Home);
 
         // If a failover replaces a home that has not accepted a write yet, the loss report stays about the home before it, which has the missing records.
-        var unfinished = moved.IsFailover && IsStartUnknown(topic.Move) && topic.Move!.From != home ? topic.Move : null;
+        var unfinished = moved.IsFailover && topic.IsStartUnknown && topic.Move!.From != home ? topic.Move : null;
 
         // If the failover to the present home has not ended, but its start offsets are known, it may have accepted writes from these offsets on. No other region has
         // replicated them.
@@ -161,7 +169,8 @@ internal static class MoveRules
                 Cause = unfinished is null ? moved.Cause : unfinished.Cause,
                 FencedEnds = moved.IsFailover ? [] : topic.Move?.FencedEnds ?? [],
             },
-            Cuts = start.IsEmpty ? topic.Cuts : topic.Cuts.Add(new(topic.Home, moved.FencingEpoch, start)),
+            Cuts = (start.IsEmpty ? topic.Cuts : topic.Cuts.Add(new(topic.Home, moved.FencingEpoch, start))).RemoveAll(cut => moved.IsFailover && cut.Region == home),
+            EarlierLosses = LossRules.BeforeMove(topic),
         };
     }
 
@@ -214,7 +223,7 @@ internal static class MoveRules
         return WhyNotTarget(image, topic, failover.To) is { } why
             ? Refuse(FederationError.Invalid, why)
             : Decided(topic, new FederationRecord.HomeMoved(
-                topic.Tenant.Name, topic.Name, failover.To, topic.FencingEpoch + 1, now.WallMs, IsFailover: true, Checked(topic, failover.AtRisk), failover.Cause));
+                topic.Tenant.Name, topic.Name, failover.To, topic.NextFencingEpoch, now.WallMs, IsFailover: true, Checked(topic, failover.AtRisk), failover.Cause));
     }
 
     /// <summary>
@@ -237,21 +246,21 @@ internal static class MoveRules
     /// A failover and the next planned move have the same fencing epoch. So a late report about the failover must not count for the move: the home has accepted writes since.
     /// </summary>
     private static Decision<FederationRecord, FederationReply> Fenced(FederatedTopic topic, FederationCommand.NoteFenced fenced) =>
-        (topic.Move is not { Phase: MovePhase.Fencing } || fenced.IsFailover) && !IsStartUnknown(topic.Move) ? Unchanged(topic)
+        (topic.Move is not { Phase: MovePhase.Fencing } || fenced.IsFailover) && !topic.IsStartUnknown ? Unchanged(topic)
         : fenced.FencingEpoch != topic.FencingEpoch ? Unchanged(topic)
 
         // After a failover, the new home may lack the newest partitions. Its cluster adds them when it accepts writes.
-        : fenced.Ends.Count < topic.Partitions && !IsStartUnknown(topic.Move) ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")
+        : fenced.Ends.Count < topic.Partitions && !topic.IsStartUnknown ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")
         : Decided(topic, new FederationRecord.HomeFenced(topic.Tenant.Name, topic.Name, fenced.Ends));
 
     private static Decision<FederationRecord, FederationReply> Drained(FederatedTopic topic, FederationCommand.NoteDrained drained) =>
         topic.Move is { Phase: MovePhase.Draining } move && move.To == drained.Region && drained.FencingEpoch == topic.FencingEpoch
             ? Decided(topic, new FederationRecord.HomeMoved(
-                topic.Tenant.Name, topic.Name, move.To.Name, topic.FencingEpoch + 1, move.StartedMs, IsFailover: false))
+                topic.Tenant.Name, topic.Name, move.To.Name, topic.NextFencingEpoch, move.StartedMs, IsFailover: false))
             : Unchanged(topic);
 
     private static Decision<FederationRecord, FederationReply> Promoted(FederatedTopic topic, FederationCommand.NotePromoted promoted, Now now) =>
-        topic.Move is { Phase: MovePhase.Promoting } move && !IsStartUnknown(move) && topic.Home == promoted.Region && promoted.FencingEpoch == topic.FencingEpoch
+        topic.Move is { Phase: MovePhase.Promoting } move && !topic.IsStartUnknown && topic.Home == promoted.Region && promoted.FencingEpoch == topic.FencingEpoch
             ? Decided(topic, new FederationRecord.MoveEnded(
                 topic.Tenant.Name, topic.Name, promoted.Ends, Math.Max(0, now.WallMs - move.StartedMs)))
             : Unchanged(topic);

@@ -17,9 +17,6 @@ internal enum PlantedBug
     /// <summary>After a failover, other regions keep the records that the new home lacks.</summary>
     NoCutAfterFailover,
 
-    /// <summary>If a region misses two failovers, it removes only the records that the second new home lacks.</summary>
-    EarlierCutForgotten,
-
     /// <summary>A region can become the home before it has removed the records that the present home lacks.</summary>
     DivergedRegionPromoted,
 
@@ -40,4 +37,31 @@ internal enum PlantedBug
 
     /// <summary>Control fails a topic over before the home has confirmed that it needs a lease.</summary>
     ModeNotConfirmed,
+
+    /// <summary>A returned region removes the records that the home lacks, and does not copy them to a fork.</summary>
+    ForkNotCopied,
+
+    /// <summary>The new home of a failover does not copy the records that other mirrors have.</summary>
+    MirrorsNotGathered,
+
+    /// <summary>The forks that one failover leaves in two regions have the same name.</summary>
+    ForksShareName,
+
+    /// <summary>The next move ends the loss report, although the lost region has not returned.</summary>
+    EarlierLossForgotten,
+
+    /// <summary>A broker that starts accepts writes before it is known that its disk is not older than the mirrors.</summary>
+    WritesNotHeld,
+
+    /// <summary>A home that lacks records, or the whole topic, does not copy them back from its mirrors.</summary>
+    OldHomeTrusted,
+
+    /// <summary>A mirror that has other records than the home stops for ever.</summary>
+    DivergedMirrorStays,
+
+    /// <summary>A restored ledger does not follow clusters that have higher fencing epochs.</summary>
+    OldLedgerTrusted,
+
+    /// <summary>A new mirror of a partition whose records were all deleted stays at offset 0.</summary>
+    EmptyLogNotFollowed,
 }

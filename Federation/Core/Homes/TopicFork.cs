@@ -21,6 +21,11 @@ public sealed record ReplicaCut(RegionId Region, long FencingEpoch, ImmutableArr
     public long At(int partition) => partition < Offsets.Length ? Offsets[partition] : 0;
 }
 
+/// <summary>A mirror that has other records than the home.</summary>
+/// <param name="Partitions">The topic's number of partitions.</param>
+/// <param name="Ranges">The mirror's records from the first difference on.</param>
+public sealed record DivergedMirror(string Region, int Partitions, IReadOnlyList<OffsetRange> Ranges);
+
 /// <summary>What happens to a fork's records. They are in the fork's topic until an operator discards them.</summary>
 public enum ForkState
 {
@@ -62,11 +67,11 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
 
     /// <summary>
     /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because forks
-    /// remain when their topic is deleted, and another topic can get its name.
+    /// remain when their topic is deleted, and another topic can get its name. It ends with the region, because one failover can leave forks in several regions.
     /// </summary>
     public static string NameOf(FederatedTopic topic, RegionId region, long fencingEpoch) =>
         topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == fencingEpoch)?.Topic
-        ?? Named(topic, $".fork-{fencingEpoch}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8]);
+        ?? Named(topic, $".fork-{fencingEpoch}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + (topic.Bug == PlantedBug.ForksShareName ? "" : $"-{region}"));
 
     /// <summary>The name that older versions gave to a fork. Their records in the ledger do not contain it.</summary>
     internal static string OldNameOf(FederatedTopic topic, long fencingEpoch) => Named(topic, $".fork-{fencingEpoch}");

@@ -23,8 +23,11 @@ public enum MovePhase
 /// <param name="IsFailover">The new home did not wait for the old one, so acknowledged records may be missing.</param>
 public sealed record TopicMove(RegionId From, RegionId To, MovePhase Phase, long StartedMs, bool IsFailover = false)
 {
-    /// <summary>The home stays where it is, and must confirm that it accepts writes: the move was cancelled, or the topic's failover mode has changed.</summary>
+    /// <summary>The home stays where it is, and must confirm that it accepts writes: the move was cancelled, or the fencing epoch was raised for a <see cref="Cause"/>.</summary>
     public bool IsCancelled => Phase == MovePhase.Promoting && !IsFailover && From == To;
+
+    /// <summary>The home has lost records, and copies them back from its mirrors.</summary>
+    internal bool IsRestore => IsFailover && From == To;
 
     /// <summary>For a failover: what the mirror link last knew about the old home.</summary>
     public FailoverEvidence? AtRisk { get; init; }
@@ -61,6 +64,9 @@ public sealed record FinishedMove(RegionId From, RegionId To, bool IsFailover, l
 
     /// <summary>After a failover: the partitions in which idempotent producers have left out records at the new home, ordered by number.</summary>
     public ImmutableArray<SkippedRecords> Skipped { get; init; } = [];
+
+    /// <summary>After a failover: the lost homes whose reports an operator has closed.</summary>
+    public ImmutableArray<RegionId> Closed { get; init; } = [];
 }
 
 /// <summary>

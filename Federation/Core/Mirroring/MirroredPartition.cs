@@ -106,7 +106,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
         && (SourceStart <= CopyEnd || IsSourceEmpty);
 
     /// <summary>Retention or a client has deleted all records of the source, so no batch will come that shows where its log continues.</summary>
-    public bool IsSourceEmpty => SourceStart == SourceEnd;
+    public bool IsSourceEmpty => SourceStart == SourceEnd && topic.Target.Bug != Homes.PlantedBug.EmptyLogNotFollowed;
 
     /// <summary>End of what the copy has of what the source still has: records below the source's log start are wanted by nobody. -1 unknown.</summary>
     public long EffectiveEnd => CopyEnd < 0 ? -1 : Math.Max(CopyEnd, SourceStart);

@@ -3,6 +3,7 @@ using Broker.Core.Configs;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
+using Federation.Control.Moves;
 using Federation.Core.Health;
 using Federation.Standalone.Regions;
 using Hosting.Durability;
@@ -15,8 +16,9 @@ internal sealed class ClusterPart : IRegionPart
 {
     private const int MinReplicated = 3;
     private readonly IReadOnlyList<BrokerNode> _brokers;
+    private readonly StartCheck _check;
 
-    private ClusterPart(IReadOnlyList<BrokerNode> brokers) => _brokers = brokers;
+    private ClusterPart(IReadOnlyList<BrokerNode> brokers, StartCheck check) => (_brokers, _check) = (brokers, check);
 
     /// <summary>The effective properties of the first broker. All brokers have the same, except the node id and addresses.</summary>
     public BrokerConfigView Settings => _brokers[0].Settings;
@@ -29,7 +31,9 @@ internal sealed class ClusterPart : IRegionPart
     public static async Task<ClusterPart> StartAsync(RegionContext context, IReadOnlyList<BrokerRole> roles, CancellationToken cancel)
     {
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
-        var starting = roles.Select(role => BrokerNode.StartAsync(OptionsOf(context, role, clusterId), cancel)).ToList();
+        var cluster = new KafkaHomeCluster(context.Options.Cluster, context.Clock);
+        var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock, context.Logger("homes"));
+        var starting = roles.Select(role => BrokerNode.StartAsync(OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites }, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
@@ -38,10 +42,11 @@ internal sealed class ClusterPart : IRegionPart
                 context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
             }
 
-            return new ClusterPart(brokers);
+            return new ClusterPart(brokers, check);
         }
         catch
         {
+            await check.DisposeAsync().ConfigureAwait(false);
             await Task.WhenAll(starting.Where(static s => s.IsCompletedSuccessfully).Select(static s => s.Result.StopAsync())).ConfigureAwait(false);
             throw;
         }
@@ -60,7 +65,11 @@ internal sealed class ClusterPart : IRegionPart
         }
     }
 
-    public async ValueTask DisposeAsync() => await Task.WhenAll(_brokers.Select(static broker => broker.StopAsync())).ConfigureAwait(false);
+    public async ValueTask DisposeAsync()
+    {
+        await _check.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(_brokers.Select(static broker => broker.StopAsync())).ConfigureAwait(false);
+    }
 
     /// <inheritdoc cref="UntilBrokerStopsAsync"/>
     internal static async Task<string> UntilOneStopsAsync(IReadOnlyList<BrokerNode> brokers)

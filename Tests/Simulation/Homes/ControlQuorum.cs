@@ -12,7 +12,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
     private const int ElectionMs = 1_500;
 
     private readonly FederationLedger _ledger = new();
-    private readonly long[] _sentAtMs = new long[HomeSimulation.Regions.Length];
+    private readonly long[] _sentAtMs = new long[2 * HomeSimulation.Regions.Length];
     private int _epoch;
     private long _heardAtMs;
 
@@ -28,7 +28,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
     public FederatedTopic Topic => _ledger.Image.Topics[HomeSimulation.Topic];
 
     /// <summary>Creates the topic, whose home is the first region.</summary>
-    public void CreateTopic(Guid topicId, FailoverMode failover)
+    public void CreateTopic(Guid topicId, int partitions, int mirrors, FailoverMode failover)
     {
         foreach (var region in HomeSimulation.Regions)
         {
@@ -36,13 +36,20 @@ internal sealed class ControlQuorum(HomeSimulation world)
         }
 
         string[] names = [.. HomeSimulation.Regions.Select(static region => region.Name)];
-        Decide(new FederationCommand.CreateTopic(HomeSimulation.Tenant, HomeSimulation.TopicName, 1, names[0], names[1..], new Dictionary<string, string>())
+        Decide(new FederationCommand.CreateTopic(HomeSimulation.Tenant, HomeSimulation.TopicName, partitions, names[0], names[1..(1 + mirrors)], world.Configs)
         {
             Failover = failover,
         });
         var image = _ledger.Image;
         _ledger.Return(image with { Topics = image.Topics.SetItem(HomeSimulation.Topic, Topic with { Bug = world.Bug }) });
         Decide(new FederationCommand.NoteHome(HomeSimulation.Tenant, HomeSimulation.TopicName, topicId));
+    }
+
+    /// <summary>Does what `fed control recover --from` does. No process may run.</summary>
+    public void Restore(int version)
+    {
+        _ledger.Return(RepairRules.AfterRestore(Images[version]));
+        Images.Add(_ledger.Image);
     }
 
     /// <summary>Begins when all control nodes run.</summary>
@@ -62,7 +69,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
             if (Version > version)
             {
                 node.Learn(Version);
-                Array.ForEach(world.Hosts, Replicate);
+                Array.ForEach(world.Processes, Replicate);
             }
 
             respond((reply, Version));
@@ -97,7 +104,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
         if (HasLeader)
         {
             _heardAtMs = world.NowMs;
-            Array.ForEach(world.Hosts, Replicate);
+            Array.ForEach(world.Processes, Replicate);
         }
         else if (world.NowMs - _heardAtMs > ElectionMs && world.Hosts.Where(IsInTouch).ToList() is { Count: > 0 } candidates)
         {
@@ -119,15 +126,15 @@ internal sealed class ControlQuorum(HomeSimulation world)
         other != node && other.IsRunning && world.IsConnected(node.Address, other.Address) && world.IsConnected(other.Address, node.Address));
 
     /// <summary>Sends the newest version to a node. If it gets lost, the next tick sends it again.</summary>
-    private void Replicate(RegionHost node)
+    private void Replicate(RegionProcess node)
     {
-        if (node.Region == Leader || node.Version == Version || world.NowMs < _sentAtMs[node.Region])
+        if (node == world.Hosts[Leader] || node.Version == Version || world.NowMs < _sentAtMs[node.Address])
         {
             return;
         }
 
         var delayMs = world.Random.Next(node.MaxLagMs);
-        _sentAtMs[node.Region] = world.NowMs + delayMs + 1;
+        _sentAtMs[node.Address] = world.NowMs + delayMs + 1;
         world.After(delayMs, () =>
         {
             var version = Version;

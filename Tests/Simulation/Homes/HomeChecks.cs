@@ -1,21 +1,28 @@
+using Broker.Node.Partitions;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Protocol.Wire.Records;
 using Tests.Simulation.Cluster;
-using Tests.Simulation.Storage;
 
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// The rules for a topic whose home moves. H1: the loss report covers every lost record. H2: a partition has one home at a time. H3: every acknowledged record is in the log or
-/// in a fork. What brokers accept and acknowledge, and what their logs contain, is compared with what the ledger says.
+/// The rules for a topic whose home moves; see docs/reliability.md. N1: leader epochs and the names of forks never repeat. N2: every acknowledged record is in the log, in a fork
+/// or in an open loss report. N3: every replica follows again, and a home that is behind a mirror accepts no writes. N4: a new home has the records of all reachable mirrors.
+/// N6: nothing stays stuck, and the advice works. H2: a partition has one home at a time. What brokers accept, acknowledge and store is compared with what the ledger says.
 /// </summary>
 internal sealed class HomeChecks(HomeSimulation world)
 {
-    /// <summary>The ledger remembers this many forks of a topic.</summary>
-    private const int RememberedForks = 16;
-
     private readonly List<Acknowledged> _acknowledged = [];
-    private readonly List<HomeChange> _changes = [new(Epoch: 1, HomeSimulation.Regions[0].Name, IsFailover: false, IsAutomatic: false) { Start = 0 }];
+    private readonly List<HomeChange> _changes = [new(Epoch: 1, HomeSimulation.Regions[0], IsFailover: false, IsAutomatic: false, AtMs: 0) { Start = [] }];
+    private readonly Dictionary<(int Partition, int LeaderEpoch), RegionId> _writers = [];
+    private readonly Dictionary<int, long> _expired = [];
+
+    // Batches of which no disk had a copy after one was replaced.
+    private readonly HashSet<long> _destroyed = [];
+    private readonly List<RegionId> _replaced = [];
+    private RegionId? _emptiedHome;
+    private bool _isLedgerRestored;
     private FederatedTopic? _checked;
     private long _fencedEpoch;
 
@@ -31,6 +38,22 @@ internal sealed class HomeChecks(HomeSimulation world)
     /// <summary>Acknowledged batches that are only in forks at the end.</summary>
     public int Forked { get; private set; }
 
+    /// <summary>No disk and no ledger has gone back. Otherwise an earlier home may accept writes for some time, and the ledger may not know all records.</summary>
+    private bool IsHistoryIntact => _replaced.Count == 0 && !_isLedgerRestored;
+
+    public void LedgerRestored() => _isLedgerRestored = true;
+
+    /// <summary>The home has deleted the records before an offset.</summary>
+    public void Expired(int partition, long offset) => _expired[partition] = Math.Max(offset, _expired.GetValueOrDefault(partition));
+
+    public void DiskReplaced(RegionBroker broker)
+    {
+        _emptiedHome = IsHistoryIntact && broker.Replica is null && world.Control.Topic is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
+        _replaced.Add(broker.Id);
+        var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
+        _destroyed.UnionWith(_acknowledged.Select(static batch => batch.Value).Where(value => !stored.Contains(value)));
+    }
+
     /// <summary>The control ledger has a new record.</summary>
     public void Changed(FederationRecord record, FederationImage image)
     {
@@ -40,54 +63,52 @@ internal sealed class HomeChecks(HomeSimulation world)
         }
 
         _checked = topic;
-        world.Note($"ledger: {record.GetType().Name}: {HomeSimulation.Describe(topic)}");
+        world.Note($"ledger: {record.GetType().Name} {topic.Move?.Cause}: {HomeSimulation.Describe(topic)}");
+        if (record is FederationRecord.EpochRaised || (record is FederationRecord.HomeMoved && topic.Move is { IsFailover: true, AtRisk: null }))
+        {
+            world.Events.Add($"repair with {record.GetType().Name}");
+            Invariant.Require("N3", !IsHistoryIntact, $"no data were lost, but the topic is repaired because {topic.Move!.Cause}");
+        }
+
         if (record is FederationRecord.HomeMoved moved)
         {
-            var before = BrokerOf(_changes[^1].Home);
-            foreach (var end in moved.AtRisk?.Gateways?.Ends ?? [])
-            {
-                world.Events.Add("failover with acknowledgements known to gateways");
-                Invariant.Require(
-                    "H1",
-                    _acknowledged.Exists(batch => batch.Region == before.Id.Name && batch.Offset == end.Offset - 1),
-                    $"the evidence for the failover says that {before.Id} had acknowledged a batch at offset {end.Offset - 1}, and it had not");
-            }
-
-            _changes.Add(new(moved.FencingEpoch, moved.Home, moved.IsFailover, IsAutomatic: moved.Cause is not null));
-            Invariant.Require(
-                "H2",
-                moved.Cause is null || !before.IsUp || before.Log is not { Topic.Mirror: null, IsWritable: true },
-                $"control gives {moved.Home} the topic, and {before.Id} would still accept writes");
+            Moved(topic, moved);
         }
         else if (record is FederationRecord.HomeFenced && topic.Move is { Phase: MovePhase.Draining })
         {
             _fencedEpoch = topic.FencingEpoch;
         }
 
-        if (topic.Move is { Phase: MovePhase.Promoting, FencedEnds: [var start, ..] })
+        if (topic.Move is { Phase: MovePhase.Promoting, FencedEnds: { IsEmpty: false } start } && _changes[^1] is { Start: null } change)
         {
-            _changes[^1].Start ??= start;
+            change.Start = [.. start];
+            CheckGathered(change);
         }
 
-        if (LossStatement.Of(topic) is { } loss)
-        {
-            var present = ValuesOf(ClusterChecks.ReadCommitted(BrokerOf(topic.Home.Name).Log!)).ToHashSet();
-            foreach (var batch in _acknowledged.Where(batch => !present.Contains(batch.Value)))
-            {
-                Check(loss, batch);
-            }
-        }
+        var forks = topic.Forks.Where(static fork => fork.Ranges.Count > 0).ToList();
+        Invariant.Require("N1", forks.DistinctBy(static fork => fork.Topic).Count() == forks.Count, $"two forks have the same name: {HomeSimulation.Describe(topic)}");
+        CheckReports(_acknowledged);
     }
 
     /// <summary>A broker has appended a producer's batch to its log.</summary>
     /// <param name="epoch">The fencing epoch under which the broker accepts writes.</param>
-    public void Accept(int region, long epoch, long offset)
+    public void Accept(RegionBroker broker, Partition log, long epoch, long offset)
     {
-        var name = HomeSimulation.Regions[region].Name;
+        var name = broker.Id;
+        var writer = _writers.GetValueOrDefault((log.Index, log.LeaderEpoch), name);
+        Invariant.Require("N1", writer == name, $"{name} writes partition {log.Index} in leader epoch {log.LeaderEpoch}, as {writer} did");
+        _writers[(log.Index, log.LeaderEpoch)] = name;
+        if (!IsHistoryIntact)
+        {
+            CheckNotBehind(broker, log, offset);
+            return;
+        }
+
         var home = _changes.FindLast(change => change.Epoch <= epoch)!;
         Invariant.Require("H2", home.Home == name, $"{name} accepts a batch in fencing epoch {epoch}, and the home is {home.Home}");
         Invariant.Require("H2", epoch != _fencedEpoch, $"{name} accepts a batch at offset {offset} in fencing epoch {epoch}, after it has reported its end offset");
-        Invariant.Require("H1", home.Start <= offset, $"{name} accepts a batch at offset {offset}, and the ledger says that its own records begin at {home.Start}");
+        var start = home.Start?.ElementAtOrDefault(log.Index);
+        Invariant.Require("N2", start <= offset, $"{name} accepts a batch at offset {offset}, and the ledger says that its own records begin at {start}");
 
         // If an operator fails over a home that cannot be reached, the old home accepts writes until it learns of the failover. They are kept in a fork.
         Invariant.Require(
@@ -98,25 +119,15 @@ internal sealed class HomeChecks(HomeSimulation world)
 
     /// <summary>A broker acknowledges a batch.</summary>
     /// <param name="epoch">The fencing epoch under which the broker accepted it.</param>
-    public void Acknowledge(int region, long epoch, long offset, long value)
+    public void Acknowledge(int region, long epoch, int partition, long offset, long value)
     {
-        var name = HomeSimulation.Regions[region].Name;
-        var batch = new Acknowledged(name, epoch, offset, value);
+        var batch = new Acknowledged(HomeSimulation.Regions[region], epoch, partition, offset, value);
         _acknowledged.Add(batch);
-        if (Successor(name, epoch) is not { IsFailover: true } successor)
+        if (IsHistoryIntact && Successor(batch.Region, epoch) is { IsFailover: true } successor)
         {
-            return;
-        }
-
-        // Control waits until the home's lease has ended. So the home has no records that control does not know of.
-        Invariant.Require("H2", !successor.IsAutomatic, $"{name} acknowledges {batch}, and the home is now {successor}");
-        if (!IsIn(BrokerOf(successor.Home), batch))
-        {
-            batch.LeftOutIn = successor.Epoch;
-            if (LossStatement.Of(_checked!) is { } loss)
-            {
-                Check(loss, batch);
-            }
+            // Control waits until the home's lease has ended. So the home has no records that control does not know of.
+            Invariant.Require("H2", !successor.IsAutomatic, $"{batch.Region} acknowledges {batch}, and the home is now {successor}");
+            CheckReports([batch]);
         }
     }
 
@@ -124,83 +135,184 @@ internal sealed class HomeChecks(HomeSimulation world)
     public void Settled()
     {
         var topic = world.Control.Topic;
-        Invariant.Require("A1", topic.Move is null, $"the topic is still moving: {topic.Move}");
+        Invariant.Require("N6", topic is { Move: null, Cuts.IsEmpty: true }, $"the topic is stuck: {HomeSimulation.Describe(topic)}");
         Invariant.Require(
-            "H2", world.Brokers.All(broker => (broker.Log!.Topic.Mirror is null) == (broker.Id == topic.Home)), $"{topic.Home} is not the only region that accepts writes");
-        var log = ClusterChecks.ReadAll(BrokerOf(topic.Home.Name).Log!);
-        var kept = world.Brokers.SelectMany(static broker => broker.Partitions.Topics).Where(static copy => copy.Name != HomeSimulation.Topic)
-            .SelectMany(static fork => ValuesOf(ClusterChecks.ReadAll(fork.Partitions[0]))).ToHashSet();
-        var values = ValuesOf(log);
+            "H2", world.Brokers.All(broker => broker.Replica is { Mirror: null } == (broker.Id == topic.Home)), $"{topic.Home} is not the only region that accepts writes");
+        var home = BrokerOf(topic.Home).Replica!;
+        var values = ValuesOf([home]);
         var present = values.ToHashSet();
 
         // A producer that failed sends its last batch again as another producer.
-        Invariant.Require("P8", values.Count <= present.Count + world.ProducerFailures, $"the log has {values.Count} batches, and only {present.Count} of them are different");
-        foreach (var batch in _acknowledged.Where(batch => !present.Contains(batch.Value)))
+        Invariant.Require(
+            "P8", !IsHistoryIntact || _expired.Count > 0 || values.Count <= present.Count + world.ProducerFailures, $"only {present.Count} of the log's {values.Count} batches are different");
+
+        // A restored ledger has forgotten later forks and mirrors. Their topics remain.
+        var known = topic.Forks.Select(fork => BrokerOf(fork.Region).Partitions.FindTopic(fork.ClusterNameOf(topic.Tenant))).OfType<Topic>();
+        var others = world.Brokers.SelectMany(broker => broker.Partitions.Topics.Where(copy => copy.Name != HomeSimulation.Topic || !topic.IsIn(broker.Id)));
+        var kept = ValuesOf(_isLedgerRestored ? others : known).ToHashSet();
+        foreach (var batch in _acknowledged.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !_destroyed.Contains(batch.Value)))
         {
-            Invariant.Require("H3", kept.Contains(batch.Value), $"{batch} is neither in the log of {topic.Home} nor in a fork");
-            Invariant.Require(
-                "H1",
-                topic.Forks.Length >= RememberedForks || topic.Forks.Any(fork => fork.Ranges.Any(range => range.From <= batch.Offset && batch.Offset < range.To)),
-                $"{batch} is in no fork that the ledger knows: {HomeSimulation.Describe(topic)}");
+            Invariant.Require("N2", kept.Contains(batch.Value), $"{batch} is neither in the log of {topic.Home} nor in a fork that the ledger knows");
             Forked++;
         }
 
-        foreach (var mirror in world.Brokers)
+        foreach (var region in topic.Mirrors)
         {
-            Invariant.Require("A3", log.AsSpan().SequenceEqual(ClusterChecks.ReadAll(mirror.Log!)), $"the log of {mirror.Id} is not that of {topic.Home}");
+            var mirror = BrokerOf(region).Replica;
+            Invariant.Require("N3", home.Partitions.All(log => IsSame(log, mirror?.Find(log.Index))), $"the log of {region} is not that of {topic.Home}");
+        }
+
+        CheckOpenReports(topic);
+    }
+
+    /// <summary>An operator has reconciled all forks, and discarded those that were lost with a disk.</summary>
+    public void AdviceFollowed()
+    {
+        var topic = world.Control.Topic;
+        var present = ValuesOf([BrokerOf(topic.Home).Replica!]).ToHashSet();
+        foreach (var fork in topic.Forks.Where(static fork => fork.Ranges.Count > 0))
+        {
+            Invariant.Require(
+                "N6", fork.State == ForkState.Reconciled || (fork.State == ForkState.Discarded && _replaced.Contains(fork.Region)), $"{fork.Topic} is {fork.State} after the advice");
+        }
+
+        foreach (var batch in _acknowledged.Where(batch => IsHistoryIntact && !IsExpired(batch)))
+        {
+            Invariant.Require("N6", present.Contains(batch.Value), $"{batch} is missing although all forks are reconciled");
         }
     }
 
-    private static List<long> ValuesOf(byte[] log)
+    private static List<long> ValuesOf(IEnumerable<Topic> topics)
     {
         var values = new List<long>();
-        var walk = new RecordBatchReader(log);
-        while (walk.MoveNext())
+        foreach (var log in topics.SelectMany(static topic => topic.Partitions))
         {
-            values.Add(ClusterChecks.ValueOf(walk.Current));
+            var walk = new RecordBatchReader(ClusterChecks.ReadCommitted(log));
+            while (walk.MoveNext())
+            {
+                values.Add(ClusterChecks.ValueOf(walk.Current));
+            }
         }
 
         return values;
     }
 
-    private static bool IsIn(RegionBroker broker, Acknowledged batch)
+    /// <summary>Whether two logs end at the same offset with the same batches. One of them may have deleted more.</summary>
+    private static bool IsSame(Partition log, Partition? other) => other?.LogEndOffset == log.LogEndOffset
+        && (ClusterChecks.ReadAll(log), ClusterChecks.ReadAll(other)) is var (first, second) && (first.AsSpan().EndsWith(second) || second.AsSpan().EndsWith(first));
+
+    private bool IsExpired(Acknowledged batch) => batch.Offset < _expired.GetValueOrDefault(batch.Partition);
+
+    private bool IsUndisturbed(RegionId region, long sinceMs) => !world.IsLossy && world.DisturbedUntilMs[BrokerOf(region).Region] < sinceMs;
+
+    private void Moved(FederatedTopic topic, FederationRecord.HomeMoved moved)
     {
-        if (broker.Log is not { } log || log.HighWatermark <= batch.Offset)
+        var before = BrokerOf(_changes[^1].Home);
+        var mirrors = topic.Mirrors.Where(region => region != topic.Move!.From && topic.CutOf(region) is null);
+        _changes.Add(new(moved.FencingEpoch, topic.Home, moved.IsFailover, IsAutomatic: moved is { Cause: not null, AtRisk: not null }, world.NowMs)
         {
-            return false;
+            Mirrored = [.. mirrors.SelectMany(region => (BrokerOf(region).Replica?.Partitions ?? []).Select(log => (region, log.Index, log.HighWatermark)))],
+        });
+        if (!IsHistoryIntact)
+        {
+            return;
         }
 
-        var walk = new RecordBatchReader(StorageTrace.Read(log, batch.Offset));
-        return walk.MoveNext() && ClusterChecks.ValueOf(walk.Current) == batch.Value;
+        foreach (var end in moved.AtRisk?.Gateways?.Ends ?? [])
+        {
+            world.Events.Add("failover with acknowledgements known to gateways");
+            Invariant.Require(
+                "N2",
+                _acknowledged.Exists(batch => (batch.Region, batch.Partition, batch.Offset) == (before.Id, end.Partition, end.Offset - 1)),
+                $"the evidence for the failover says that {before.Id} had acknowledged a batch at offset {end.Offset - 1}, and it had not");
+        }
+
+        Invariant.Require(
+            "H2",
+            moved.Cause is null || !before.IsUp || before.Replica is not { Mirror: null, Partitions: [{ IsWritable: true }, ..] },
+            $"control gives {moved.Home} the topic, and {before.Id} would still accept writes");
+    }
+
+    private void CheckGathered(HomeChange change)
+    {
+        // With rpo.max, the new home also waits for mirrors that start again.
+        var sinceMs = change.AtMs + (world.HasRpo ? 8_000 : 0);
+        foreach (var (region, partition, end) in change.Mirrored.Where(mirror => change.IsFailover && IsHistoryIntact && IsUndisturbed(mirror.Region, sinceMs)))
+        {
+            var start = change.Start!.ElementAtOrDefault(partition);
+            Invariant.Require("N4", start >= end, $"{change.Home} begins partition {partition} at offset {start}, and {region} has it up to {end}");
+        }
+    }
+
+    /// <summary>The home cannot know of mirrors that have not answered since it has started.</summary>
+    private void CheckNotBehind(RegionBroker broker, Partition log, long offset)
+    {
+        if (_replaced is [var only] && only == broker.Id && !_isLedgerRestored && world.Control.Topic is { Move: null, LastFailover: 0 } topic && topic.Home == broker.Id)
+        {
+            foreach (var region in topic.Mirrors.Where(region => IsUndisturbed(region, broker.StartedMs) && broker.Ledger.Image.Topics[HomeSimulation.Topic].IsIn(region)))
+            {
+                var end = BrokerOf(region).Replica?.Find(log.Index)?.HighWatermark ?? 0;
+                Invariant.Require("N3", end <= offset, $"{broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and {region} has it up to {end}");
+            }
+        }
+    }
+
+    /// <summary>At any time, acknowledged batches that the home lacks are in a fork or in an open report, however many moves ago they were left out.</summary>
+    private void CheckReports(IReadOnlyList<Acknowledged> batches)
+    {
+        if (!IsHistoryIntact || _checked is not { Move: null } topic || BrokerOf(topic.Home).Replica is not { } home)
+        {
+            return;
+        }
+
+        var (present, reports) = (ValuesOf([home]).ToHashSet(), LossRules.Open(topic));
+        foreach (var batch in batches.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch)))
+        {
+            // Without a fence or a return, the lost home may have more records than is known.
+            Invariant.Require(
+                "N2",
+                topic.Forks.Any(fork => fork.Ranges.Any(range => batch.IsIn(range, hasEnd: true))) || reports.Any(report =>
+                    batch.Partition >= topic.HomeStart.Length || report.Ranges.Any(range => batch.IsIn(range, report.Evidence is LossEvidence.Fence or LossEvidence.Return))),
+                $"{batch} is missing in {topic.Home}, and the open reports say: {string.Join("; ", reports.Select(static report => string.Join(", ", report.Ranges)))}");
+        }
+    }
+
+    /// <summary>All regions have returned. So a report is open only if data were lost, and the operator can close it.</summary>
+    private void CheckOpenReports(FederatedTopic topic)
+    {
+        var open = LossRules.Open(topic).Select(static report => report.Home!.Region).Distinct().ToList();
+        Invariant.Require("N2", !IsHistoryIntact || open.Count == 0, $"all regions have returned, but the reports about {string.Join(", ", open)} are open");
+        Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
+        var image = world.Control.Images[^1];
+        foreach (var region in open)
+        {
+            world.Events.Add("loss report closed");
+            image = FederationLedger.Simulate(image, new FederationCommand.CloseLoss(HomeSimulation.Tenant, HomeSimulation.TopicName, region.Name), default).After;
+        }
+
+        Invariant.Require("N6", LossRules.Open(image.Topics[HomeSimulation.Topic]).Count == 0, "a loss report cannot be closed");
     }
 
     /// <summary>The next home after an epoch; null if there is none.</summary>
-    private HomeChange? Successor(string home, long epoch) => _changes.Find(change => change.Epoch > epoch && change.Home != home);
+    private HomeChange? Successor(RegionId home, long epoch) => _changes.Find(change => change.Epoch > epoch && change.Home != home);
 
-    private RegionBroker BrokerOf(string region) => Array.Find(world.Brokers, broker => broker.Id.Name == region)!;
-
-    /// <summary>
-    /// Checks an acknowledged batch that the home lacks. If the last failover left it out, the loss report must cover it. If an earlier failover did, that one had its own report.
-    /// </summary>
-    private void Check(LossStatement loss, Acknowledged batch)
-    {
-        batch.LeftOutIn ??= loss.Epoch;
-        Invariant.Require("H1", batch.LeftOutIn != loss.Epoch || loss.Covers(batch.Offset), $"{batch} is missing in {_checked!.Home}, and the report says: {loss}");
-    }
+    private RegionBroker BrokerOf(RegionId region) => Array.Find(world.Brokers, broker => broker.Id == region)!;
 
     /// <param name="Epoch">The fencing epoch under which a region accepted the batch.</param>
-    private sealed record Acknowledged(string Region, long Epoch, long Offset, long Value)
+    private sealed record Acknowledged(RegionId Region, long Epoch, int Partition, long Offset, long Value)
     {
-        /// <summary>The fencing epoch of the first home that lacks the batch; null if none does.</summary>
-        public long? LeftOutIn { get; set; }
+        public bool IsIn(OffsetRange range, bool hasEnd) => range.Partition == Partition && range.From <= Offset && (!hasEnd || Offset < range.To);
 
-        public override string ToString() => $"batch {Value} at offset {Offset}, accepted by {Region} in fencing epoch {Epoch}";
+        public override string ToString() => $"batch {Value} at offset {Offset} of partition {Partition}, accepted by {Region} in fencing epoch {Epoch}";
     }
 
     /// <summary>A region becomes the home.</summary>
-    private sealed record HomeChange(long Epoch, string Home, bool IsFailover, bool IsAutomatic)
+    private sealed record HomeChange(long Epoch, RegionId Home, bool IsFailover, bool IsAutomatic, long AtMs)
     {
-        /// <summary>The offset from which the new home writes itself; null before it is known.</summary>
-        public long? Start { get; set; }
+        /// <summary>The offsets from which the new home writes itself; null before they are known.</summary>
+        public long[]? Start { get; set; }
+
+        /// <summary>What the other mirrors had at the change.</summary>
+        public List<(RegionId Region, int Partition, long End)> Mirrored { get; init; } = [];
     }
 }

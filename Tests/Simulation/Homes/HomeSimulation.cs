@@ -1,15 +1,17 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Kernel.Ids;
+using Microsoft.Extensions.Logging;
 using Tests.Simulation.Cluster;
 
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// Three regions and one topic, for 60 s: the control ledger, each region's control node, broker and links, producers that write through any region's gateway, and operators
-/// who move the topic's home, driven by one seed. All decisions are those of the production code. The seed decides which kinds of faults happen, and how often. Then the faults
-/// end, and the regions must agree.
+/// Three regions and one topic: the control ledger, each region's control node, broker and links, producers that write through any region's gateway, and operators who move the
+/// topic's home, driven by one seed. All decisions are those of the production code. A run has either many short faults, or a few <see cref="Incidents"/>. Then the faults end,
+/// and the regions must agree.
 /// </summary>
 internal sealed class HomeSimulation : SimulatedWorld
 {
@@ -26,14 +28,13 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     private const int FaultsFromMs = 5_000;
     private const int FaultsUntilMs = 38_000;
-    private const int SettledMs = 48_000;
-    private const int ProducersUntilMs = 53_000;
-    private const int EndMs = 60_000;
-    private const int MaxNotes = 150;
+    private const int MaxSettlingMs = 90_000;
+    private const int ProducingMs = 4_000;
+    private const int MaxNotes = 300;
 
     private readonly Queue<string> _notes = new();
     private readonly RegionProducer[] _producers;
-    private readonly RegionProcess[] _processes;
+    private readonly bool _hasIncidents;
     private readonly Fault[] _faults;
     private readonly int _faultEveryMs;
     private readonly int _commandEveryMs;
@@ -41,16 +42,19 @@ internal sealed class HomeSimulation : SimulatedWorld
     private long _values;
     private long _producerIds;
 
-    public HomeSimulation(ulong seed, PlantedBug bug = PlantedBug.None)
+    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None)
         : base(seed)
     {
-        Bug = bug;
-        Loss = Random.Chance(0.5) ? Random.NextDouble() * 0.03 : 0;
+        (Bug, _hasIncidents) = (bug, hasIncidents);
+        Notes = new NoteLog(this);
+        Loss = Random.Chance(hasIncidents ? 0.2 : 0.5) ? Random.NextDouble() * 0.03 : 0;
         Repeats = Random.Chance(0.5) ? Random.NextDouble() * 0.05 : 0;
         MaxDelayMs = 1 + Random.Next(Random.Chance(0.3) ? 100 : 10);
         MaxLinkDelayMs = 1 + Random.Next(Random.Chance(0.4) ? 600 : 50);
         MaxSyncMs = 1 + Random.Next(Random.Chance(0.3) ? 100 : 5);
-        MaxPauseMs = 100 + Random.Next(400);
+        MaxPauseMs = 150 + Random.Next(600);
+        IsLossy = Loss > 0;
+        Configs = hasIncidents && Random.Chance(0.25) ? new() { ["rpo.max"] = "0" } : [];
         _faultEveryMs = 1_500 + Random.Next(5_000);
         _commandEveryMs = 1_500 + Random.Next(8_000);
         _faults = [.. Enum.GetValues<Fault>().Where(_ => Random.Chance(0.8))];
@@ -58,8 +62,8 @@ internal sealed class HomeSimulation : SimulatedWorld
         Checks = new HomeChecks(this);
         Hosts = [.. Enumerable.Range(0, Regions.Length).Select(region => new RegionHost(this, region, address: region))];
         Brokers = [.. Enumerable.Range(0, Regions.Length).Select(region => new RegionBroker(this, region, address: Regions.Length + region))];
-        _processes = [.. Hosts, .. Brokers];
-        _producers = [.. Enumerable.Range(0, 2).Select(id => new RegionProducer(this, id))];
+        Processes = [.. Hosts, .. Brokers];
+        _producers = [.. Enumerable.Range(0, 3).Select(id => new RegionProducer(this, id))];
     }
 
     private enum Fault
@@ -89,6 +93,12 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>A bug that the production code has in this run.</summary>
     public PlantedBug Bug { get; }
 
+    /// <summary>The topic's settings.</summary>
+    public Dictionary<string, string> Configs { get; }
+
+    /// <summary>Whether a home acknowledges only records that another region has.</summary>
+    public bool HasRpo => Configs.Count > 0;
+
     public ControlQuorum Control { get; }
 
     public HomeChecks Checks { get; }
@@ -97,13 +107,25 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     public RegionBroker[] Brokers { get; }
 
+    /// <summary>The control nodes and the brokers, by address.</summary>
+    public RegionProcess[] Processes { get; }
+
     public ErrorLog Errors { get; } = new();
+
+    /// <summary>Takes what the production code logs.</summary>
+    public ILogger Notes { get; }
+
+    /// <summary>Whether the network loses messages at random.</summary>
+    public bool IsLossy { get; }
+
+    /// <summary>For each region: until when a fault has kept it from answering.</summary>
+    public long[] DisturbedUntilMs { get; } = new long[Regions.Length];
 
     /// <summary>Faults and other events that the run has had.</summary>
     public HashSet<string> Events { get; } = [];
 
-    /// <summary>The version of the ledger with which the simulation begins.</summary>
-    public int FirstVersion { get; private set; }
+    /// <summary>The oldest version of the ledger that a process can have.</summary>
+    public int FirstVersion { get; set; }
 
     /// <summary>How long a message of a link takes at most.</summary>
     public int MaxLinkDelayMs { get; }
@@ -120,11 +142,14 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>How often a producer failed, so that its application created another one.</summary>
     public int ProducerFailures => _producers.Sum(static producer => producer.Failures);
 
+    /// <summary>The producers of a partition write nothing new until the regions have agreed.</summary>
+    public void PauseProducers(int partition) => Array.ForEach(_producers, producer => producer.Pause(partition));
+
     public long NextValue() => ++_values;
 
     public long NextProducerId() => ++_producerIds;
 
-    public RegionProcess ProcessOf(int address) => _processes[address];
+    public RegionProcess ProcessOf(int address) => Processes[address];
 
     /// <summary>Remembers an event for the message of a failed run.</summary>
     public void Note(string text)
@@ -155,8 +180,8 @@ internal sealed class HomeSimulation : SimulatedWorld
     public static string Describe(FederatedTopic topic) =>
         $"home {topic.Home}, fencing epoch {topic.FencingEpoch}, {topic.Failover}"
         + (topic.Move is { } move ? $", {move.Phase} from {move.From} to {move.To}{(move.IsFailover ? " (failover)" : "")}, ends {string.Join(", ", move.FencedEnds)}" : "")
-        + (topic.HomeStart.IsEmpty ? "" : $", begins at {topic.HomeStart[0]}")
-        + string.Concat(topic.Cuts.Select(static cut => $", {cut.Region} removes what it has from {cut.Offsets[0]} on"))
+        + (topic.HomeStart.IsEmpty ? "" : $", begins at {string.Join("/", topic.HomeStart)}")
+        + string.Concat(topic.Cuts.Select(static cut => $", {cut.Region} removes what it has from {string.Join("/", cut.Offsets)} on"))
         + string.Concat(topic.Forks.Select(static fork => $", fork of {fork.Region} in epoch {fork.FencingEpoch}: {string.Join(", ", fork.Ranges)}"));
 
     /// <summary>Makes the run fail if this task fails. No other code awaits the task.</summary>
@@ -170,7 +195,7 @@ internal sealed class HomeSimulation : SimulatedWorld
         }
     }
 
-    /// <summary>Runs the 60 s. Throws <see cref="InvariantViolatedException"/>.</summary>
+    /// <summary>Runs the simulation. Throws <see cref="InvariantViolatedException"/>.</summary>
     public void Run()
     {
         // The production code continues on this thread when a simulated answer arrives, unless there is a context that wants to run it elsewhere.
@@ -181,19 +206,21 @@ internal sealed class HomeSimulation : SimulatedWorld
             Begin();
             RunUntil(FaultsUntilMs);
             Heal();
-            RunUntil(SettledMs);
+            Settle();
+            Array.ForEach(_producers, static producer => producer.Resume());
             int[] before = [.. _producers.Select(static producer => producer.Done)];
-            RunUntil(ProducersUntilMs);
+            RunUntil(NowMs + ProducingMs);
             for (var i = 0; i < before.Length; i++)
             {
                 Invariant.Require("A1", _producers[i].Done > before[i], $"producer {i} gets nothing acknowledged although all faults are over");
             }
 
             IsEnding = true;
-            RunUntil(EndMs);
+            Settle();
             ThrowIfFailed();
             Invariant.Require("A1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
             Checks.Settled();
+            FollowAdvice();
         }
         finally
         {
@@ -201,7 +228,7 @@ internal sealed class HomeSimulation : SimulatedWorld
         }
     }
 
-    protected override SimulatedProcess? ProcessAt(int address) => address < 0 ? null : _processes[address];
+    protected override SimulatedProcess? ProcessAt(int address) => address < 0 ? null : Processes[address];
 
     private async Task WatchAsync(Task work)
     {
@@ -218,11 +245,24 @@ internal sealed class HomeSimulation : SimulatedWorld
     private void Begin()
     {
         Array.ForEach(Brokers, static broker => broker.Start());
-        Control.CreateTopic(Brokers[0].CreateTopic(), Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual);
+        if (HasRpo)
+        {
+            Events.Add("rpo.max");
+        }
+
+        var (partitions, mirrors) = (1 + Random.Next(2), _hasIncidents && Random.Chance(0.3) ? 1 : 2);
+        Control.CreateTopic(Brokers[0].CreateTopic(partitions), partitions, mirrors, Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual);
         FirstVersion = Control.Version;
+        Array.ForEach(Brokers, broker => broker.Learn(FirstVersion));
         Array.ForEach(Hosts, static host => host.Start());
         Control.Start();
         Array.ForEach(_producers, static producer => producer.Next());
+        if (_hasIncidents)
+        {
+            new Incidents(this).Draw(FaultsFromMs, FaultsUntilMs);
+            return;
+        }
+
         for (var at = (long)FaultsFromMs; at < FaultsUntilMs; at += 1 + Random.Next(2 * _faultEveryMs))
         {
             At(at, MakeFault);
@@ -231,6 +271,44 @@ internal sealed class HomeSimulation : SimulatedWorld
         for (var at = (long)FaultsFromMs; at < FaultsUntilMs; at += 1 + Random.Next(2 * _commandEveryMs))
         {
             At(at, () => Command(Hosts[Random.Next(Hosts.Length)], Random.Next(10)));
+        }
+    }
+
+    /// <summary>Runs until no move, cut or mirror has needed anything for some seconds. If that takes too long, the checks say what is wrong.</summary>
+    private void Settle()
+    {
+        var (end, calm) = (NowMs + MaxSettlingMs, 0);
+        while (NowMs < end && calm < (IsEnding ? 3 : 8))
+        {
+            RunUntil(NowMs + 1_000);
+            calm = Control.Topic is { Move: null, Cuts.IsEmpty: true } && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
+        }
+    }
+
+    /// <summary>An operator does what `fed status` says about forks.</summary>
+    private void FollowAdvice()
+    {
+        var waiting = TopicChecks.Of(Control.Images[^1], nowMs: 0).Where(static finding => finding.Code == FindingKind.ForkWaiting.Code);
+        foreach (var name in waiting.Select(static finding => finding.Remedy.Split('`')[1].Split(' ')[3]))
+        {
+            Decide(name, discard: false);
+            if (ForkRules.Find(Control.Topic, name)!.State == ForkState.Reconciling)
+            {
+                Invariant.Require("N6", Hosts.Any(static host => host.IsForkStuck), $"{name} is not reconciled, and no region says why");
+                Decide(name, discard: true);
+            }
+        }
+
+        Checks.AdviceFollowed();
+
+        void Decide(string fork, bool discard)
+        {
+            Events.Add(discard ? "lost fork discarded" : "fork reconciled");
+            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, TopicName, fork, discard)));
+            for (var end = NowMs + ProducingMs; NowMs < end && ForkRules.Find(Control.Topic, fork)!.State != (discard ? ForkState.Discarded : ForkState.Reconciled);)
+            {
+                RunUntil(NowMs + 100);
+            }
         }
     }
 
@@ -270,15 +348,15 @@ internal sealed class HomeSimulation : SimulatedWorld
                 Restart(Brokers[region], isPowerCut: true, downMs);
                 break;
             case Fault.CutOneWay:
-                var other = _processes[(process.Address + 1 + Random.Next(_processes.Length - 1)) % _processes.Length];
-                Cut([Random.Chance(0.5) ? (process.Address, other.Address) : (other.Address, process.Address)]);
+                var other = Processes[(process.Address + 1 + Random.Next(Processes.Length - 1)) % Processes.Length];
+                Cut([Random.Chance(0.5) ? (process.Address, other.Address) : (other.Address, process.Address)], ChooseMs(20_000));
                 break;
             case Fault.Isolation:
-                Cut([.. _processes.Where(one => one.Region == region).SelectMany(one => _processes.Where(far => far.Region != region)
-                    .SelectMany(far => new[] { (one.Address, far.Address), (far.Address, one.Address) }))]);
+                Isolate(region, ChooseMs(20_000));
                 break;
             case Fault.Freeze:
                 process.PausedUntilMs = Math.Min(NowMs + ChooseMs(15_000), FaultsUntilMs);
+                Disturb(region, process.PausedUntilMs);
                 break;
             case Fault.ClockJump:
                 // Brokers refuse records whose timestamps are an hour ahead of their clock.
@@ -300,7 +378,7 @@ internal sealed class HomeSimulation : SimulatedWorld
         {
             case < 4:
                 Note($"operator: move to {to}, at {host}");
-                Watch(host.ExecuteAsync(new FederationCommand.MoveTopic(Tenant, TopicName, to.Name)));
+                Watch(host.MoveAsync(new() { Topics = [TopicName], To = to.Name, AcceptWait = Random.Chance(0.7) }));
                 break;
             case < 5:
                 Note($"operator: cancel the move, at {host}");
@@ -313,16 +391,18 @@ internal sealed class HomeSimulation : SimulatedWorld
                 break;
             default:
                 Note($"operator: fail over to {to}, at {host}");
-                Watch(host.FailOverAsync(to));
+                Watch(host.MoveAsync(new() { From = host.Ledger.Image.Topics[Topic].Home.Name, To = Random.Chance(0.7) ? to.Name : null, Failover = true, AcceptLoss = true }));
                 break;
         }
     }
 
     /// <summary>Most faults are short. Some last long enough for a failover or two.</summary>
-    private int ChooseMs(int longest) => 1 + Random.Next(Random.Chance(0.4) ? 1_000 : longest);
+    public int ChooseMs(int longest) => 1 + Random.Next(Random.Chance(0.4) ? 1_000 : longest);
 
-    private void Restart(RegionProcess process, bool isPowerCut, int downMs)
+    /// <summary>Ends a process, and starts it again later.</summary>
+    public void Restart(RegionProcess process, bool isPowerCut, int downMs)
     {
+        Disturb(process.Region, NowMs + downMs);
         if (process.IsUp)
         {
             process.Crash(isPowerCut);
@@ -338,10 +418,25 @@ internal sealed class HomeSimulation : SimulatedWorld
         }
     }
 
-    private void Cut((int From, int To)[] links)
+    /// <summary>Cuts a region off from the other regions.</summary>
+    public void Isolate(int region, int ms) => Cut(
+        [
+            .. Processes.Where(one => one.Region == region)
+                .SelectMany(one => Processes.Where(far => far.Region != region).SelectMany(far => new[] { (one.Address, far.Address), (far.Address, one.Address) })),
+        ],
+        ms);
+
+    private void Disturb(int region, long untilMs) => DisturbedUntilMs[region] = Math.Max(DisturbedUntilMs[region], untilMs);
+
+    private void Cut((int From, int To)[] links, int ms)
     {
+        for (var region = 0; region < Regions.Length; region++)
+        {
+            Disturb(region, NowMs + ms);
+        }
+
         Cuts.UnionWith(links);
-        After(ChooseMs(20_000), () => Cuts.ExceptWith(links));
+        After(ms, () => Cuts.ExceptWith(links));
     }
 
     private void Heal()
@@ -349,6 +444,17 @@ internal sealed class HomeSimulation : SimulatedWorld
         Note("all faults are over");
         Cuts.Clear();
         (Loss, Repeats) = (0, 0);
-        Array.ForEach(_processes, StartAgain);
+        Array.ForEach(Processes, StartAgain);
+    }
+
+    private sealed class NoteLog(HomeSimulation world) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            world.Note(formatter(state, exception));
     }
 }

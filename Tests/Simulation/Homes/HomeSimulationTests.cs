@@ -3,7 +3,7 @@ using Federation.Core.Homes;
 
 namespace Tests.Simulation.Homes;
 
-/// <summary>Each run has 60 simulated seconds. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
+/// <summary>Each run has about a simulated minute. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
 public sealed class HomeSimulationTests(ITestOutputHelper output)
 {
     private const int MaxSeedsPerBug = 600;
@@ -12,7 +12,53 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     /// The loss report covers every lost record, a partition has one home at a time, and every acknowledged record is in the log or in a fork.
     /// </summary>
     [Fact]
-    public void A_topic_keeps_its_promises_wherever_its_home_moves()
+    public void A_topic_keeps_its_promises_wherever_its_home_moves() => RunAll(hasIncidents: false, nameof(A_topic_keeps_its_promises_wherever_its_home_moves));
+
+    /// <summary>No record is lost without a report, whichever disks come back empty or old, and every replica follows its home again.</summary>
+    [Fact]
+    public void A_topic_keeps_its_promises_in_any_combination_of_four_incidents() =>
+        RunAll(hasIncidents: true, nameof(A_topic_keeps_its_promises_in_any_combination_of_four_incidents));
+
+    [Theory]
+    [MemberData(nameof(Bugs))]
+    public void Planted_bugs_are_found(string bug)
+    {
+        var result = FindBug(Enum.Parse<PlantedBug>(bug));
+        Assert.True(result.Failure is not null, $"{bug} was not found in {result.Runs} runs");
+        output.WriteLine($"{bug}: seed {result.Seed}, {result.Failure}");
+    }
+
+    public static TheoryData<string> Bugs => [.. Enum.GetNames<PlantedBug>().Where(name => name != nameof(PlantedBug.None))];
+
+    [Fact]
+    public void The_same_seed_runs_the_same_way()
+    {
+        Assert.Equal(Tell(false), Tell(false));
+        Assert.Equal(Tell(true), Tell(true));
+
+        static string Tell(bool hasIncidents)
+        {
+            var simulation = new HomeSimulation(7, hasIncidents);
+            simulation.Run();
+            return simulation.Describe();
+        }
+    }
+
+    /// <summary>Runs seeds until the bug breaks a rule.</summary>
+    internal static SeedRuns.Result FindBug(PlantedBug bug) => SeedRuns.FindFailure(1, MaxSeedsPerBug, seed =>
+    {
+        try
+        {
+            new HomeSimulation(seed, hasIncidents: bug >= PlantedBug.ForkNotCopied, bug).Run();
+            return null;
+        }
+        catch (Exception found) when (found is InvariantViolatedException or Kernel.InvariantBrokenException)
+        {
+            return found.Message;
+        }
+    });
+
+    private void RunAll(bool hasIncidents, string test)
     {
         var (from, count) = SeedRuns.Wanted(100);
         var gate = new Lock();
@@ -20,14 +66,14 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var events = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var run = new HomeSimulation(seed);
+            var run = new HomeSimulation(seed, hasIncidents);
             try
             {
                 run.Run();
             }
             catch (Exception e)
             {
-                return $"{e.Message}\n{Replay(seed)}\n\n{run.Describe()}\n{e}";
+                return $"{e.Message}\n{Replay(seed, test)}\n\n{run.Describe()}\n{e}";
             }
 
             lock (gate)
@@ -51,44 +97,6 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         Assert.True(written > 0, "producers got answers");
     }
 
-    [Theory]
-    [MemberData(nameof(Bugs))]
-    public void Planted_bugs_are_found(string bug)
-    {
-        var result = FindBug(Enum.Parse<PlantedBug>(bug));
-        Assert.True(result.Failure is not null, $"{bug} was not found in {result.Runs} runs");
-        output.WriteLine($"{bug}: seed {result.Seed}, {result.Failure}");
-    }
-
-    public static TheoryData<string> Bugs => [.. Enum.GetNames<PlantedBug>().Where(name => name != nameof(PlantedBug.None))];
-
-    [Fact]
-    public void The_same_seed_runs_the_same_way()
-    {
-        Assert.Equal(Tell(), Tell());
-
-        static string Tell()
-        {
-            var simulation = new HomeSimulation(7);
-            simulation.Run();
-            return simulation.Describe();
-        }
-    }
-
-    /// <summary>Runs seeds until the bug breaks a rule.</summary>
-    internal static SeedRuns.Result FindBug(PlantedBug bug) => SeedRuns.FindFailure(1, MaxSeedsPerBug, seed =>
-    {
-        try
-        {
-            new HomeSimulation(seed, bug).Run();
-            return null;
-        }
-        catch (Exception found) when (found is InvariantViolatedException or Kernel.InvariantBrokenException)
-        {
-            return found.Message;
-        }
-    });
-
-    private static string Replay(ulong seed) =>
-        $"SEED={seed} dotnet test --project Tests/Simulation -c Release -- --filter-method \"*{nameof(A_topic_keeps_its_promises_wherever_its_home_moves)}\"";
+    private static string Replay(ulong seed, string test) =>
+        $"SEED={seed} dotnet test --project Tests/Simulation -c Release -- --filter-method \"*{test}\"";
 }

@@ -22,9 +22,8 @@ internal sealed class LinkStream
     private MachineLoop<SourceInput, SourceEffect>? _loop;
     private bool _isBroken;
 
-    // The fetch session has only one partition: where to read next, and the high watermark that the session has reported.
-    private FetchAt _position;
-    private long _knownEnd;
+    // The fetch session: for each partition, where to read next, and the offsets that the session has reported.
+    private readonly SortedDictionary<int, SessionPartition> _session = [];
     private int _fetch;
 
     public LinkStream(RegionHost source, RegionHost destination, int number, Action<MirrorInput> post)
@@ -71,6 +70,15 @@ internal sealed class LinkStream
             case SourceEffect.FindBounds ask:
                 _source.World.Watch(FindBoundsAsync(ask));
                 break;
+            case SourceEffect.NoteCopies copies:
+                _source.World.Send(_source.Address, _source.Broker.Address, () =>
+                {
+                    foreach (var (topicId, partition, end) in copies.Ends)
+                    {
+                        _source.Broker.Partitions.Find(topicId, partition)?.NoteCopy(_destination.Id.Name, end);
+                    }
+                });
+                break;
             case SourceEffect.SendTopic topic:
                 Answer(new MirrorInput.TopicDescribed(_number, topic.Handle, topic.TopicId, topic.PartitionCount, topic.Configs));
                 break;
@@ -111,16 +119,29 @@ internal sealed class LinkStream
     {
         var broker = _source.Broker;
         _fetch = fetch.Attempt;
-        _knownEnd = fetch.IsNewSession ? -1 : _knownEnd;
-        _position = fetch.Set.IsEmpty ? _position : fetch.Set[0];
-        var (position, knownEnd) = (_position, _knownEnd);
+        if (fetch.IsNewSession)
+        {
+            _session.Clear();
+        }
+
+        foreach (var gone in fetch.Forget)
+        {
+            _session.Remove(gone.Partition);
+        }
+
+        foreach (var position in fetch.Set)
+        {
+            _session[position.Partition] = _session.TryGetValue(position.Partition, out var known) ? known with { Position = position } : new(position, -1, -1);
+        }
+
+        SessionPartition[] asked = [.. _session.Values];
         SourceInput answer;
         try
         {
-            var found = await _source.CallAsync<ImmutableArray<FetchedPartition>>(broker.Address, respond => broker.Fetch(position, knownEnd, respond), FetchLimitMs);
-            if (_fetch == fetch.Attempt && !found.IsEmpty)
+            var found = await _source.CallAsync<ImmutableArray<FetchedPartition>>(broker.Address, respond => broker.Fetch(asked, respond), FetchLimitMs);
+            foreach (var partition in _fetch == fetch.Attempt ? found : [])
             {
-                _knownEnd = found[0].HighWatermark;
+                _session[partition.Partition] = _session[partition.Partition] with { KnownStart = partition.LogStart, KnownEnd = partition.HighWatermark };
             }
 
             answer = new SourceInput.Fetched(fetch.Broker, fetch.Attempt, TimeSpan.Zero, IsSessionKept: true, found);
@@ -179,3 +200,6 @@ internal sealed class LinkStream
         }
     }
 }
+
+/// <summary>A partition of a fetch session, with the log start offset and the high watermark that the session has reported.</summary>
+internal readonly record struct SessionPartition(FetchAt Position, long KnownStart, long KnownEnd);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 using Broker.Node;
+using Broker.Node.Apis;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Node.Storage;
@@ -12,6 +13,7 @@ using Protocol.Wire;
 using Protocol.Wire.Records;
 using Tests.Simulation.Cluster;
 using Tests.Simulation.Storage;
+using ReplicaState = Federation.Core.Homes.ReplicaState;
 
 namespace Tests.Simulation.Homes;
 
@@ -26,36 +28,55 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     // The topic of a fork has only one writer, so its epoch never changes.
     private const long ForkEpoch = 1;
 
-    private readonly ClusterLedger _metadata = new();
     private readonly HashSet<Partition> _flushing = [];
+    private ClusterLedger _metadata = new();
+    private ImmutableList<ClusterRecord> _records = [];
     private CrashingDisk _disk = new();
     private PartitionFollower _follower = null!;
 
     public PartitionTable Partitions { get; private set; } = null!;
 
     /// <summary>The region's replica of the topic; null before the link has created it.</summary>
-    public Partition? Log => Partitions.Find(HomeSimulation.Topic, 0);
+    public Topic? Replica => Partitions.FindTopic(HomeSimulation.Topic);
 
-    /// <summary>The topic's leader epoch in the cluster's metadata; null if the broker does not answer or does not have the topic.</summary>
-    public int? AnnouncedEpoch => IsRunning ? Log?.AnnouncedEpoch : null;
+    /// <summary>When the broker has last started.</summary>
+    public long StartedMs { get; private set; }
+
+    /// <summary>A copy of the broker's disk, as it is now.</summary>
+    public Backup Disk => new(_disk, _disk.Operations.Count, _records, Version);
 
     public override string ToString() => $"the broker of {Id}";
 
     public string Describe()
     {
         var state = IsRunning ? "" : IsUp ? " (frozen)" : " (down)";
-        return Log is not { Topic.Image: var image } log ? $"{this}{state}: no topic"
+        return Replica is not { Image: var image, Partitions: var logs } ? $"{this}{state}: no topic"
             : $"{this}{state}: {(image.Mirror is { } mirror ? $"mirror of {mirror.Region}" : "home")}, fencing epoch {image.FencingEpoch}, "
-                + $"{(image.NeedsLease ? log.IsWritable ? "has a lease" : "has no lease" : "needs no lease")}, committed up to {log.HighWatermark}, end {log.LogEndOffset}";
+                + $"{(logs[0].IsWritable ? "" : "not ")}writable, {string.Join(", ", logs.Select(static log => $"[{log.LogStartOffset}, {log.HighWatermark}, {log.LogEndOffset})"))}";
     }
 
     public override void Start()
     {
         Begin();
         _flushing.Clear();
-        Partitions = new PartitionTable(new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk) { FlusherThreads = 0 });
+        StartedMs = World.NowMs;
+        var check = new StartCheck(Id, Ledger, new RegionCluster(this), PeerOf, Clock, World.Notes);
+        Partitions = new PartitionTable(
+            new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk) { FlusherThreads = 0, HoldsWrites = check.HoldsWrites });
         _follower = new PartitionFollower(Partitions, StaticBrokerConfigs.Default, Guid.Empty, World.Errors);
         Execute(new ClusterCommand.StartBroker($"{Id}"));
+    }
+
+    /// <summary>Gives the stopped broker another disk.</summary>
+    public void Replace(Backup backup)
+    {
+        _disk = backup.Logs is null ? new() : new CrashPoint(backup.Logs, backup.Operations).After(World.Random);
+        (_records, _metadata, Version) = (backup.Metadata, new(), backup.Version);
+        _records.ForEach(_metadata.Apply);
+
+        // Open the logs, so that the checks see them.
+        Start();
+        Crash(isPowerCut: false);
     }
 
     public override void Crash(bool isPowerCut)
@@ -65,10 +86,33 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     }
 
     /// <summary>Creates the topic in its first home. Returns its id.</summary>
-    public Guid CreateTopic()
+    public Guid CreateTopic(int partitions)
     {
-        var topic = new NewTopic(HomeSimulation.Topic, 1, -1, [], []);
+        var topic = new NewTopic(HomeSimulation.Topic, partitions, -1, [], [.. World.Configs.Select(static config => new KeyValuePair<string, string?>(config.Key, config.Value))]);
         return ((ClusterReply.Topics)Execute(new ClusterCommand.CreateTopics([topic], ValidateOnly: false, World.Random.NextBits()))).Results[0].Id;
+    }
+
+    /// <summary>Adds partitions, if the broker is the topic's home and lacks some.</summary>
+    public void AddPartitions(int count)
+    {
+        if (Replica is { Mirror: null } topic && topic.Partitions.Count < count)
+        {
+            Execute(new ClusterCommand.CreatePartitions([new(HomeSimulation.Topic, count, null)], ValidateOnly: false));
+        }
+    }
+
+    /// <summary>See <see cref="DescribeHomesApi"/>.</summary>
+    public IReadOnlyList<ReplicaState> Describe(IReadOnlyList<Guid> topics) => ReplicaReader.Join([DescribeHomesApi.Describe(_metadata.Image, Partitions, topics)]);
+
+    /// <summary>Committed batches from an offset on, as <see cref="TopicReader"/> returns them; null if the broker lacks the partition.</summary>
+    public (byte[] Records, long From)? Read(int partition, long offset, int maxBytes)
+    {
+        if (Replica?.Find(partition) is not { } log)
+        {
+            return null;
+        }
+
+        return offset < log.LogStartOffset || offset >= log.HighWatermark ? ([], Math.Max(offset, log.LogStartOffset)) : (Committed(log, offset, maxBytes), offset);
     }
 
     /// <summary>See <see cref="Broker.Node.Apis.AlterHomeApi"/>.</summary>
@@ -86,54 +130,94 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
             return;
         }
 
-        var log = Partitions.Find(topicId, 0)!;
+        var logs = Partitions.FindTopic(topicId)!.Partitions;
         foreach (var cut in cuts)
         {
-            if (log.CutMirror(cut.From, task.FencingEpoch) is { } refused)
+            if (logs[cut.Partition].CutMirror(cut.From, task.FencingEpoch) is { } refused)
             {
                 respond(new(refused.Error, refused.ErrorMessage, []));
                 return;
             }
         }
 
-        var end = log.LogEndOffset;
-        log.AwaitCommit(new CommitCall(error => respond(new(error, null, error == ErrorCode.None ? [end] : []))), 0);
-        FlushSoon(log);
+        long[] ends = [.. logs.Select(static log => log.LogEndOffset)];
+        var (left, failure) = (logs.Count, ErrorCode.None);
+        foreach (var log in logs)
+        {
+            log.AwaitCommit(new CommitCall(Done), 0);
+            FlushSoon(log);
+        }
+
+        void Done(ErrorCode error)
+        {
+            failure = error == ErrorCode.None ? failure : error;
+            if (--left == 0)
+            {
+                respond(new(failure, null, failure == ErrorCode.None ? ends : []));
+            }
+        }
     }
 
-    /// <summary>Copies a part of a fork's records to their own topic, as <see cref="ForkCopy"/> does.</summary>
+    /// <summary>Copies a part of a fork's records to their own topic.</summary>
     public void Keep(FederatedTopic topic, TopicFork fork, Action<(bool IsComplete, string? Refusal)> respond)
     {
-        var (id, range) = (ForkCopy.IdOf(topic, fork), fork.Ranges[0]);
-        var opened = (ClusterReply.MirrorOpened)Execute(new ClusterCommand.OpenMirror(id, fork.ClusterNameOf(topic.Tenant), 1, fork.Region.Name, ForkEpoch, []));
+        var (id, partitions) = (ForkCopy.IdOf(topic, fork), Math.Max(topic.Partitions, fork.Ranges.Max(static range => range.Partition) + 1));
+        var opened = (ClusterReply.MirrorOpened)Execute(new ClusterCommand.OpenMirror(id, fork.ClusterNameOf(topic.Tenant), partitions, fork.Region.Name, ForkEpoch, []));
         if (opened.Topic is null)
         {
             respond((false, opened.Message));
             return;
         }
 
-        var copy = Partitions.Find(id, 0)!;
-        var next = Math.Max(range.From, copy.HighWatermark);
-        if (next >= range.To)
+        foreach (var range in fork.Ranges)
         {
-            respond((true, null));
+            var (copy, log) = (Partitions.Find(id, range.Partition)!, Replica?.Find(range.Partition));
+            var start = Math.Max(range.From, log?.LogStartOffset ?? 0);
+            var next = Math.Max(start, copy.HighWatermark);
+            if (next >= range.To)
+            {
+                continue;
+            }
+
+            if (log is null || next >= log.HighWatermark)
+            {
+                respond((false, $"partition {range.Partition} has no records from offset {next} on"));
+                return;
+            }
+
+            var outcome = copy.AppendMirrored(
+                Committed(log, next, MaxKeptBytes), ForkEpoch, start, new CommitCall(_ => respond((false, null))), completeFrom: copy.HighWatermark);
+            if (outcome.Error != ErrorCode.None)
+            {
+                respond((false, outcome.ErrorMessage ?? $"{outcome.Error}"));
+            }
+
+            FlushSoon(copy);
             return;
         }
 
-        var records = StorageTrace.Read(Log!, next);
-        var part = new RecordBatchReader(records);
-        while (part.NextPositionBytes < MaxKeptBytes && part.MoveNext())
+        respond((true, null));
+    }
+
+    /// <summary>A fork's batches of one partition; null if the broker has lost some.</summary>
+    public byte[]? ReadFork(Guid forkId, OffsetRange range) =>
+        Partitions.Find(forkId, range.Partition) is { } log && log.HighWatermark >= range.To ? ClusterChecks.ReadCommitted(log) : null;
+
+    /// <summary>Appends a fork's batches to the topic.</summary>
+    public void AppendFork(FederatedTopic topic, int partition, byte[] records, Action<ErrorCode> respond)
+    {
+        if (Replica?.Find(partition) is not { } log)
         {
+            respond(ErrorCode.UnknownTopicOrPartition);
+            return;
         }
 
-        var outcome = copy.AppendMirrored(
-            records.AsMemory(0, part.NextPositionBytes), ForkEpoch, range.From, new CommitCall(_ => respond((false, null))), completeFrom: copy.HighWatermark);
-        if (outcome.Error != ErrorCode.None)
+        if (log.AppendFork(records, topic.FencingEpoch, new CommitCall(respond), 0, out _) is { Error: not ErrorCode.None } refused)
         {
-            respond((false, outcome.ErrorMessage ?? $"{outcome.Error}"));
+            respond(refused.Error);
         }
 
-        FlushSoon(copy);
+        FlushSoon(log);
     }
 
     /// <summary>See <see cref="Broker.Node.Apis.MirrorOpenApi"/>.</summary>
@@ -186,51 +270,35 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
     /// <summary>Tells a link what the cluster knows of a topic.</summary>
     public ResolvedTopic Resolve(string name) => Partitions.FindTopic(name) is { } topic
-        ? new(name, ErrorCode.None, topic.Id, [Partitions.Options.NodeId], ImmutableSortedDictionary<string, string>.Empty)
+        ? new(name, ErrorCode.None, topic.Id, [.. topic.Partitions.Select(_ => Partitions.Options.NodeId)], topic.Image.Configs)
         : new(name, ErrorCode.UnknownTopicOrPartition, Guid.Empty, [], null);
 
-    /// <summary>Serves a link's fetch. Waits for records or another high watermark.</summary>
-    /// <param name="knownEnd">The high watermark that the link knows.</param>
-    public void Fetch(FetchAt position, long knownEnd, Action<ImmutableArray<FetchedPartition>> respond)
+    /// <summary>Serves a link's fetch. Waits for records or other offsets than the session knows.</summary>
+    public void Fetch(SessionPartition[] session, Action<ImmutableArray<FetchedPartition>> respond)
     {
         var isAnswered = false;
-        Read();
+        Look();
         if (!isAnswered)
         {
             After(PollMs, () => Answer([]));
         }
 
-        void Read()
+        void Look()
         {
             if (isAnswered)
             {
                 return;
             }
 
-            if (Partitions.Find(position.TopicId, position.Partition) is not { } log)
+            if (session.SelectMany(News).ToImmutableArray() is { IsEmpty: false } found)
             {
-                Answer([new(position.TopicId, position.Partition, ErrorCode.UnknownTopicId, -1, -1, null)]);
+                Answer(found);
                 return;
             }
 
-            var bounds = log.Read(position.Offset, 0, minOneBatch: false);
-            if (bounds.Error != ErrorCode.None)
+            foreach (var log in session.Select(known => Partitions.Find(known.Position.TopicId, known.Position.Partition)!))
             {
-                Answer([new(position.TopicId, position.Partition, bounds.Error, -1, -1, null)]);
-            }
-            else if (position.Offset < bounds.HighWatermark)
-            {
-                var records = StorageTrace.Read(log, position.Offset);
-                var payload = new BatchPayload(records, BatchRange.Read(records));
-                Answer([new(position.TopicId, position.Partition, ErrorCode.None, bounds.HighWatermark, bounds.LogStartOffset, payload)]);
-            }
-            else if (bounds.HighWatermark != knownEnd)
-            {
-                Answer([new(position.TopicId, position.Partition, ErrorCode.None, bounds.HighWatermark, bounds.LogStartOffset, null)]);
-            }
-            else
-            {
-                log.AddReadWaiter(new ReadCall(() => After(0, Read)), bounds.HighWatermark);
+                log.AddReadWaiter(new ReadCall(() => After(0, Look)), log.HighWatermark);
             }
         }
 
@@ -246,9 +314,9 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
     /// <summary>Appends a producer's batch. Like <see cref="Broker.Node.Producing.ProduceOperation"/>, it checks the lease again before it acknowledges the batch.</summary>
     /// <param name="respond">Gets the error, the batch's offset (-1 with an error) and, with NOT_LEADER_OR_FOLLOWER, the leader epoch (KIP-951; else -1).</param>
-    public void Produce(byte[] batch, Action<ErrorCode, long, int> respond)
+    public void Produce(int partition, byte[] batch, Action<ErrorCode, long, int> respond)
     {
-        if (Log is not { } log)
+        if (Replica?.Find(partition) is not { } log)
         {
             respond(ErrorCode.UnknownTopicOrPartition, -1, -1);
             return;
@@ -256,7 +324,14 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
         // A home that has never moved has no fencing epoch of its own.
         var (epoch, offset, end) = (Math.Max(1, log.Topic.Image.HomeEpoch), -1L, log.LogEndOffset);
-        var outcome = log.Append((byte[])batch.Clone(), MessageBytes.ProduceVersion, new CommitCall(error => After(0, () => Committed(error))));
+        var regions = log.OtherRegionsOrNull();
+        if (regions?.WhyRefused() is not null)
+        {
+            Respond(ErrorCode.NotEnoughReplicas);
+            return;
+        }
+
+        var outcome = log.Append((byte[])batch.Clone(), MessageBytes.ProduceVersion, new CommitCall(error => After(0, () => AwaitMirrors(error))));
         if (outcome.Error != ErrorCode.None)
         {
             Respond(outcome.Error);
@@ -267,23 +342,67 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         if (offset >= end)
         {
             // The batch is new to the log. A batch that the producer sent again would have its old offset.
-            World.Checks.Accept(Region, epoch, offset);
+            World.Checks.Accept(this, log, epoch, offset);
         }
 
         FlushSoon(log);
 
-        void Committed(ErrorCode error)
+        void AwaitMirrors(ErrorCode error)
+        {
+            if (error != ErrorCode.None || regions is null)
+            {
+                Stored(error);
+                return;
+            }
+
+            regions.Await(offset + new RecordBatchHeader(batch).LastOffsetDelta + 1, new CommitCall(copied => After(0, () => Stored(copied))), 0);
+        }
+
+        void Stored(ErrorCode error)
         {
             var result = error == ErrorCode.None && !log.IsWritable ? ErrorCode.RequestTimedOut : error;
             if (result == ErrorCode.None)
             {
-                World.Checks.Acknowledge(Region, epoch, offset, ClusterChecks.ValueOf(batch));
+                World.Checks.Acknowledge(Region, epoch, partition, offset, ClusterChecks.ValueOf(batch));
             }
 
             Respond(result);
         }
 
         void Respond(ErrorCode error) => respond(error, error == ErrorCode.None ? offset : -1, error == ErrorCode.NotLeaderOrFollower ? log.LeaderEpoch : -1);
+    }
+
+    /// <summary>At least one committed batch.</summary>
+    private static byte[] Committed(Partition log, long offset, int maxBytes)
+    {
+        var (records, length) = (StorageTrace.Read(log, offset), 0);
+        var walk = new RecordBatchReader(records);
+        while (length < maxBytes && walk.MoveNext() && walk.Header.NextOffset <= log.HighWatermark)
+        {
+            length = walk.NextPositionBytes;
+        }
+
+        return records[..length];
+    }
+
+    /// <summary>What a fetch session does not know about a partition yet; empty for nothing.</summary>
+    private FetchedPartition[] News(SessionPartition known)
+    {
+        var (id, partition, offset) = known.Position;
+        if (Partitions.Find(id, partition) is not { } log)
+        {
+            return [new(id, partition, ErrorCode.UnknownTopicId, -1, -1, null)];
+        }
+
+        var bounds = log.Read(offset, 0, minOneBatch: false);
+        if (bounds.Error != ErrorCode.None)
+        {
+            return [new(id, partition, bounds.Error, -1, -1, null)];
+        }
+
+        var records = offset < bounds.HighWatermark ? Committed(log, offset, int.MaxValue) : null;
+        return records is null && (bounds.LogStartOffset, bounds.HighWatermark) == (known.KnownStart, known.KnownEnd) ? []
+            : [new(id, partition, ErrorCode.None, bounds.HighWatermark, bounds.LogStartOffset, records is null ? null : new BatchPayload(records, BatchRange.Read(records)))];
     }
 
     private ClusterReply Execute(ClusterCommand command)
@@ -297,6 +416,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
         if (records.Count > 0)
         {
+            _records = _records.AddRange(records);
             _follower.Apply(before, _metadata.Image, records);
         }
 
@@ -315,6 +435,11 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
             });
         }
     }
+
+    /// <summary>What a broker's disk had at some time.</summary>
+    /// <param name="Logs">The disk with the logs, and how many of its operations had happened; null for no logs.</param>
+    /// <param name="Version">That of the process's copy of the control ledger.</param>
+    internal sealed record Backup(CrashingDisk? Logs, int Operations, ImmutableList<ClusterRecord> Metadata, int Version);
 
     private sealed class CommitCall(Action<ErrorCode> call) : ICommitWaiter
     {

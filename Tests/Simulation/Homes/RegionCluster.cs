@@ -1,29 +1,61 @@
 using Federation.Control.Moves;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Kernel.Machines;
+using Protocol.Wire;
 
 namespace Tests.Simulation.Homes;
 
-/// <summary>The region's broker, as its control node reaches it over the network.</summary>
-internal sealed class RegionCluster(RegionHost host) : IHomeCluster
+/// <summary>The region's broker, as a process of the region reaches it over the network.</summary>
+internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeasedBrokers
 {
-    private readonly RegionBroker _broker = host.Broker;
+    private readonly RegionBroker _broker = process.World.Brokers[process.Region];
 
     public Task<int> PartitionsAsync(Guid topicId, CancellationToken cancel) =>
-        host.CallAsync<int>(_broker.Address, respond => respond(_broker.Partitions.FindTopic(topicId)?.Partitions.Count ?? 0));
+        process.CallAsync<int>(_broker.Address, respond => respond(_broker.Partitions.FindTopic(topicId)?.Partitions.Count ?? 0));
 
     public Task<HomeAnswer> AlterHomeAsync(Guid topicId, HomeTask task, IReadOnlyList<OffsetRange> cuts, CancellationToken cancel) =>
-        host.CallAsync<HomeAnswer>(_broker.Address, respond => _broker.AlterHome(topicId, task, cuts, respond));
+        process.CallAsync<HomeAnswer>(_broker.Address, respond => _broker.AlterHome(topicId, task, cuts, respond));
 
-    public Task<ReplicaCut> CompareAsync(FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel) =>
-        throw new NotSupportedException();
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+        process.CallAsync<IReadOnlyList<ReplicaState>?>(_broker.Address, respond => respond(_broker.Describe(topics)));
+
+    /// <summary>Reads committed batches.</summary>
+    public async Task<(byte[] Records, long From)> ReadAsync(int partition, long offset, int maxBytes) =>
+        await process.CallAsync<(byte[] Records, long From)?>(_broker.Address, respond => respond(_broker.Read(partition, offset, maxBytes)))
+        ?? throw new IOException($"partition {partition} has no leader in {process.Id}");
+
+    public async Task<ReplicaCut> CompareAsync(FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel)
+    {
+        var offsets = await Task.WhenAll(ends.Select((end, partition) => ForkPoint.FindAsync(
+            offset => ReadAsync(partition, offset, maxBytes: 1), offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel), end, cut.At(partition))));
+        return cut with { Offsets = [.. offsets] };
+    }
+
+    public async Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel)
+    {
+        var open = new MirrorEffect.OpenCopy(topic.ClusterName, 0, topic.HomeId!.Value, partitions, topic.Home, topic.FencingEpoch, topic.Configs);
+        var opened = (MirrorInput.CopyOpened)await process.CallAsync<MirrorInput>(_broker.Address, respond => _broker.OpenMirror(open, respond));
+        return opened.Error == ErrorCode.None ? null : opened.Text;
+    }
+
+    public async Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel)
+    {
+        var (topic, records) = (append.Topic, append.Records.ToArray());
+        var request = new MirrorEffect.Append(
+            topic.ClusterName, topic.HomeId!.Value, append.Partition, 0, topic.FencingEpoch, append.LogStart, append.CompleteFrom, [new BatchPayload(records, default)]);
+        var done = (MirrorInput.AppendDone)await process.CallAsync<MirrorInput>(_broker.Address, respond => _broker.AppendMirrored(request, respond));
+        return new(done.Error, done.Text, done.LogEnd);
+    }
 
     /// <summary>Copies one part after the other, so that faults can interrupt the copy.</summary>
     public async Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel)
     {
         while (true)
         {
-            var (isComplete, refusal) = await host.CallAsync<(bool, string?)>(_broker.Address, respond => _broker.Keep(topic, fork, respond));
+            var (isComplete, refusal) = await process.CallAsync<(bool, string?)>(_broker.Address, respond => _broker.Keep(topic, fork, respond));
             if (isComplete || refusal is not null)
             {
                 return refusal;
@@ -31,8 +63,28 @@ internal sealed class RegionCluster(RegionHost host) : IHomeCluster
         }
     }
 
-    public Task<ReconciledRange> ReconcileAsync(FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel) =>
-        throw new NotSupportedException();
+    /// <summary><see cref="ForkMerge"/> speaks the Kafka protocol. This appends all batches of the fork, also those that the topic has.</summary>
+    public async Task<ReconciledRange> ReconcileAsync(FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel)
+    {
+        var other = Array.Find(process.World.Brokers, broker => broker.Id == fork.Region)!;
+        var records = await process.CallAsync<byte[]?>(other.Address, respond => respond(other.ReadFork(ForkCopy.IdOf(topic, fork), range)))
+            ?? throw new IOException($"{fork.Region} lacks records of {fork.Topic}");
+        var error = await process.CallAsync<ErrorCode>(_broker.Address, respond => _broker.AppendFork(topic, range.Partition, records, respond));
+        return error == ErrorCode.None ? new(range.Partition, range.To - range.From, 0) : throw new IOException($"the home refuses the records of {fork.Topic}: {error}");
+    }
 
-    public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => throw new NotSupportedException();
+    /// <summary>The checks still read the fork's topic.</summary>
+    public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => Task.FromResult<string?>(null);
+
+    public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
+    {
+        var (incarnation, begin) = await process.CallAsync<(Guid, Instant)>(
+            _broker.Address, respond => respond((_broker.Partitions.Lease.Incarnation, _broker.Partitions.Lease.Now)));
+        var topics = await renew();
+        await process.CallAsync<bool>(_broker.Address, respond =>
+        {
+            _broker.Partitions.Lease.Grant(incarnation, begin + duration, topics);
+            respond(true);
+        });
+    }
 }

@@ -3,21 +3,21 @@ using Federation.Core.Homes;
 
 namespace Tests.Simulation.Homes;
 
-/// <summary>A control node's copy of the ledger. It sends commands to the leader, again and again, until one is answered.</summary>
-internal sealed class RegionLedger(RegionHost host) : IControlLedger
+/// <summary>A process's copy of the ledger. It sends commands to the leader, again and again, until one is answered.</summary>
+internal sealed class RegionLedger(RegionProcess host, FederationImage image) : IControlLedger
 {
     private const int AskAgainMs = 300;
     private const int Attempts = 15;
 
-    /// <summary>Never raised: the host tells its parts of changes, so that everything runs on one thread.</summary>
-    public event Action? Changed
-    {
-        add { }
-        remove { }
-    }
+    public event Action? Changed;
 
-    /// <summary>Empty until the process has read its copy.</summary>
-    public FederationImage Image { get; set; } = FederationImage.Empty;
+    public FederationImage Image { get; private set; } = image;
+
+    public void Take(FederationImage newer)
+    {
+        Image = newer;
+        Changed?.Invoke();
+    }
 
     public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
     {

@@ -1,3 +1,4 @@
+using Federation.Control.Regions;
 using Hosting;
 using Kernel.Ids;
 
@@ -7,6 +8,8 @@ namespace Tests.Simulation.Homes;
 internal abstract class RegionProcess : SimulatedProcess
 {
     private const int AnswerLimitMs = 1_000;
+    private const int MaxForgottenVersions = 12;
+    private RegionPeer[] _peers = [];
 
     protected RegionProcess(HomeSimulation world, int region, int address)
     {
@@ -15,6 +18,7 @@ internal abstract class RegionProcess : SimulatedProcess
         // Leases allow a difference in speed of up to 20 %.
         Machine = new MachineClock(this, speed: 0.92 + (0.08 * world.Random.Next(3)));
         Clock = new Clock(Machine);
+        MaxLagMs = 1 + world.Random.Next(world.Random.Chance(0.4) ? 1_500 : 60);
     }
 
     public HomeSimulation World { get; }
@@ -34,15 +38,40 @@ internal abstract class RegionProcess : SimulatedProcess
     /// <summary>Whether the process can do anything now.</summary>
     public bool IsRunning => IsUp && World.NowMs >= PausedUntilMs;
 
+    /// <summary>How long the ledger's changes take to reach the process at most.</summary>
+    public int MaxLagMs { get; }
+
+    public RegionLedger Ledger { get; private set; } = null!;
+
+    /// <summary>The version of the process's copy of the ledger. The copy is on disk.</summary>
+    public int Version { get; set; }
+
     public abstract void Start();
 
-    /// <summary>The process ends. With a power cut, its machine starts again too.</summary>
+    /// <summary>A region's control node, as this process reaches it.</summary>
+    public IRegionPeer PeerOf(RegionId region) => _peers[Array.IndexOf(HomeSimulation.Regions, region)];
+
+    /// <summary>The process's copy of the ledger has grown.</summary>
+    public virtual void Learn(int version)
+    {
+        if (version > Version)
+        {
+            Version = version;
+            Ledger.Take(World.Control.Images[version]);
+        }
+    }
+
+    /// <summary>
+    /// The process ends. With a power cut, its machine starts again too. The ledger's log on disk is synced, but the note of how much of it is committed is not. So the process
+    /// then begins with an older state, until it hears from the leader.
+    /// </summary>
     public virtual void Crash(bool isPowerCut)
     {
         (IsUp, PausedUntilMs) = (false, 0);
         if (isPowerCut)
         {
             Machine.Restart();
+            Version -= World.Random.Next(MaxForgottenVersions);
         }
     }
 
@@ -78,5 +107,8 @@ internal abstract class RegionProcess : SimulatedProcess
     {
         IsUp = true;
         Life++;
+        Version = Math.Max(Version, World.FirstVersion);
+        Ledger = new RegionLedger(this, World.Control.Images[Version]);
+        _peers = [.. World.Hosts.Select(host => new RegionPeer(this, host))];
     }
 }

@@ -4,7 +4,7 @@ using Protocol.Wire.Records;
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// An idempotent producer. It sends one batch after the other to a gateway, and retries each until it is acknowledged. If a gateway does not answer or has an error, it may
+/// An idempotent producer. It writes to one partition, sends one batch after the other to a gateway, and retries each until it is acknowledged. If a gateway does not answer or has an error, it may
 /// use another region's.
 /// </summary>
 internal sealed class RegionProducer(HomeSimulation world, int id)
@@ -13,9 +13,11 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
     private const int MaxRetryPauseMs = 50;
 
     private long _producerId = world.NextProducerId();
-    private int _gateway = id;
+    private int _gateway = id % 2;
+    private int _partition;
     private byte[] _batch = [];
     private long _value;
+    private bool _isPaused;
     private int _attempts;
     private int _sequence;
     private int _count;
@@ -30,10 +32,24 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
 
     public string Describe() => $"producer {_producerId}: batch {_value} at sequence {_sequence}, last error {_lastError}";
 
+    public void Pause(int partition) => _isPaused |= partition == _partition;
+
+    /// <summary>Ends a pause.</summary>
+    public void Resume() => _isPaused = false;
+
     public void Next()
     {
-        if (!world.IsEnding)
+        if (_isPaused)
         {
+            world.After(TimeoutMs / 4, Next);
+        }
+        else if (!world.IsEnding)
+        {
+            if (id % world.Control.Topic.Partitions is var partition && partition != _partition)
+            {
+                (_partition, _producerId, _sequence, _leaderEpoch) = (partition, world.NextProducerId(), 0, -1);
+            }
+
             _count = 1 + world.Random.Next(3);
             _value = world.NextValue();
             Build();
@@ -55,9 +71,9 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
     private void Send()
     {
         var attempt = ++_attempts;
-        var (batch, gateway) = (_batch, world.Hosts[_gateway]);
+        var (batch, partition, gateway) = (_batch, _partition, world.Hosts[_gateway]);
         world.Send(HomeSimulation.Clients, gateway.Address, () => gateway.Produce(
-            batch, (error, leaderEpoch) => world.Send(gateway.Address, HomeSimulation.Clients, () => Answered(attempt, error, leaderEpoch))));
+            partition, batch, (error, leaderEpoch) => world.Send(gateway.Address, HomeSimulation.Clients, () => Answered(attempt, error, leaderEpoch))));
         world.After(TimeoutMs, () => Answered(attempt, ErrorCode.RequestTimedOut, leaderEpoch: -1));
     }
 
@@ -77,6 +93,8 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
             return;
         }
 
+        // A ledger from a backup may lack the partition, so that it is never created.
+        _partition = error == ErrorCode.UnknownTopicOrPartition && _sequence == 0 ? id % world.Control.Topic.Partitions : _partition;
         _lastError = error;
         _leaderEpoch = Math.Max(_leaderEpoch, leaderEpoch);
         RefreshMetadata();
@@ -107,7 +125,7 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
 
     private void Ask(int gateway)
     {
-        if (world.Hosts[gateway] is { IsRunning: true, Broker.AnnouncedEpoch: { } epoch } && epoch >= _leaderEpoch)
+        if (world.Hosts[gateway].AnnouncedEpoch(_partition) is { } epoch && epoch >= _leaderEpoch)
         {
             (_gateway, _leaderEpoch) = (gateway, epoch);
         }

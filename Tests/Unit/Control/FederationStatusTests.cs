@@ -86,7 +86,9 @@ public sealed class FederationStatusTests
         ledger.Apply(new FederationRecord.TopicCreated("demo", "a", 1, "eu", ["us"], 1, new Dictionary<string, string>()));
         ledger.Apply(new FederationRecord.HomeMoved("demo", "a", "us", 2, 0, IsFailover: true, Cause: "eu had not renewed its lease for 6.2 s"));
         ledger.Apply(new FederationRecord.MoveEnded("demo", "a", [5], 100));
-        Assert.Contains("because eu had not renewed its lease", Assert.Single(Status([Ready], null, ledger.Image).Findings!).Evidence, StringComparison.Ordinal);
+        var findings = Status([Ready], null, ledger.Image).Findings!;
+        Assert.Equal(["automatic-failover", "loss-open"], findings.Select(static finding => finding.Code).Order(StringComparer.Ordinal));
+        Assert.Contains(findings, static finding => finding.Evidence.Contains("because eu had not renewed its lease", StringComparison.Ordinal));
         ledger.Apply(new FederationRecord.ReplicaRejoined("demo", "a", "eu", 2));
         Assert.Empty(Advise([Ready], null, ledger.Image));
     }

@@ -167,8 +167,8 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         await using var again = Reconciler();
         var (_, reason) = await HomeAsync(again);
         Assert.DoesNotContain("delete _schemas", reason, StringComparison.Ordinal);
-        Assert.EndsWith("It is the log of the schema registry: the data of the region's broker have to come back from a backup; the mirrors in us have the schemas meanwhile",
-            reason, StringComparison.Ordinal);
+        Assert.DoesNotContain("Delete the topic", reason, StringComparison.Ordinal);
+        Assert.Contains("eu copies the records back as soon as a mirror in us answers with them", reason, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -67,6 +67,20 @@ public sealed class FailoverPlannerTests : IDisposable
         Assert.Equal(["the clients of eu, and which records it has acknowledged since its last message: it does not answer"], plan.Unknown);
     }
 
+    /// <summary>Region ap has started again since eu was lost, so its link does not know where its mirror ends. Region us has the last record of partition 1.</summary>
+    [Fact]
+    public async Task A_plan_counts_the_records_of_all_mirrors_also_after_their_restart()
+    {
+        var ledger = new MemoryLedger(Clock.System);
+        Array.ForEach(["eu", "us", "ap"], region => ledger.Execute(new FederationCommand.JoinRegion(new(region))));
+        ledger.Execute(new FederationCommand.CreateTopic("demo", "orders", 2, "eu", ["us", "ap"], new Dictionary<string, string>()));
+        ledger.Execute(new FederationCommand.NoteHome("demo", "orders", Guid.AllBitsSet));
+        var moves = new HomeMoves(ledger, new Links { OfAp = new(Guid.AllBitsSet, "eu", 1, [100, 49]) }, Clock.System);
+        var planner = new FailoverPlanner(ledger, moves, new GroupAdmin(static () => [], static _ => null, Clock.System), static _ => null);
+        var (_, plan) = await planner.PlanAsync("eu", to: null, TestContext.Current.CancellationToken);
+        Assert.Equal([("ap", 0L)], plan!.Topics.Select(topic => (topic.To!, topic.Records)));
+    }
+
     [Fact]
     public void A_group_reads_again_what_it_has_committed_since_its_offsets_were_copied()
     {
@@ -101,6 +115,12 @@ public sealed class FailoverPlannerTests : IDisposable
     private sealed class Links : IMirrorView
     {
         public GatewayReport? Gateways { get; init; }
+
+        /// <summary>What the cluster of ap has.</summary>
+        public ReplicaState? OfAp { get; init; }
+
+        public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(RegionId region, IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+            Task.FromResult<IReadOnlyList<ReplicaState>?>(OfAp is null ? null : [OfAp]);
 
         public IReadOnlyList<PartitionMirrorStatus> StatusOf(RegionId region) => region == Us ? Replicas : [];
 

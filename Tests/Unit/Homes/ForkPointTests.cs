@@ -28,6 +28,28 @@ public sealed class ForkPointTests
     public async Task Logs_with_missing_offsets_are_compared() =>
         Assert.Equal(16, await ForkPoint.FindAsync(Log(equalBatches: 10, start: 0, removed: 8), Log(equalBatches: 9, start: 0, removed: 8), end: 18));
 
+    /// <summary>The ledger may be from a backup, or the replica may have lost records and written others.</summary>
+    [Theory]
+    [InlineData(7, 14, 14)]
+    [InlineData(7, 4, 14)]
+    [InlineData(7, 18, 14)]
+    [InlineData(10, 4, 20)]
+    public async Task The_logs_decide_and_not_the_offset_that_the_ledger_expects(int equalBatches, long expected, long found) =>
+        Assert.Equal(found, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches, 0), End, expected));
+
+    /// <summary>Retention has deleted the home's records up to offset 16. It never had the replica's records from offset 10 on.</summary>
+    [Fact]
+    public async Task Records_after_the_expected_offset_are_kept_if_they_cannot_be_compared() =>
+        Assert.Equal(10, await ForkPoint.FindAsync(Log(10, 0), Log(5, start: 16), End, expected: 10));
+
+    [Fact]
+    public async Task A_home_that_ends_earlier_differs_from_its_end_on() =>
+        Assert.Equal(12, await ForkPoint.FindAsync(Log(10, 0), offset => offset < 12 ? Log(10, 0)(offset) : Task.FromResult((Array.Empty<byte>(), offset)), End));
+
+    [Fact]
+    public async Task A_batch_that_only_the_home_has_compacted_is_no_difference() =>
+        Assert.Equal(End, await ForkPoint.FindAsync(Log(10, 0), Log(10, 0, removed: 8), End, expected: 18, isCompacted: true));
+
     /// <summary>A log with ten batches of two records. Two such logs have the same first batches.</summary>
     /// <param name="removed">The number of a batch that the log lacks; -1 for none.</param>
     private static Func<long, Task<(byte[] Records, long From)>> Log(int equalBatches, long start, int removed = -1)

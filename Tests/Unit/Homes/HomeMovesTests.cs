@@ -2,6 +2,7 @@ using Federation.Control.Moves;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Time.Testing;
@@ -175,8 +176,10 @@ public sealed class HomeMovesTests
         ledger.Execute(new FederationCommand.NotePromoted("demo", "orders", Eu, 2, [0]));
         ledger.Execute(new FederationCommand.SetFailover("demo", "orders", FailoverMode.Auto));
         ledger.Execute(new FederationCommand.NotePromoted("demo", "orders", Eu, 3, [0]));
-        var (_, _, refusal) = Assert.Single(await moves.FailOverAsync(new EndedLease(Eu, Lease: 0, TimeSpan.FromSeconds(7)), TestContext.Current.CancellationToken));
-        Assert.Equal("no other region with a replica answers", refusal);
+        var outcomes = new List<TopicOutcome>();
+        await RegionDriver.RunAsync(
+            machine => LostRegions.FailOver(machine, new(Eu, Lease: 0, TimeSpan.FromSeconds(7)), outcomes), moves.Effects, new Clock(time), TestContext.Current.CancellationToken);
+        Assert.Equal("no other region with a replica answers", Assert.Single(outcomes).Refusal);
         Assert.Equal(Eu, ledger.Image.Topics["demo.orders"].Home);
     }
 

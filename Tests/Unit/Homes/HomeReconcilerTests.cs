@@ -131,9 +131,9 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
         await _eu.IsReplicaOf(Us);
         await _store.UntilAsync(image => image.Topics["demo.orders"].Cuts.IsEmpty, TestContext.Current.CancellationToken);
         var known = Assert.Single(_moves.List("demo"));
-        Assert.Equal(("kept", "orders.fork-3-11111111", null), (known.Loss, known.Fork, known.SilentMs));
+        Assert.Equal(("kept", "orders.fork-3-11111111-eu", null), (known.Loss, known.Fork, known.SilentMs));
         Assert.Equal([new AtRiskResource(1, 39, 45)], known.AtRisk!);
-        Assert.Equal(["kept orders.fork-3-11111111", "cut 1 at 39"], _eu.Done);
+        Assert.Equal(["kept orders.fork-3-11111111-eu", "cut 1 at 39"], _eu.Done);
         Assert.Equal([30L, 39L], _eu.Ends);
     }
 
@@ -229,7 +229,7 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
         _eu.IsEmpty = true;
         await _store.UntilAsync(image => image.Topics["demo.orders"].Cuts.IsEmpty, TestContext.Current.CancellationToken);
         var move = Assert.Single(_moves.List("demo"));
-        Assert.Equal(("kept", "orders.fork-2-11111111"), (move.Loss, move.Fork));
+        Assert.Equal(("kept", "orders.fork-2-11111111-eu"), (move.Loss, move.Fork));
     }
 
     [Fact]

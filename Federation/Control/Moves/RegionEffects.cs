@@ -1,0 +1,99 @@
+using Federation.Control.Ledger;
+using Federation.Control.Regions;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Hosting;
+using Kernel.Ids;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Federation.Control.Moves;
+
+/// <summary>Carries out the calls of a <see cref="RegionMachine"/>, and decides nothing. Set the members that its procedures need.</summary>
+internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
+{
+    /// <summary>The region that the machine acts for.</summary>
+    public RegionId Region { get; init; }
+
+    /// <summary>The region's cluster.</summary>
+    public IHomeCluster Cluster { get; init; } = null!;
+
+    /// <summary>The region's brokers, for leases.</summary>
+    public ILeasedBrokers Brokers { get; init; } = null!;
+
+    /// <summary>Returns another region; null if no process of it is known.</summary>
+    public Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;
+
+    /// <summary>The regions' mirrors.</summary>
+    public IMirrorView Mirrors { get; init; } = null!;
+
+    public ILogger Logger { get; init; } = NullLogger.Instance;
+
+    /// <summary>Reads the regions' last reports. Call it once for all topics, because each report has all partitions of a region.</summary>
+    public MirrorReports LastReports(IEnumerable<RegionId> regions) => new([.. regions.Distinct().Select(region => (region, Mirrors.StatusOf(region), Mirrors.GatewaysOf(region)))]);
+
+    /// <summary>Returns the result of a call. Throws if it fails.</summary>
+    public async Task<object?> CarryOutAsync(RegionCall call, CancellationToken cancel) => call switch
+    {
+        RegionCall.Execute execute => await Ledger.ExecuteAsync(execute.Command, cancel).ConfigureAwait(false),
+        RegionCall.RenewLease renew => await GrantAsync(renew.LedgerLimit, cancel).ConfigureAwait(false),
+        RegionCall.CountPartitions count => await Cluster.PartitionsAsync(count.TopicId, cancel).ConfigureAwait(false),
+        RegionCall.AlterHome alter => await AlterAsync(alter, cancel).ConfigureAwait(false),
+        RegionCall.Compare(var topic, var cut, var ends) => await Cluster.CompareAsync(topic, cut, ends, Peer(topic.Home), cancel).ConfigureAwait(false),
+        RegionCall.KeepFork keep => await Cluster.KeepAsync(keep.Topic, keep.Fork, cancel).ConfigureAwait(false),
+        RegionCall.ReconcileFork(var topic, var fork, var range) => await Cluster.ReconcileAsync(topic, fork, range, Peer(fork.Region), cancel).ConfigureAwait(false),
+        RegionCall.DiscardFork discard => await Cluster.DiscardAsync(discard.Topic, discard.Fork, cancel).ConfigureAwait(false),
+        RegionCall.OpenReplica open => await Cluster.OpenAsync(open.Topic, open.Partitions, cancel).ConfigureAwait(false),
+        RegionCall.AppendRecords append => await Cluster.AppendAsync(append, cancel).ConfigureAwait(false),
+        RegionCall.ReadRecords read => await Peer(read.Region).ReadForkAsync(read.Topic.ClusterName, read.Partition, read.Offset, cancel).ConfigureAwait(false),
+        RegionCall.ReadReplicas { Region: { } region } read => await Mirrors.ReadReplicasAsync(region, read.Topics, cancel).ConfigureAwait(false),
+        RegionCall.ReadReplicas read => await Cluster.ReadReplicasAsync(read.Topics, cancel).ConfigureAwait(false),
+        RegionCall.ReadReports read => await ReadReportsAsync(read.Regions, cancel).ConfigureAwait(false),
+        RegionCall.WhyNoMirror ask => await Mirrors.WhyNoMirrorAsync(ask.Topic, ask.To, cancel).ConfigureAwait(false),
+        RegionCall.HasTopic ask => await Mirrors.HasTopicAsync(ask.Topic, ask.Region, cancel).ConfigureAwait(false),
+        RegionCall.Log log => Write(log),
+        _ => throw new ArgumentException($"{call.GetType().Name} is not an effect", nameof(call)),
+    };
+
+    private IRegionPeer Peer(RegionId region) => PeerOf(region) ?? throw new IOException($"{region} does not run");
+
+    private object? Write(RegionCall.Log log)
+    {
+        Logger.Log(log.IsWarning ? LogLevel.Warning : LogLevel.Information, "{Text}", log.Text);
+        return null;
+    }
+
+    private async Task<AlterAnswer> AlterAsync(RegionCall.AlterHome alter, CancellationToken cancel)
+    {
+        var answer = await Cluster.AlterHomeAsync(alter.TopicId, alter.Task, alter.Cuts, cancel).ConfigureAwait(false);
+        return new(answer.Error, answer.Message, answer.Ends, answer.Skipped);
+    }
+
+    private async Task<MirrorReports> ReadReportsAsync(IReadOnlyList<RegionId> regions, CancellationToken cancel)
+    {
+        await Task.WhenAll(regions.Select(region => Mirrors.RefreshAsync(region, cancel))).ConfigureAwait(false);
+        return LastReports(regions);
+    }
+
+    private async Task<object?> GrantAsync(TimeSpan ledgerLimit, CancellationToken cancel)
+    {
+        await Brokers.GrantAsync(() => RenewAsync(ledgerLimit, cancel), HomeLease.Writes, cancel).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>Returns the topics that the lease is for. They are read after the renewal, when the image has every earlier change of a home.</summary>
+    private async Task<IReadOnlyList<Guid>> RenewAsync(TimeSpan limit, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(limit, Clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        try
+        {
+            var reply = await Ledger.ExecuteAsync(new FederationCommand.RenewLease(Region.Name), both.Token).ConfigureAwait(false);
+            return reply.Error == FederationError.None ? HomeLease.TopicsOf(Ledger.Image, Region) : throw new IOException(reply.Message);
+        }
+        catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
+        {
+            throw new IOException("no majority of the control nodes answers", e);
+        }
+    }
+}

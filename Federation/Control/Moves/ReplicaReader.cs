@@ -1,0 +1,61 @@
+using System.Net;
+using Federation.Control.Clusters;
+using Federation.Core.Homes;
+using Hosting;
+using Protocol.Transport.Clusters;
+using Protocol.Wire.Messages;
+
+namespace Federation.Control.Moves;
+
+/// <summary>Asks all brokers of a cluster for the states of federated topics. Each broker knows the end offsets of the partitions that it leads.</summary>
+internal static class ReplicaReader
+{
+    /// <summary>
+    /// Returns the topics that the cluster has; null if it does not know the request. Throws <see cref="IOException"/> when a broker does not answer: it may have a topic that the
+    /// others do not know yet.
+    /// </summary>
+    public static async Task<IReadOnlyList<ReplicaState>?> ReadAsync(ClusterCalls calls, IReadOnlyList<Guid> topics, Clock clock, CancellationToken cancel)
+    {
+        var brokers = (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
+        var request = new DescribeHomesRequest { Topics = [.. topics] };
+        var answers = await Task.WhenAll(brokers.Select(broker => AskAsync(broker, request, clock, cancel))).ConfigureAwait(false);
+        return answers.Length == 0 ? throw new IOException("the cluster has no broker yet")
+            : Array.Exists(answers, static answer => answer is null) ? null
+            : Join(answers.OfType<DescribeHomesResponse>());
+    }
+
+    /// <summary>Brokers learn of changes one after the other, so the highest fencing epoch counts.</summary>
+    public static IReadOnlyList<ReplicaState> Join(IEnumerable<DescribeHomesResponse> answers) =>
+    [
+        .. answers.SelectMany(static answer => answer.Topics).GroupBy(static topic => topic.TopicId).Select(static views =>
+        {
+            var newest = views.MaxBy(static view => (view.FencingEpoch, view.HomeRegion is null))!;
+            var ends = Enumerable.Range(0, views.Max(static view => view.LogEndOffsets.Count))
+                .Select(i => views.Max(view => i < view.LogEndOffsets.Count ? view.LogEndOffsets[i] : -1));
+            return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), [.. ends]);
+        }),
+    ];
+
+    /// <summary>Other brokers close the connection when they receive a request that they do not know. So does a broker that stops, but it accepts no second connection.</summary>
+    private static async Task<DescribeHomesResponse?> AskAsync(DnsEndPoint broker, DescribeHomesRequest request, Clock clock, CancellationToken cancel) =>
+        await AskOnceAsync(broker, request, clock, cancel).ConfigureAwait(false) ?? await AskOnceAsync(broker, request, clock, cancel).ConfigureAwait(false);
+
+    private static async Task<DescribeHomesResponse?> AskOnceAsync(DnsEndPoint broker, DescribeHomesRequest request, Clock clock, CancellationToken cancel)
+    {
+        var connection = new ClusterConnection(broker.Host, broker.Port, ClusterCalls.ClientId, hasFixedVersions: true, time: clock.Provider);
+        await using (connection.ConfigureAwait(false))
+        {
+            // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.
+            using var versions = await connection.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), maxVersion: 0, cancel: cancel).ConfigureAwait(false);
+            try
+            {
+                using var reply = await connection.CallAsync<DescribeHomesRequest, DescribeHomesResponse>(request, maxVersion: 0, cancel: cancel).ConfigureAwait(false);
+                return reply.Message;
+            }
+            catch (IOException e) when (connection.IsClosedByBroker(e))
+            {
+                return null;
+            }
+        }
+    }
+}

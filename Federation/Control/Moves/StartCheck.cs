@@ -1,0 +1,32 @@
+using Federation.Control.Ledger;
+using Federation.Control.Regions;
+using Federation.Core.RegionControl;
+using Hosting;
+using Kernel.Ids;
+using Microsoft.Extensions.Logging;
+
+namespace Federation.Control.Moves;
+
+/// <summary>
+/// Runs <see cref="ReplicaChecks"/> once for the brokers of a process that starts. Their disks may be older than the mirrors of their topics. If they accepted writes at once,
+/// these would get offsets that the mirrors have for other records. Create it before the brokers start.
+/// </summary>
+public sealed class StartCheck : IAsyncDisposable
+{
+    private readonly ReplicaChecks _checks;
+    private readonly RegionDriver _driver;
+
+    /// <param name="cluster">The region's cluster.</param>
+    /// <param name="peerOf">Returns another region; null if no process of it is known.</param>
+    public StartCheck(RegionId region, IControlLedger ledger, IHomeCluster cluster, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger)
+    {
+        var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
+        _checks = new(machine, ledger.Image);
+        _driver = new(machine, new(ledger, clock) { Cluster = cluster, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
+    }
+
+    /// <summary>Whether producers must wait for the topic with this id.</summary>
+    public bool HoldsWrites(Guid topicId) => _checks.IsHeld(topicId);
+
+    public ValueTask DisposeAsync() => _driver.DisposeAsync();
+}

@@ -1,0 +1,26 @@
+using Kernel.Ids;
+
+namespace Federation.Core.Homes;
+
+public abstract partial record FederationCommand
+{
+    /// <summary>The home lacks records that it has had. It stops accepting writes, and copies them back from its mirrors.</summary>
+    /// <param name="FencingEpoch">The topic's when this was found. A command about an earlier one is ignored.</param>
+    /// <param name="IsHandingOver">Whether a planned move had begun then. A process that does not know of the move yet takes the fenced cluster for an old one.</param>
+    /// <param name="Cause">How it was found, for operators.</param>
+    public sealed record RestoreHome(string Tenant, string Name, Guid TopicId, long FencingEpoch, bool IsHandingOver, string Cause) : OfMove(Tenant, Name);
+
+    /// <summary>A cluster has a fencing epoch that the ledger may not know, because the ledger is from a backup or an old disk. Ignored if the ledger knows it.</summary>
+    /// <param name="Home">The home in that epoch.</param>
+    public sealed record NoteNewerEpoch(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Home) : OfMove(Tenant, Name);
+
+    /// <summary>A mirror has other records than the home. It keeps them as a fork, and then follows the home again.</summary>
+    /// <param name="FencingEpoch">The topic's when this was found. A command about an earlier one is ignored.</param>
+    /// <param name="Partitions">How many the mirror has.</param>
+    /// <param name="Ranges">The mirror's records from the first difference on.</param>
+    public sealed record NoteDiverged(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Region, int Partitions, IReadOnlyList<OffsetRange> Ranges)
+        : OfMove(Tenant, Name);
+
+    /// <summary>An operator accepts that the records in a topic's open loss reports about a region are lost. If the region returns with them, it still keeps them as a fork.</summary>
+    public sealed record CloseLoss(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
+}

@@ -1,0 +1,118 @@
+using System.Collections.Immutable;
+using Kernel.Ids;
+using Kernel.Machines;
+
+namespace Federation.Core.Homes;
+
+/// <summary>What the ledger knows about a home that may have had records which the topic lacks. Its <see cref="LossReport"/> follows from this. Immutable.</summary>
+/// <param name="FencingEpoch">The epoch in which the topic continued without these records.</param>
+/// <param name="Start">For each partition, the offset at which it continued; -1 if that is not known.</param>
+public sealed record LossFacts(LostHome Home, long FencingEpoch, ImmutableArray<long> Start)
+{
+    /// <summary>The records that producers have left out afterwards.</summary>
+    public ImmutableArray<SkippedRecords> Skipped { get; init; } = [];
+
+    /// <summary>The region runs again, and has no further records.</summary>
+    public bool HasReturned { get; init; }
+
+    /// <summary>The records with which it has returned; null if it has not, or if it had lost its disk.</summary>
+    public TopicFork? Fork { get; init; }
+
+    /// <summary>An operator has accepted the loss.</summary>
+    public bool IsClosed { get; init; }
+}
+
+/// <summary>
+/// Rules for loss reports. A report stays open until its region has returned with all records that it is known to have had, or an operator closes it. It does not matter how
+/// often the home moves meanwhile. A part of <see cref="MoveRules"/>. Pure.
+/// </summary>
+public static class LossRules
+{
+    /// <summary>Number of closed reports that the ledger remembers for a topic. It remembers all open ones.</summary>
+    private const int MaxClosed = 16;
+
+    /// <summary>The open reports of a topic, oldest first.</summary>
+    public static IReadOnlyList<LossReport> Open(FederatedTopic topic) => topic is { LastFailover: 0, EarlierLosses.IsEmpty: true, LastMove: null } ? []
+        : [.. All(topic).Select(facts => LossReport.Of(facts, topic.Bug)).Where(static report => report.IsOpen)];
+
+    /// <summary>The facts about the homes that the last move gave up; empty if it was no failover.</summary>
+    internal static IEnumerable<LossFacts> OfLastMove(FederatedTopic topic)
+    {
+        if (topic.LastMove is not { IsFailover: true } last)
+        {
+            return [];
+        }
+
+        var epoch = last.FencingEpoch > 0 ? last.FencingEpoch : topic.FencingEpoch;
+        return last.LostBefore.Prepend(new(last.From, last.AtRisk)).Select(lost => new LossFacts(lost, epoch, topic.HomeStart)
+        {
+            // If several homes were lost, it is not known which one had these records.
+            Skipped = last.LostBefore.IsEmpty ? last.Skipped : [],
+            HasReturned = topic.IsIn(lost.Region) && (topic.CutOf(lost.Region) is not { } cut || (last.FencingEpoch > 0 && cut.FencingEpoch > epoch)),
+            Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch),
+            IsClosed = last.Closed.Contains(lost.Region),
+        });
+    }
+
+    /// <summary>The reports to remember when the topic gets another home.</summary>
+    internal static ImmutableArray<LossFacts> BeforeMove(FederatedTopic topic)
+    {
+        if (topic.Bug == PlantedBug.EarlierLossForgotten)
+        {
+            return [];
+        }
+
+        // A fork is complete only when its region has removed the records.
+        var kept = With(topic.EarlierLosses, Current(topic).Select(static facts => facts.HasReturned ? facts : facts with { Fork = null }));
+        return topic.Move is { IsRestore: true } restore ? With(kept, [new(new(topic.Home, null), topic.FencingEpoch, restore.FencedEnds) { HasReturned = true }]) : kept;
+    }
+
+    /// <summary>The earlier reports after a region has returned.</summary>
+    /// <param name="forks">The topic's forks. A region that was interrupted by another failover has its records in several; one without a replica has none.</param>
+    internal static ImmutableArray<LossFacts> AfterReturn(FederatedTopic topic, RegionId region, IReadOnlyList<TopicFork> forks) => With([], topic.EarlierLosses.Select(facts =>
+    {
+        var own = forks.Where(fork => fork.Region == region && fork.FencingEpoch >= facts.FencingEpoch).ToList();
+        var ranges = own.SelectMany(static fork => fork.Ranges).GroupBy(static range => range.Partition)
+            .Select(static same => new OffsetRange(same.Key, same.Min(static range => range.From), same.Max(static range => range.To)));
+        return facts.Home.Region != region || facts.HasReturned ? facts
+            : facts with { HasReturned = true, Fork = own.Count == 0 ? null : own[^1] with { Ranges = [.. ranges] } };
+    }));
+
+    /// <summary>Adds facts, and forgets those of regions that have returned with all records.</summary>
+    internal static ImmutableArray<LossFacts> With(ImmutableArray<LossFacts> known, IEnumerable<LossFacts> added)
+    {
+        var all = known.Concat(added).Where(static facts => facts.IsClosed || LossReport.Of(facts).IsOpen).ToList();
+        var forgotten = all.Where(static facts => facts.IsClosed).SkipLast(MaxClosed).ToList();
+        return [.. all.Where(facts => !forgotten.Contains(facts))];
+    }
+
+    internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.CloseLoss close) =>
+        Open(topic).Any(report => report.Home!.Region.Name == close.Region) ? MoveRules.Decided(topic, new FederationRecord.LossClosed(close.Tenant, close.Name, close.Region))
+        : All(topic).Any(facts => facts.IsClosed && facts.Home.Region.Name == close.Region) ? MoveRules.Unchanged(topic)
+        : MoveRules.Refuse(FederationError.NotFound, $"topic {topic.Name} has no open loss report about {close.Region}; `fed moves` shows the reports");
+
+    internal static FederatedTopic Apply(FederatedTopic topic, FederationRecord.LossClosed closed)
+    {
+        var region = new RegionId(closed.Region);
+        var earlier = topic.EarlierLosses.Concat(Unlisted(topic).Where(facts => facts.Home.Region == region));
+        return topic with
+        {
+            EarlierLosses = With([], earlier.Select(facts => facts.Home.Region == region ? facts with { IsClosed = true } : facts)),
+            LastMove = Current(topic).Any(facts => facts.Home.Region == region && LossReport.Of(facts).IsOpen)
+                ? topic.LastMove! with { Closed = topic.LastMove.Closed.Add(region) } : topic.LastMove,
+        };
+    }
+
+    private static IEnumerable<LossFacts> All(FederatedTopic topic) => topic.EarlierLosses.Concat(Unlisted(topic)).Concat(Current(topic));
+
+    /// <summary>Those of the last move, unless the home has changed since: then they are among the earlier ones.</summary>
+    private static IEnumerable<LossFacts> Current(FederatedTopic topic) => topic.IsPromoting ? [] : OfLastMove(topic);
+
+    /// <summary>
+    /// The regions that have not returned since a failover before a planned move, if no report is about them. Snapshots of older versions lack the earlier reports, and have only
+    /// the offsets from which these regions may have records.
+    /// </summary>
+    private static IEnumerable<LossFacts> Unlisted(FederatedTopic topic) => topic.LastMove is not { IsFailover: false } || topic.Move is { IsFailover: true } ? []
+        : topic.Cuts.Where(cut => cut.FencingEpoch <= topic.LastFailover && !topic.EarlierLosses.Any(facts => facts.Home.Region == cut.Region))
+            .Select(static cut => new LossFacts(new(cut.Region, null), cut.FencingEpoch, cut.Offsets));
+}

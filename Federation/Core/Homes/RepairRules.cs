@@ -1,0 +1,141 @@
+using System.Collections.Immutable;
+using Kernel.Ids;
+using Kernel.Machines;
+using static Federation.Core.Homes.MoveRules;
+
+namespace Federation.Core.Homes;
+
+/// <summary>
+/// Rules for clusters and ledgers that come back with an empty or an old disk. No repair deletes a record. A home that lacks records has a failover to itself, in which it
+/// copies them from its mirrors. A ledger that lacks moves follows the clusters. A mirror with other records than the home keeps them as a fork. Pure.
+/// </summary>
+public static class RepairRules
+{
+    /// <summary>
+    /// How many fencing epochs are left out when the ledger may be old. Regions that are unreachable now may have used them. Leader epochs and the names of forks are derived
+    /// from fencing epochs, and must not repeat.
+    /// </summary>
+    private const int UnknownEpochs = 16;
+
+    /// <summary>The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs.</summary>
+    public static FederationImage AfterRestore(FederationImage image) => image with
+    {
+        Topics = image.Topics.SetItems(image.Topics.Select(static topic =>
+            KeyValuePair.Create(topic.Key, topic.Value with { ReservedEpoch = topic.Value.NextFencingEpoch + UnknownEpochs }))),
+    };
+
+    /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
+    /// <param name="region">The region that checks.</param>
+    /// <param name="own">Its replica; null if its cluster lacks the topic.</param>
+    /// <param name="mirrors">If it is the home: the replicas of the other regions that have answered. They were read before <paramref name="own"/>.</param>
+    public static FederationCommand? RepairOf(FederatedTopic topic, RegionId region, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors)
+    {
+        var (tenant, id) = (topic.Tenant.Name, topic.HomeId!.Value);
+        var newer = (own is null ? mirrors : mirrors.Prepend((Region: region, Replica: own))).Where(other => other.Replica.FencingEpoch > topic.FencingEpoch).ToList();
+        if (newer.Count > 0 && topic.Bug != PlantedBug.OldLedgerTrusted)
+        {
+            var (where, newest) = newer.MaxBy(static other => other.Replica.FencingEpoch);
+            return new FederationCommand.NoteNewerEpoch(tenant, topic.Name, id, newest.FencingEpoch, new(newest.Source ?? where.Name));
+        }
+
+        return newer.Count == 0 && topic.Home == region && !topic.IsStartUnknown && topic.Bug != PlantedBug.OldHomeTrusted && WhyBehind(topic, own, mirrors) is { } cause
+            ? new FederationCommand.RestoreHome(tenant, topic.Name, id, topic.FencingEpoch, topic.IsHandingOver, cause) : null;
+    }
+
+    internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.OfMove command, Now now)
+    {
+        var (tenant, name) = (topic.Tenant.Name, topic.Name);
+        switch (command)
+        {
+            case FederationCommand.RestoreHome restore
+                when (restore.TopicId, restore.FencingEpoch, restore.IsHandingOver) == (topic.HomeId, topic.FencingEpoch, topic.IsHandingOver) && !topic.IsStartUnknown:
+                return Decided(topic, new FederationRecord.HomeMoved(
+                    tenant, name, topic.Home.Name, topic.NextFencingEpoch + UnknownEpochs, now.WallMs, IsFailover: true, Cause: restore.Cause));
+
+            case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch:
+                return image.Regions.ContainsKey(newer.Home.Name) ? Follow(topic, newer, now) : Refuse(FederationError.Invalid, image.UnknownRegion(newer.Home.Name));
+
+            // A planned move is cancelled: the mirror may be its target, and could never catch up.
+            case FederationCommand.NoteDiverged diverged when (diverged.TopicId, diverged.FencingEpoch) == (topic.HomeId, topic.FencingEpoch)
+                && topic.Mirrors.Contains(diverged.Region) && topic.CutOf(diverged.Region) is null && !topic.IsPromoting:
+                var cause = $"the mirror in {diverged.Region} had other records than {topic.Home}";
+                return Decided(topic, new FederationRecord.EpochRaised(tenant, name, topic.NextFencingEpoch, now.WallMs, cause)
+                {
+                    Diverged = new(diverged.Region.Name, Math.Max(diverged.Partitions, topic.Partitions), diverged.Ranges),
+                });
+
+            default:
+                return Unchanged(topic);
+        }
+    }
+
+    /// <summary>The home confirms the epoch as it confirms a cancelled move. So this also works for a home on Apache Kafka.</summary>
+    internal static FederatedTopic Apply(FederatedTopic topic, FederationRecord.EpochRaised raised)
+    {
+        var after = topic with { FencingEpoch = raised.FencingEpoch, Move = new(topic.Home, topic.Home, MovePhase.Promoting, raised.StartedMs) { Cause = raised.Cause } };
+        if (raised.Diverged is not { } diverged)
+        {
+            return after;
+        }
+
+        var region = new RegionId(diverged.Region);
+        ImmutableArray<long> Offsets(Func<OffsetRange, long> of, long others) =>
+            [.. Enumerable.Range(0, diverged.Partitions).Select(i => diverged.Ranges.FirstOrDefault(range => range.Partition == i) is { } range ? of(range) : others)];
+
+        // A mirror with an old disk shows records again that it has already removed once. Otherwise the home has lost records, and maybe more than the mirror has.
+        var isKnown = diverged.Ranges.All(range =>
+            topic.Forks.Any(fork => fork.Region == region && fork.Ranges.Any(kept => (kept.Partition, kept.From) == (range.Partition, range.From))));
+        return after with
+        {
+            Cuts = topic.Cuts.Add(new(region, raised.FencingEpoch, Offsets(static range => range.From, others: long.MaxValue))),
+            EarlierLosses = isKnown ? topic.EarlierLosses
+                : LossRules.With(topic.EarlierLosses, [new(new(topic.Home, null), raised.FencingEpoch, Offsets(static range => range.To, others: -1)) { HasReturned = true }]),
+        };
+    }
+
+    /// <summary>
+    /// Gives the topic the home that the clusters know. That is a failover, because the ledger does not know which records each region has: the home copies what it lacks, and
+    /// the others compare their logs with its log.
+    /// </summary>
+    private static Decision<FederationRecord, FederationReply> Follow(FederatedTopic topic, FederationCommand.NoteNewerEpoch newer, Now now)
+    {
+        var (tenant, name, home) = (topic.Tenant.Name, topic.Name, newer.Home.Name);
+        var epoch = Math.Max(topic.NextFencingEpoch, newer.FencingEpoch + 1 + UnknownEpochs);
+        var cause = $"the control ledger was older than the clusters, which had fencing epoch {newer.FencingEpoch}";
+        if (newer.Home == topic.Home && !topic.IsPromoting)
+        {
+            return Decided(topic, new FederationRecord.EpochRaised(tenant, name, epoch, now.WallMs, cause));
+        }
+
+        var moved = new FederationRecord.HomeMoved(tenant, name, home, epoch, now.WallMs, IsFailover: true, Cause: cause);
+        return topic.IsIn(newer.Home) ? Decided(topic, moved)
+            : Decided(topic with { Mirrors = topic.Mirrors.Add(newer.Home) }, moved) with { Records = [new FederationRecord.MirrorAdded(tenant, name, home), moved] };
+    }
+
+    /// <summary>How it is known that the home lacks records that it has had; null if it is not.</summary>
+    private static string? WhyBehind(FederatedTopic topic, ReplicaState? own, IReadOnlyList<(RegionId Region, ReplicaState Replica)> mirrors)
+    {
+        if (own is null)
+        {
+            return mirrors.Count > 0 ? $"{topic.Home} had lost the topic, and {mirrors[0].Region} had its records" : null;
+        }
+
+        if ((topic.Move is null && own.Source is not null) || (topic.Move is not { Phase: MovePhase.Promoting } && own.FencingEpoch < topic.FencingEpoch))
+        {
+            return $"the cluster of {topic.Home} had an older state of the topic than the control ledger";
+        }
+
+        var ownEnds = own.Ends;
+        bool Lacks(int partition, long end) => ownEnds.ElementAtOrDefault(partition) is >= 0 and var present && present < end;
+        var known = topic.Move is { FencedEnds: { IsEmpty: false } ends } ? ends : topic.HomeStart;
+        if (known.Where((end, i) => Lacks(i, end)).Any())
+        {
+            return $"{topic.Home} had fewer records than when it became the home";
+        }
+
+        // Until a failover has ended, the ledger does not say which of the mirrors' records belong to the topic.
+        return topic.Move is { IsFailover: true } ? null
+            : mirrors.Where(mirror => mirror.Replica.Ends.Where((_, i) => Lacks(i, mirror.Replica.UsableEnd(topic.CutOf(mirror.Region), i))).Any())
+                .Select(mirror => $"{topic.Home} had fewer records than its mirror in {mirror.Region}").FirstOrDefault();
+    }
+}

@@ -1,0 +1,177 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Kernel.Machines;
+using Protocol.Wire;
+using Protocol.Wire.Records;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// Before the new home of a failover accepts writes, it copies the records that it lacks from the other mirrors, partition by partition. So it does not matter which region
+/// was chosen, and a home that has lost its disk gets its records back in the same way. Create one for each failover.
+/// </summary>
+internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
+{
+    /// <summary>How long producers wait for a mirror that does not answer. If it returns later, the records that only it has become a fork.</summary>
+    private static readonly TimeSpan MirrorLimit = TimeSpan.FromSeconds(3);
+
+    /// <summary>The same if the topic has rpo.max, or if the home has lost records: then that mirror may have the only copy of an acknowledged record.</summary>
+    private static readonly TimeSpan OnlyCopyLimit = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(50);
+
+    private const int PartitionsAtOnce = 8;
+
+    // When the first attempt began, or records last arrived.
+    private Instant _since = machine.Now;
+
+    /// <summary>Whether the replica may have other end offsets now.</summary>
+    public bool HasChangedLog { get; private set; }
+
+    private bool IsWaiting => machine.Now - _since < (topic.Move!.IsRestore || RpoRules.Applies(topic.Configs) ? OnlyCopyLimit : MirrorLimit);
+
+    /// <summary>One attempt.</summary>
+    /// <param name="ends">The end offsets of the region's replica, which refuses writes; empty if the region has none.</param>
+    public IEnumerable<RegionCall> Run(IReadOnlyList<long> ends)
+    {
+        // A failover does not wait for the home that it has given up, nor for regions that have not returned since an earlier one.
+        var move = topic.Move!;
+        var mirrors = topic.Mirrors.Where(region => move.IsRestore || !(HasCut(region) || (region == move.From && move.AtRisk is not null))).ToList();
+        List<ReadReplicas> asked;
+        while (true)
+        {
+            asked = mirrors.ConvertAll(region => new ReadReplicas(region, [topic.HomeId!.Value]) { MayFail = true });
+            yield return All.Calls(asked);
+
+            // With rpo.max, the old home acknowledges records as long as a mirror that has not learned of the failover copies them.
+            if (!IsWaiting || !RpoRules.Applies(topic.Configs) || !asked.Exists(ask => ask is { Failure: null, Result: [var replica] } && replica.FencingEpoch < topic.FencingEpoch))
+            {
+                break;
+            }
+
+            yield return new Pause(AskAgainAfter);
+        }
+
+        foreach (var silent in asked.Where(ask => !HasCut(ask.Region!.Value) && (ask.Failure is not null || ask.Result is [{ IsComplete: false }])))
+        {
+            // A home that knows that it has lost records does not continue without any answer.
+            if (IsWaiting || (move.IsRestore && asked.TrueForAll(static ask => ask.Failure is not null)))
+            {
+                yield return new Fail($"{silent.Region} may have records that {topic.Home} lacks: {silent.Failure?.Message ?? "a partition has no leader there"}");
+            }
+        }
+
+        var sources = asked.Where(ask => ask is { Failure: null, Result: [_] } && topic.Bug != PlantedBug.MirrorsNotGathered)
+            .Select(static ask => (Region: ask.Region!.Value, Replica: ask.Result![0])).ToList();
+        var partitions = sources.Select(static source => source.Replica.Ends.Count).Append(ends.Count == 0 ? topic.Partitions : ends.Count).Max();
+        if (partitions > ends.Count)
+        {
+            HasChangedLog = true;
+            var open = new OpenReplica(topic, partitions);
+            yield return open;
+            if (open.Result is { } refusal)
+            {
+                yield return new Fail($"the cluster of {topic.Home} refuses the topic's partitions: {refusal}");
+            }
+        }
+
+        yield return new All(Enumerable.Range(0, partitions).Select(partition => Fill(partition, ends.ElementAtOrDefault(partition), sources)), PartitionsAtOnce);
+    }
+
+    /// <summary>The first batches, as far as they end at an offset or before it, and the offset after them; -1 if there are none.</summary>
+    private static (ReadOnlyMemory<byte> Records, long Next) UpTo(byte[] records, long end)
+    {
+        var (length, next) = (0, -1L);
+        var walk = new RecordBatchReader(records);
+        while (walk.MoveNext() && walk.Header.NextOffset <= end)
+        {
+            (length, next) = (walk.NextPositionBytes, walk.Header.NextOffset);
+        }
+
+        return (records.AsMemory(0, length), next);
+    }
+
+    private bool HasCut(RegionId region) => topic.CutOf(region) is not null;
+
+    /// <summary>Copies from the longest replica first. The others matter only if that one has diverged, or stops answering.</summary>
+    private IEnumerable<RegionCall> Fill(int partition, long present, List<(RegionId Region, ReplicaState Replica)> sources)
+    {
+        var log = new Progress { End = present };
+        var reaches = sources.Select(source => (source.Region, End: source.Replica.UsableEnd(topic.CutOf(source.Region), partition)));
+        foreach (var (region, end) in reaches.OrderBy(source => HasCut(source.Region)).ThenByDescending(static source => source.End))
+        {
+            var before = log.End;
+            if (end > before)
+            {
+                HasChangedLog = true;
+                yield return All.One(Copy(partition, region, end, log));
+            }
+
+            if (log.End > before)
+            {
+                yield return new Log($"{topic.ClusterName}-{partition}: {topic.Home} has copied the offsets {before} to {log.End - 1} from {region}");
+            }
+        }
+    }
+
+    private IEnumerable<RegionCall> Copy(int partition, RegionId region, long end, Progress log)
+    {
+        // Begin with the last batch that this region has, so that its cluster compares it.
+        var (next, logStart) = (Math.Max(0, log.End - 1), 0L);
+        while (log.End < end)
+        {
+            var (records, after) = (ReadOnlyMemory<byte>.Empty, end);
+            if (next < end)
+            {
+                var read = new ReadRecords(region, topic, partition, next) { MayFail = !IsWaiting };
+                yield return read;
+                if (read.Failure is not null)
+                {
+                    yield break;
+                }
+
+                if (read.Result.From > next)
+                {
+                    // Retention has deleted these records. If it has deleted all, an empty append makes the log continue at their end.
+                    next = logStart = Math.Min(read.Result.From, end);
+                    continue;
+                }
+
+                // After an election, the high watermark may be below acknowledged records for some time.
+                if (read.Result.Records.Length == 0 && IsWaiting)
+                {
+                    yield return new Fail($"{region} has not committed its records of partition {partition} from offset {next} on yet");
+                }
+
+                (records, after) = UpTo(read.Result.Records, end);
+                if (after <= next)
+                {
+                    yield break;
+                }
+            }
+
+            var append = new AppendRecords(topic, partition, records, logStart > log.End ? logStart : 0, log.End);
+            yield return append;
+            if (append.Result.Error == ErrorCode.CorruptMessage)
+            {
+                // The replicas have diverged. The other one becomes a fork.
+                yield break;
+            }
+
+            if (append.Result.Error != ErrorCode.None || append.Result.LogEnd < after)
+            {
+                yield return new Fail($"the cluster of {topic.Home} refuses the records of {region}: {append.Result.Message ?? append.Result.Error.ToString()}");
+            }
+
+            _since = append.Result.LogEnd > log.End ? machine.Now : _since;
+            (log.End, next) = (append.Result.LogEnd, after);
+        }
+    }
+
+    private sealed class Progress
+    {
+        /// <summary>The end offset of this region's replica.</summary>
+        public long End { get; set; }
+    }
+}

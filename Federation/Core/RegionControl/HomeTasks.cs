@@ -1,0 +1,242 @@
+using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Kernel.Machines;
+using Protocol.Wire;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// Procedures that make the region's cluster the home or a mirror of each topic, as the ledger says. In a move, both regions change their own cluster, and communicate only
+/// through the ledger. So an interrupted step is repeated after a restart.
+/// </summary>
+public sealed class HomeTasks
+{
+    // Producers wait until the new home has the last records, so poll often. The wait is short.
+    private static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
+
+    // How long a returned region waits for the home to compare their logs. It can become the home again only when it has set its own records aside.
+    private static readonly TimeSpan HomeLimit = TimeSpan.FromMinutes(1);
+
+    private readonly RegionMachine _machine;
+    private readonly bool _compares;
+    private readonly HashSet<string> _running = new(StringComparer.Ordinal);
+
+    // The last task of each topic that has no report. A topic that was deleted and created again has the same name, and often the same task, but another id.
+    private readonly Dictionary<string, (Guid? TopicId, HomeTask Task)> _done = new(StringComparer.Ordinal);
+    private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
+
+    /// <param name="compares">Whether other regions can be asked for their records.</param>
+    public HomeTasks(RegionMachine machine, bool compares)
+    {
+        (_machine, _compares) = (machine, compares);
+        machine.Repeat(Watch, RetryAfter);
+    }
+
+    /// <summary>The problem that blocks a topic's task, by the topic's name on the clusters. Thread-safe.</summary>
+    public IReadOnlyDictionary<string, string> Problems => _problems;
+
+    /// <summary>Carries out a topic's task again, because the cluster has forgotten it: it has an older disk.</summary>
+    internal void Repeat(FederatedTopic topic)
+    {
+        _done.Remove(topic.ClusterName);
+        Begin(topic);
+    }
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        foreach (var topic in _machine.Image.Topics.Values)
+        {
+            Begin(topic);
+        }
+
+        yield return new Pause(null, _machine.Image);
+    }
+
+    private void Begin(FederatedTopic topic)
+    {
+        if (TaskOf(topic) is not null && _running.Add(topic.ClusterName))
+        {
+            _machine.Start(Reconcile(topic.ClusterName));
+        }
+    }
+
+    /// <summary>The topic's next task in this region; null if there is none or it is done.</summary>
+    private HomeTask? TaskOf(FederatedTopic topic) =>
+        topic.HomeId is not null && HomeTask.Of(topic, _machine.Region) is { } task
+        && (!_done.TryGetValue(topic.ClusterName, out var done) || done != (topic.HomeId, task)) ? task : null;
+
+    /// <summary>Carries out a topic's tasks, one after the other, until there is none.</summary>
+    private IEnumerable<RegionCall> Reconcile(string name)
+    {
+        Attempts? attempts = null;
+        while (_machine.Image.Topics.GetValueOrDefault(name) is { } topic && TaskOf(topic) is { } task)
+        {
+            attempts = attempts?.Task == task ? attempts : new(task);
+            var attempt = All.One(CarryOut(topic, attempts)) with { MayFail = true };
+            yield return attempt;
+            if (attempt.Failure is { Message: var problem })
+            {
+                if (_problems.GetValueOrDefault(name) != problem)
+                {
+                    _problems = _problems.SetItem(name, problem);
+                    yield return new Log($"home of {name}: {problem}", IsWarning: true);
+                }
+
+                yield return new Pause(RetryAfter);
+            }
+        }
+
+        _running.Remove(name);
+        _problems = _problems.Remove(name);
+    }
+
+    private IEnumerable<RegionCall> CarryOut(FederatedTopic topic, Attempts attempts)
+    {
+        var (task, id, region) = (attempts.Task, topic.HomeId!.Value, _machine.Region);
+        if (topic.Move is { Phase: MovePhase.Fencing } && topic.Home == region)
+        {
+            // A cluster adds no partitions to a fenced topic.
+            var present = new CountPartitions(id);
+            yield return present;
+            if (present.Result > 0 && present.Result < topic.Partitions)
+            {
+                yield return Refused($"it has only {present.Result} of the topic's {topic.Partitions} partitions yet");
+            }
+        }
+
+        var alter = new AlterHome(id, task, []);
+        yield return alter;
+        var isMissing = alter.Result.Error == ErrorCode.UnknownTopicId;
+        if (topic is { IsStartUnknown: true } && topic.Home == region && (isMissing || alter.Result.Error == ErrorCode.None))
+        {
+            var gathering = attempts.Gathering ??= new(_machine, topic);
+            yield return All.One(gathering.Run(alter.Result.Ends));
+            if (gathering.HasChangedLog)
+            {
+                yield return alter = new AlterHome(id, task, []);
+            }
+        }
+        else if (isMissing && (task.Cut is not null || task.Step == HomeStep.None))
+        {
+            // The region has no replica, for example on a new machine, so there is nothing to remove. The mirror link creates the replica.
+            yield return All.One(Report(topic, task, []));
+            yield break;
+        }
+
+        if (alter.Result.Error != ErrorCode.None)
+        {
+            yield return Refused(alter.Result);
+        }
+
+        if (task.Cut is not null)
+        {
+            yield return All.One(Truncate(topic, attempts, alter.Result.Ends));
+        }
+
+        yield return task.IsReached(alter.Result.Ends) ? All.One(Report(topic, task, alter.Result.Ends)) : new Pause(DrainPoll);
+    }
+
+    /// <summary>
+    /// Handles records of this region that the home's log does not have: copies them to a topic of their own, notes that topic in the ledger, and only then removes them
+    /// from the replica. An interrupted step is repeated, and nothing is lost.
+    /// </summary>
+    private IEnumerable<RegionCall> Truncate(FederatedTopic topic, Attempts attempts, IReadOnlyList<long> ends)
+    {
+        var (task, cut, region) = (attempts.Task, attempts.Task.Cut!, _machine.Region);
+        if (_compares)
+        {
+            var compare = new Compare(topic, cut, ends) { MayFail = true };
+            yield return compare;
+
+            // During an upgrade, or if the home is lost too, the region continues without the comparison. If the logs differ earlier, it gets another fork later.
+            if (compare.Failure is { IsUnsupported: false } failure && _machine.Now - (attempts.UncomparedSince ??= _machine.Now) < HomeLimit)
+            {
+                yield return new Fail(failure.Message);
+            }
+
+            cut = compare.Failure is null ? compare.Result : cut;
+        }
+
+        // A fork's topic cannot grow at its start. So an earlier attempt that the ledger knows has decided where its ranges begin.
+        var known = topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == cut.FencingEpoch);
+        cut = cut with { Offsets = [.. ends.Select((_, i) => known?.Ranges.FirstOrDefault(range => range.Partition == i)?.From ?? cut.At(i))] };
+        if (cut.Beyond(ends) is not { Count: > 0 } ranges)
+        {
+            yield break;
+        }
+
+        var fork = new TopicFork(region, cut.FencingEpoch, TopicFork.NameOf(topic, region, cut.FencingEpoch), ranges);
+        if (topic.Bug != PlantedBug.ForkNotCopied)
+        {
+            var keep = new KeepFork(topic, fork);
+            yield return keep;
+            if (keep.Result is { } refusal)
+            {
+                yield return Refused($"its own records cannot be kept as {fork.Topic}: {refusal}");
+            }
+        }
+
+        var note = new Execute(new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, region, cut.FencingEpoch, ranges, fork.Topic));
+        yield return note;
+        if (note.Result.Error != FederationError.None)
+        {
+            yield return new Fail($"the control ledger refuses the fork {fork.Topic}: {note.Result.Message}");
+        }
+
+        if (known is null)
+        {
+            var records = ranges.Sum(static range => range.To - range.From);
+            yield return new Log($"{topic.ClusterName}: {records} records of {region} are not in its home's log; {region} keeps them as topic {fork.Topic}", IsWarning: true);
+        }
+
+        var remove = new AlterHome(topic.HomeId!.Value, task, ranges);
+        yield return remove;
+        if (remove.Result.Error != ErrorCode.None)
+        {
+            yield return Refused(remove.Result);
+        }
+
+        // A broker that became a partition's leader during the request has not removed the records.
+        if (cut.Beyond(remove.Result.Ends) is [var left, ..])
+        {
+            yield return new Fail($"{region} still has its own records in partition {left.Partition}");
+        }
+    }
+
+    private IEnumerable<RegionCall> Report(FederatedTopic topic, HomeTask task, IReadOnlyList<long> ends)
+    {
+        if (task.Report(topic, _machine.Region, ends) is not { } command)
+        {
+            _done[topic.ClusterName] = (topic.HomeId, task);
+            yield break;
+        }
+
+        var report = new Execute(command);
+        yield return report;
+        if (report.Result.Error is not (FederationError.None or FederationError.NotFound))
+        {
+            yield return new Fail($"the control ledger refuses the step {task.Step} of topic {topic.Name}: {report.Result.Message}");
+        }
+
+        yield return new Log($"home of {topic.ClusterName}: {task.Step} in {_machine.Region}");
+        if (ReferenceEquals(_machine.Image.Topics.GetValueOrDefault(topic.ClusterName), topic))
+        {
+            yield return new Pause(RetryAfter, _machine.Image);
+        }
+    }
+
+    private Fail Refused(AlterAnswer answer) => Refused(answer.Message ?? answer.Error.ToString());
+
+    private Fail Refused(string why) => new($"the cluster of {_machine.Region} refuses: {why}");
+
+    /// <summary>What the attempts to carry out one task have in common.</summary>
+    private sealed record Attempts(HomeTask Task)
+    {
+        public Gathering? Gathering { get; set; }
+
+        /// <summary>Since when the home has not answered requests to compare the logs.</summary>
+        public Instant? UncomparedSince { get; set; }
+    }
+}

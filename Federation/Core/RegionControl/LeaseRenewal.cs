@@ -1,0 +1,53 @@
+using Federation.Core.Homes;
+using Kernel.Machines;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>The procedure that renews the region's lease, as long as the region is the home of topics with automatic failover. See <see cref="HomeLease"/>.</summary>
+public sealed class LeaseRenewal
+{
+    // A new topic gets its lease at once. If many topics change within this time, they get it with one renewal.
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(100);
+
+    // The lease begins before the request. If the request waits longer than this for a new control leader, too little of the lease would remain, so it is sent again.
+    private static readonly TimeSpan RenewLimit = TimeSpan.FromSeconds(2);
+
+    private readonly RegionMachine _machine;
+
+    // When the brokers refuse writes, unless the lease is renewed.
+    private Instant? _end;
+    private volatile string? _problem;
+
+    public LeaseRenewal(RegionMachine machine)
+    {
+        _machine = machine;
+        machine.Repeat(Renew, HomeLease.RenewEvery);
+    }
+
+    /// <summary>Why the region accepts no writes for topics with automatic failover; null if it does, or has none. Thread-safe.</summary>
+    public string? Problem => _problem;
+
+    private IEnumerable<RegionCall> Renew()
+    {
+        var (image, begin, region) = (_machine.Image, _machine.Now, _machine.Region);
+        var isNeeded = HomeLease.TopicsOf(image, region).Count > 0;
+        var renew = new RenewLease(RenewLimit) { MayFail = true };
+        if (isNeeded)
+        {
+            yield return renew;
+            _end = renew.Failure is null ? begin + HomeLease.Writes : _end;
+        }
+
+        var before = _problem;
+        _problem = _end is null || _machine.Now >= _end ? renew.Failure?.Message : null;
+        if ((before is null) != (_problem is null))
+        {
+            yield return _problem is null ? new Log($"{region} has its lease again, or needs none")
+                : new Log($"the lease of {region} has ended, so it accepts no writes for topics with automatic failover: {_problem}", IsWarning: true);
+        }
+
+        yield return new Pause(ShortestPause);
+        yield return new Pause(isNeeded ? HomeLease.RenewEvery - ShortestPause : null, image);
+    }
+}

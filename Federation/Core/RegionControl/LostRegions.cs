@@ -1,0 +1,76 @@
+using System.Globalization;
+using Federation.Core.Homes;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// Procedures for the leader of the control quorum: when the lease of a region has ended, they give its topics with automatic failover another home. It does not matter if two
+/// nodes believe that they lead: the ledger refuses a failover if the region has renewed its lease meanwhile.
+/// </summary>
+public sealed class LostRegions
+{
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(250);
+    private readonly RegionMachine _machine;
+    private readonly LeaseWatch _watch = new();
+    private volatile IReadOnlyList<string> _problems = [];
+
+    public LostRegions(RegionMachine machine)
+    {
+        _machine = machine;
+        machine.Repeat(Watch, CheckEvery);
+    }
+
+    /// <summary>Topics whose home is lost and that have no other home yet, each with the reason. Thread-safe.</summary>
+    public IReadOnlyList<string> Problems => _problems;
+
+    /// <summary>The procedure that gives each topic of a region the home with the most complete mirror.</summary>
+    /// <param name="outcomes">Gets each topic with its new home, or with the reason why it has none.</param>
+    public static IEnumerable<RegionCall> FailOver(RegionMachine machine, EndedLease ended, List<TopicOutcome> outcomes)
+    {
+        var topics = machine.Image.Topics.Values.Where(topic => topic.IsLeased && topic.Home == ended.Region).ToList();
+        MirrorReports reports = null!;
+        yield return All.One(MirrorReports.Read(topics, read => reports = read));
+        var attempts = topics.ConvertAll(topic => new TopicOutcome(topic, reports.MostComplete(topic)?.Name ?? ""));
+        outcomes.AddRange(attempts);
+        yield return new All(attempts.Select(attempt => FailOver(attempt, ended, reports)));
+    }
+
+    private static IEnumerable<RegionCall> FailOver(TopicOutcome outcome, EndedLease ended, MirrorReports reports)
+    {
+        var (topic, hasMirror) = (outcome.Topic, (bool?)false);
+        if (outcome.To.Length > 0 && reports.IsUsable(topic, new(outcome.To)))
+        {
+            yield return All.One(outcome.FindMirror(topic, reports, found => hasMirror = found));
+        }
+
+        if (hasMirror != true)
+        {
+            (outcome.To, outcome.Refusal) = ("", "no other region with a replica answers");
+            yield break;
+        }
+
+        var cause = $"{ended.Region} had not renewed its lease for {ended.Silent.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s";
+        yield return All.One(outcome.Decide(outcome.Failover(topic, reports) with { Lease = ended.Lease, Cause = cause }));
+        if (outcome.Refusal is null)
+        {
+            yield return new Log($"{topic.ClusterName}: {outcome.To} becomes the home, because {cause}", IsWarning: true);
+        }
+    }
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        var outcomes = new List<TopicOutcome>();
+        foreach (var ended in _watch.Ended(_machine.Image, _machine.LeadingEpoch, _machine.Now))
+        {
+            yield return All.One(FailOver(_machine, ended, outcomes));
+        }
+
+        _problems =
+        [
+            .. outcomes.Where(static outcome => outcome.Refusal is not null)
+                .Select(static outcome => $"{outcome.Topic.Name} accepts no writes: the lease of its home {outcome.Topic.Home} has ended, and {outcome.Refusal}"),
+        ];
+        yield return new Pause(CheckEvery);
+    }
+}

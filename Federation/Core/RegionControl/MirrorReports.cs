@@ -1,0 +1,108 @@
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Kernel.Ids;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>What some regions know about their mirrors and about the homes of these, and what follows from it for the choice of a new home. Immutable. Pure.</summary>
+public sealed class MirrorReports
+{
+    private readonly Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>> _mirrors;
+
+    /// <param name="regions">Each region with what its links and its gateways report. The latter is null if the region did not answer.</param>
+    public MirrorReports(IReadOnlyList<(RegionId Region, IReadOnlyList<PartitionMirrorStatus> Mirrors, GatewayReport? Gateways)> regions)
+        : this(
+            regions.SelectMany(static region => region.Mirrors.GroupBy(mirror => (region.Region, mirror.Topic)))
+                .ToDictionary(static topic => topic.Key, static topic => (IReadOnlyList<PartitionMirrorStatus>)[.. topic]),
+            new GatewayReports(regions.Select(static region => (region.Region, region.Gateways))))
+    {
+    }
+
+    private MirrorReports(Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>> mirrors, GatewayReports gateways) =>
+        (_mirrors, Gateways) = (mirrors, gateways);
+
+    /// <summary>What the regions' gateways know.</summary>
+    public GatewayReports Gateways { get; }
+
+    /// <summary>
+    /// The procedure that asks the regions with mirrors of some topics. A link knows where a mirror ends only after it has reached the home. So if a region has started again
+    /// since the home was lost, its cluster is asked.
+    /// </summary>
+    public static IEnumerable<RegionCall> Read(IReadOnlyList<FederatedTopic> topics, Action<MirrorReports> result)
+    {
+        var read = new ReadReports([.. topics.SelectMany(static topic => topic.Mirrors).Distinct()]);
+        yield return read;
+        var unknown = topics.Where(static topic => topic.HomeId is not null && topic.Bug != PlantedBug.MirrorsNotGathered)
+            .SelectMany(static topic => topic.Mirrors.Where(region => topic.CutOf(region) is null).Select(region => (Region: region, Topic: topic)))
+            .Where(replica => read.Result.Of(replica.Topic, replica.Region) is var mirrors && (mirrors.Count == 0 || mirrors.Any(static mirror => mirror.CopyLogEnd < 0)))
+            .GroupBy(static replica => replica.Region, static replica => replica.Topic)
+            .Select(static some => (Topics: some, Ask: new ReadReplicas(some.Key, [.. some.Select(static topic => topic.HomeId!.Value)]) { MayFail = true })).ToList();
+        yield return All.Calls(unknown.Select(static region => region.Ask));
+        var all = new Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>>(read.Result._mirrors);
+        foreach (var (some, ask) in unknown.Where(static region => region.Ask is { Failure: null, Result: not null }))
+        {
+            foreach (var (topic, replica) in some.Join(ask.Result!, static topic => topic.HomeId!.Value, static replica => replica.TopicId, static (topic, replica) => (topic, replica)))
+            {
+                var known = read.Result.Of(topic, some.Key).ToDictionary(static mirror => mirror.Partition);
+                foreach (var (partition, end) in replica.Ends.Index())
+                {
+                    var mirror = known.GetValueOrDefault(partition) ?? new(topic.ClusterName, partition, topic.Home.Name, some.Key.Name, MirrorState.Connecting, -1, -1, -1, null);
+                    known[partition] = mirror with { CopyLogEnd = Math.Max(mirror.CopyLogEnd, end) };
+                }
+
+                all[(some.Key, topic.ClusterName)] = [.. known.Values.OrderBy(static mirror => mirror.Partition)];
+            }
+        }
+
+        result(new(all, read.Result.Gateways));
+    }
+
+    /// <summary>The partitions of a region's mirror of a topic; empty if the region reports none.</summary>
+    public IReadOnlyList<PartitionMirrorStatus> Of(FederatedTopic topic, RegionId region) => _mirrors.GetValueOrDefault((region, topic.ClusterName)) ?? [];
+
+    /// <summary>Whether a region reports a mirror, and does not have to remove records before it can become the home.</summary>
+    public bool IsUsable(FederatedTopic topic, RegionId region) => topic.CutOf(region) is null && Of(topic, region).Count > 0;
+
+    /// <summary>
+    /// The region whose mirror has the most records, so that it has to copy the fewest from the others. Each partition that was opened counts one more: an empty mirror is
+    /// better than one that may not exist.
+    /// </summary>
+    public RegionId? MostComplete(FederatedTopic topic) => topic.Mirrors.IsEmpty ? null
+        : topic.Mirrors.MaxBy(region => IsUsable(topic, region) ? Of(topic, region).Sum(static mirror => mirror.CopyLogEnd + 1) : -1);
+
+    /// <summary>What a region would have as the new home: for each partition, the longest of all mirrors, with the highest end offset of the home that any of them knows.</summary>
+    public IReadOnlyList<PartitionMirrorStatus> Gathered(FederatedTopic topic, RegionId to) => !IsUsable(topic, to) ? [] :
+    [
+        .. Partitions(topic).OrderBy(static mirrors => mirrors.Key).Select(static mirrors =>
+        {
+            var (longest, homeEnd) = (mirrors.MaxBy(static mirror => mirror.CopyLogEnd)!, mirrors.Max(static mirror => mirror.SourceLogEnd));
+            return longest with { SourceLogEnd = homeEnd, LagMs = longest.LagMs >= 0 ? longest.LagMs : mirrors.Max(static mirror => mirror.LagMs) };
+        }),
+    ];
+
+    /// <summary>What is known about the records that the home has, and a region's mirror lacks.</summary>
+    public FailoverEvidence EvidenceOf(FederatedTopic topic, RegionId to)
+    {
+        var mirrors = Of(topic, to);
+        if (topic.Move is { Phase: MovePhase.Draining, FencedEnds: var ends })
+        {
+            var copied = mirrors.ToLookup(static mirror => mirror.Partition, static mirror => mirror.CopyLogEnd);
+            return new([.. ends.Select((end, i) => Range(i, copied[i].FirstOrDefault(), end))], SilentMs: 0) { IsFenced = true };
+        }
+
+        // The last offsets that the links have seen.
+        var all = Partitions(topic);
+        return new(
+            [.. mirrors.Select(mirror => Range(mirror.Partition, mirror.CopyLogEnd, all[mirror.Partition].Append(mirror).Max(static other => other.SourceLogEnd)))],
+            mirrors.Count == 0 || mirrors.Any(static mirror => mirror.SilentMs < 0) ? -1 : mirrors.Max(static mirror => mirror.SilentMs));
+
+        static OffsetRange Range(int partition, long from, long to) => new(partition, Math.Max(0, from), Math.Max(Math.Max(0, from), to));
+    }
+
+    /// <summary>How many records of the home a region's mirror lacks, as far as that is known.</summary>
+    public long CountMissing(FederatedTopic topic, RegionId region) => EvidenceOf(topic, region).Ranges.Sum(static range => range.To - range.From);
+
+    private ILookup<int, PartitionMirrorStatus> Partitions(FederatedTopic topic) => topic.Mirrors.Where(region => IsUsable(topic, region))
+        .SelectMany(region => Of(topic, region)).Where(mirror => mirror.SourceRegion == topic.Home.Name).ToLookup(static mirror => mirror.Partition);
+}

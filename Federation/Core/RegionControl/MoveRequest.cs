@@ -1,0 +1,167 @@
+using Federation.Core.Homes;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// The procedure for an operator's request to move topics' homes: chooses the new homes, writes the moves to the ledger, and waits for them. A failover begins as a planned
+/// move, so that a home that still answers loses nothing. The regions' <see cref="HomeTasks"/> carry out the moves.
+/// </summary>
+/// <param name="to">The new home of all topics; null: for each topic, the region with the most complete mirror.</param>
+public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to)
+{
+    /// <summary>How long a request waits for its moves. A failover waits as long again after it has given up the old home. Slower moves continue.</summary>
+    public static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(20);
+
+    /// <summary>
+    /// How long a failover waits for the next step of any of its moves: the old home refuses writes and reports its end offsets, or the replica has copied some of its
+    /// last records. If the old home still answers, no record is lost, however many topics it hands over. If not, producers wait this much longer, or twice as long
+    /// if the replica still lacks records that the old home has reported.
+    /// </summary>
+    private static readonly TimeSpan FenceLimit = TimeSpan.FromSeconds(1.5);
+
+    private readonly List<TopicOutcome> _moves = [];
+    private RegionMachine _machine = null!;
+    private MirrorReports _reports = null!;
+
+    // Whether the last wait has ended although the moves still make progress.
+    private bool _isMoving;
+
+    /// <summary>The topics' home may be lost.</summary>
+    public bool IsFailover { get; init; }
+
+    /// <summary>A home that does not answer is given up.</summary>
+    public bool AcceptsLoss { get; init; }
+
+    /// <summary>The moves begin even if the new homes lack many records.</summary>
+    public bool AcceptsWait { get; init; }
+
+    /// <summary>What has become of each topic, once the procedure has ended.</summary>
+    public IReadOnlyList<TopicOutcome> Outcomes => _moves;
+
+    /// <summary>The procedure. Run it once.</summary>
+    public IEnumerable<RegionCall> Run(RegionMachine machine)
+    {
+        _machine = machine;
+        if (to is null)
+        {
+            yield return ReadMirrors();
+        }
+
+        _moves.AddRange(topics.Select(topic => (to ?? _reports.MostComplete(topic)?.Name) is { } home ? new TopicOutcome(topic, home)
+            : new(topic, "") { Refusal = $"topic {topic.Name} is replicated to no other region" }));
+        if (!(IsFailover && AcceptsLoss))
+        {
+            yield return All.One(MoveReadiness.CheckOldHomes(MoveReadiness.ToCheck(_moves)));
+        }
+
+        if (!IsFailover && !AcceptsWait)
+        {
+            yield return All.One(MoveReadiness.WaitForMirrors(machine, MoveReadiness.ToCheck(_moves)));
+        }
+
+        yield return new All(Begun().Select(static move => move.Decide(new FederationCommand.MoveTopic(move.Topic.Tenant.Name, move.Topic.Name, move.To))));
+        yield return All.One(IsFailover ? WaitForOldHome() : Wait(WaitLimit, stepLimit: null));
+        if (IsFailover && !_isMoving)
+        {
+            // The regions' last reports may be older than the loss of the home.
+            yield return ReadMirrors();
+            yield return new All(_moves.Select(GiveUpOldHome));
+            yield return All.One(Wait(WaitLimit, stepLimit: null));
+        }
+    }
+
+    private All ReadMirrors() => All.One(MirrorReports.Read(topics, read => _reports = read));
+
+    private List<TopicOutcome> Begun() => _moves.FindAll(static move => move.Refusal is null);
+
+    private IEnumerable<FederatedTopic> Present() => Begun().Select(move => _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName)).OfType<FederatedTopic>();
+
+    /// <summary>How many steps the moves still have to make.</summary>
+    private int StepsLeft() => Present().Sum(static topic => topic.Move is { } move ? MovePhase.Promoting - move.Phase + 1 : 0);
+
+    /// <summary>Waits until all moves have ended, or the old home does not hand over the others.</summary>
+    private IEnumerable<RegionCall> WaitForOldHome()
+    {
+        var end = _machine.Now + WaitLimit;
+        var fewest = (Steps: int.MaxValue, Records: long.MaxValue);
+        while (_machine.Now < end)
+        {
+            yield return All.One(Wait(end - _machine.Now, FenceLimit));
+            if (_isMoving)
+            {
+                yield break;
+            }
+
+            // Copying the last records can take longer than the limit for a step. If the old home were given up meanwhile, the other records would be missing.
+            var (steps, draining) = (StepsLeft(), Present().Where(static topic => topic.Move is { Phase: MovePhase.Draining }).ToList());
+            var read = new ReadReports([.. draining.Select(static topic => topic.Move!.To).Distinct()]);
+            yield return read;
+            var left = (Steps: steps, Records: draining.Sum(topic => read.Result.CountMissing(topic, topic.Move!.To)));
+            if (left.Records == 0 || left.CompareTo(fewest) >= 0)
+            {
+                yield break;
+            }
+
+            fewest = left;
+        }
+
+        _isMoving = true;
+    }
+
+    /// <summary>Waits until all moves have ended, at most for some time.</summary>
+    /// <param name="stepLimit">Also ends if no move has made a step for this long; null for no such limit.</param>
+    private IEnumerable<RegionCall> Wait(TimeSpan limit, TimeSpan? stepLimit)
+    {
+        var end = _machine.Now + limit;
+        var (fewest, stuck) = (int.MaxValue, end);
+        while (true)
+        {
+            var (left, now) = (StepsLeft(), _machine.Now);
+            if (left < fewest)
+            {
+                (fewest, stuck) = (left, now + (stepLimit ?? TimeSpan.MaxValue));
+            }
+
+            if (left == 0 || now >= end || now >= stuck)
+            {
+                _isMoving = left > 0 && now < stuck;
+                yield break;
+            }
+
+            yield return new Pause((stuck < end ? stuck : end) - now, _machine.Image);
+        }
+    }
+
+    /// <summary>Handles a topic that its old home did not hand over in time. If the request accepts loss, the mirror becomes the home; else the move is cancelled.</summary>
+    private IEnumerable<RegionCall> GiveUpOldHome(TopicOutcome move)
+    {
+        // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it. A leased topic gets another home from
+        // LostRegions, when the lease of the old one has ended.
+        var from = move.Topic.Home;
+        if ((move.Refusal is not null && !AcceptsLoss) || _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName) is not { IsLeased: false } topic || topic.Home != from)
+        {
+            yield break;
+        }
+
+        bool? hasMirror = null;
+        if (AcceptsLoss)
+        {
+            yield return All.One(move.FindMirror(topic, _reports, found => hasMirror = found));
+        }
+
+        if (AcceptsLoss && hasMirror != false)
+        {
+            yield return All.One(move.Decide(move.Failover(topic, _reports)));
+            yield break;
+        }
+
+        if (move.Refusal is null)
+        {
+            yield return new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, topic.Name));
+        }
+
+        move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of topic {topic.Name} yet, so it cannot become its home"
+            : $"{from} does not hand over topic {topic.Name}; records that only {from} has would be missing: accept that with --accept-loss";
+    }
+}

@@ -1,0 +1,234 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Kernel.Machines;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>An input of the <see cref="RegionMachine"/>: a call has ended, the ledger has changed, or time has passed.</summary>
+/// <param name="Image">The ledger now. Read it before the clock: otherwise a lease could seem older than it is.</param>
+/// <param name="LeadingEpoch">The epoch in which this node leads the control quorum; null if it does not.</param>
+/// <param name="Call">The call that has ended; null if none has.</param>
+public readonly record struct RegionInput(FederationImage Image, int? LeadingEpoch, RegionCall? Call = null, object? Result = null, RegionFailure? Failure = null);
+
+/// <summary>
+/// The state machine of region control. Its decisions are procedures: iterators that yield a <see cref="RegionCall"/>, and continue when it has ended. So a task with many
+/// steps reads from top to bottom, and the same inputs still give the same effects. Procedures remember nothing that has to survive a restart: they begin again from the
+/// ledger. Pure; not thread-safe.
+/// </summary>
+/// <param name="region">The region that the machine acts for; the default value if it only decides for the federation.</param>
+/// <param name="maxCalls">How many calls the host carries out at once.</param>
+public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<RegionInput, RegionCall>
+{
+    private readonly Queue<Job> _ready = new();
+    private readonly Queue<Job> _queued = new();
+    private readonly Dictionary<RegionCall, Job> _calling = new(ReferenceEqualityComparer.Instance);
+    private readonly PriorityQueue<(Job Job, RegionCall Pause), (Instant At, long Order)> _timers = new();
+    private readonly List<(Job Job, RegionCall.Pause Pause)> _watching = [];
+    private long _order;
+    private int _running;
+
+    public RegionId Region => region;
+
+    /// <summary>The ledger at the present step.</summary>
+    public FederationImage Image { get; private set; } = FederationImage.Empty;
+
+    /// <inheritdoc cref="RegionInput.LeadingEpoch"/>
+    public int? LeadingEpoch { get; private set; }
+
+    /// <summary>The time of the present step.</summary>
+    public Instant Now { get; private set; }
+
+    /// <summary>Whether all procedures have ended.</summary>
+    public bool IsIdle => _running == 0;
+
+    /// <summary>The last failure of a procedure that was started with <see cref="Start"/>; null if there is none.</summary>
+    public RegionFailure? Failure { get; private set; }
+
+    public Instant? Deadline => _timers.TryPeek(out _, out var next) ? next.At : null;
+
+    /// <summary>Adds a procedure. It begins in the present step, or in the next one.</summary>
+    public void Start(IEnumerable<RegionCall> procedure)
+    {
+        _running++;
+        _ready.Enqueue(new(procedure.GetEnumerator(), null));
+    }
+
+    /// <summary>Runs a procedure again and again. It should end with a pause. If it fails, the failure is logged once, and it runs again after a delay.</summary>
+    public void Repeat(Func<IEnumerable<RegionCall>> round, TimeSpan retryAfter) => Start(Repeated(round, retryAfter));
+
+    public void Step(RegionInput input, Now now, Outbox<RegionCall> outbox)
+    {
+        (Image, LeadingEpoch, Now) = (input.Image, input.LeadingEpoch, now.Monotonic);
+        if (input.Call is { } call && _calling.Remove(call, out var caller))
+        {
+            call.Complete(input.Result);
+            End(caller, input.Failure);
+        }
+
+        foreach (var (job, pause) in _watching.Where(watch => HasChanged(watch.Pause)))
+        {
+            Wake(job, pause);
+        }
+
+        while (_timers.TryPeek(out var timer, out var due) && due.At <= Now)
+        {
+            _timers.Dequeue();
+            Wake(timer.Job, timer.Pause);
+        }
+
+        _watching.RemoveAll(static watch => !ReferenceEquals(watch.Job.Call, watch.Pause));
+        while (_ready.TryDequeue(out var job))
+        {
+            Advance(job);
+        }
+
+        while (_calling.Count < maxCalls && _queued.TryDequeue(out var job))
+        {
+            _calling.Add(job.Call!, job);
+            outbox.Add(job.Call!);
+        }
+    }
+
+    private static IEnumerable<RegionCall> Repeated(Func<IEnumerable<RegionCall>> round, TimeSpan retryAfter)
+    {
+        string? logged = null;
+        while (true)
+        {
+            var attempt = RegionCall.All.One(round()) with { MayFail = true };
+            yield return attempt;
+            if (attempt.Failure is { } failure)
+            {
+                if (failure.Message != logged)
+                {
+                    yield return new RegionCall.Log($"this is tried again: {failure.Message}", IsWarning: true);
+                }
+
+                yield return new RegionCall.Pause(retryAfter);
+            }
+
+            logged = attempt.Failure?.Message;
+        }
+    }
+
+    // Renewals of leases change the ledger too, but not its topics.
+    private bool HasChanged(RegionCall.Pause pause) => pause.Seen is { } seen && !ReferenceEquals(seen.Topics, Image.Topics);
+
+    private void Wake(Job job, RegionCall pause)
+    {
+        if (ReferenceEquals(job.Call, pause))
+        {
+            End(job, null);
+        }
+    }
+
+    /// <summary>The call for which the job waits has ended.</summary>
+    private void End(Job job, RegionFailure? failure)
+    {
+        var call = job.Call!;
+        (job.Call, call.Failure) = (null, failure);
+        if (failure is null || call.MayFail)
+        {
+            _ready.Enqueue(job);
+        }
+        else
+        {
+            Finish(job, failure);
+        }
+    }
+
+    private void Advance(Job job)
+    {
+        try
+        {
+            job.Call = job.Steps.MoveNext() ? job.Steps.Current : null;
+        }
+        catch (Exception e)
+        {
+            // For example, another region has sent bytes that are not batches. The other procedures must continue.
+            Finish(job, new(e.Message));
+            return;
+        }
+
+        switch (job.Call)
+        {
+            case null:
+                Finish(job, null);
+                break;
+            case RegionCall.Fail fail:
+                Finish(job, new(fail.Message));
+                break;
+            case RegionCall.Pause pause when HasChanged(pause):
+                End(job, null);
+                break;
+            case RegionCall.Pause pause:
+                if (pause.Time is { } time)
+                {
+                    _timers.Enqueue((job, pause), (Now + time, ++_order));
+                }
+
+                if (pause.Seen is not null)
+                {
+                    _watching.Add((job, pause));
+                }
+
+                break;
+            case RegionCall.All all:
+                Fill(new Group(job, new(all.Procedures), all.AtOnce));
+                break;
+            default:
+                _queued.Enqueue(job);
+                break;
+        }
+    }
+
+    private void Finish(Job job, RegionFailure? failure)
+    {
+        job.Call = null;
+        job.Steps.Dispose();
+        if (job.Group is { } group)
+        {
+            group.Running--;
+            group.Failure ??= failure;
+            Fill(group);
+        }
+        else
+        {
+            _running--;
+            Failure = failure ?? Failure;
+        }
+    }
+
+    /// <summary>Starts more procedures of a group, unless one has failed. Continues the group's owner when none runs any more.</summary>
+    private void Fill(Group group)
+    {
+        while (group.Failure is null && group.Running < group.AtOnce && group.Waiting.TryDequeue(out var procedure))
+        {
+            group.Running++;
+            _ready.Enqueue(new(procedure.GetEnumerator(), group));
+        }
+
+        if (group.Running == 0)
+        {
+            End(group.Owner, group.Failure);
+        }
+    }
+
+    /// <summary>A running procedure.</summary>
+    private sealed class Job(IEnumerator<RegionCall> steps, Group? group)
+    {
+        public IEnumerator<RegionCall> Steps => steps;
+
+        public Group? Group => group;
+
+        /// <summary>What it waits for; null if it can continue.</summary>
+        public RegionCall? Call { get; set; }
+    }
+
+    /// <summary>The procedures of a <see cref="RegionCall.All"/>.</summary>
+    private sealed record Group(Job Owner, Queue<IEnumerable<RegionCall>> Waiting, int AtOnce)
+    {
+        public int Running { get; set; }
+
+        public RegionFailure? Failure { get; set; }
+    }
+}

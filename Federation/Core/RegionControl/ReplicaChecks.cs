@@ -1,0 +1,217 @@
+using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Kernel.Ids;
+using Kernel.Machines;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// Procedures that compare the region's cluster with the ledger and with the topics' other replicas, because any of them can come back with an empty or an old disk. They only
+/// tell the ledger what they find (see <see cref="RepairRules"/>); the repair is a task of <see cref="HomeTasks"/>.
+/// </summary>
+public sealed class ReplicaChecks
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    /// <summary>The first and the longest pause between two checks while producers wait for them.</summary>
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How long producers wait after a start for a mirror that does not answer. If it has more records than the home, they become a fork later.</summary>
+    private static readonly TimeSpan MirrorLimit = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long producers wait if the region's own cluster does not answer.</summary>
+    private static readonly TimeSpan ClusterLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>The pause if the cluster cannot be checked. Apache Kafka logs an error for each attempt.</summary>
+    private static readonly TimeSpan UnknownPause = TimeSpan.FromMinutes(10);
+
+    private readonly RegionMachine _machine;
+    private readonly HomeTasks? _tasks;
+
+    // What was found and is not in the ledger yet. It stays true if the mirror that has shown it stops answering.
+    private readonly Dictionary<Guid, (long FencingEpoch, bool IsHandingOver, FederationCommand Command)> _due = [];
+    private volatile ImmutableHashSet<Guid> _held = [];
+    private Instant? _firstAnswer;
+
+    /// <summary>Checks the region's topics regularly.</summary>
+    public ReplicaChecks(RegionMachine machine, HomeTasks tasks)
+    {
+        (_machine, _tasks) = (machine, tasks);
+        machine.Repeat(Watch, Interval);
+    }
+
+    /// <summary>Checks the region's topics once, for a broker that starts. It must not accept writes to a topic until <see cref="IsHeld"/> is false.</summary>
+    /// <param name="image">The ledger before the broker starts.</param>
+    public ReplicaChecks(RegionMachine machine, FederationImage image)
+    {
+        _machine = machine;
+        var mirrored = TopicsOf(image).Where(topic => !topic.Mirrors.IsEmpty && topic.IsIn(machine.Region) && topic.Bug != PlantedBug.WritesNotHeld);
+        _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
+        machine.Start(Release());
+    }
+
+    /// <summary>Whether the topic with this id may still lack records that its mirrors have. Thread-safe.</summary>
+    public bool IsHeld(Guid topicId) => _held is { IsEmpty: false } held && held.Contains(topicId);
+
+    /// <summary>Also those of other regions: a ledger from a backup may not know that this region has them.</summary>
+    private static List<FederatedTopic> TopicsOf(FederationImage image) => [.. image.Topics.Values.Where(static topic => topic.HomeId is not null)];
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        var image = _machine.Image;
+        if (TopicsOf(image) is not { Count: > 0 } topics)
+        {
+            yield return new Pause(null, image);
+            yield break;
+        }
+
+        // If the cluster does not answer, other parts of the region report that.
+        var round = new Round(topics);
+        yield return All.One(Check(round));
+        if (round.Own is { Failure: null, Result: not null })
+        {
+            yield return All.One(FindDiverged(round));
+        }
+
+        yield return new Pause(round.Own is { Failure: null, Result: null } ? UnknownPause : Interval);
+    }
+
+    private IEnumerable<RegionCall> Release()
+    {
+        var began = _machine.Now;
+        for (var pause = FirstPause; !_held.IsEmpty; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        {
+            var round = new Round(TopicsOf(_machine.Image).FindAll(topic => _held.Contains(topic.HomeId!.Value)));
+            yield return All.One(Check(round)) with { MayFail = true };
+            var isUnknown = round.Own is { Failure: null, Result: null } || (_firstAnswer is null && _machine.Now - began >= ClusterLimit);
+            _held = [.. round.Topics.Where(topic => !isUnknown && !round.Sound.Contains(topic.HomeId!.Value)).Select(static topic => topic.HomeId!.Value)];
+            yield return new Pause(_held.IsEmpty ? TimeSpan.Zero : pause);
+        }
+    }
+
+    private IEnumerable<RegionCall> Check(Round round)
+    {
+        // Ask the mirrors first. Otherwise they could have records that were written after this cluster has answered.
+        var region = _machine.Region;
+        var asked = round.Topics.Where(topic => topic.Home == region).SelectMany(static topic => topic.Mirrors.Select(mirror => (Mirror: mirror, Id: topic.HomeId!.Value)))
+            .GroupBy(static replica => replica.Mirror, static replica => replica.Id).Select(static ids => new ReadReplicas(ids.Key, [.. ids]) { MayFail = true }).ToList();
+        yield return All.Calls(asked);
+        yield return round.Own = new ReadReplicas(null, [.. round.Topics.Select(static topic => topic.HomeId!.Value)]) { MayFail = true };
+        if (round.Own is not { Failure: null, Result: { } replicas })
+        {
+            yield break;
+        }
+
+        var isWaiting = _machine.Now - (_firstAnswer ??= _machine.Now) < MirrorLimit;
+        var silent = asked.Where(static ask => ask.Failure is not null).Select(static ask => ask.Region!.Value).ToList();
+        var mirrors = asked.Where(static ask => ask.Failure is null).SelectMany(static ask => (ask.Result ?? []).Select(replica => (Region: ask.Region!.Value, Replica: replica)))
+            .ToLookup(static mirror => mirror.Replica.TopicId);
+        round.Replicas = replicas.ToDictionary(static replica => replica.TopicId);
+        var repairs = new List<RegionCall>();
+
+        // If a topic has changed meanwhile, the answers may be from before the change or after it.
+        foreach (var topic in round.Topics.Where(IsCurrent))
+        {
+            var id = topic.HomeId!.Value;
+            var own = round.Replicas.GetValueOrDefault(id);
+            if (RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) is { } repair)
+            {
+                _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
+            }
+
+            if (_due.TryGetValue(id, out var due) && (due.FencingEpoch, due.IsHandingOver) == (topic.FencingEpoch, topic.IsHandingOver))
+            {
+                repairs.Add(new Execute(due.Command));
+                continue;
+            }
+
+            _due.Remove(id);
+            if (topic.Home != region)
+            {
+                if (own is not null && (own.Source is null || own.FencingEpoch < topic.FencingEpoch))
+                {
+                    _tasks?.Repeat(topic);
+                }
+
+                round.Note(id, isSound: own is not { Source: null });
+                continue;
+            }
+
+            // Regions that have not returned since a failover are not waited for.
+            var isAnswered = own is { IsComplete: true } && mirrors[id].All(static mirror => mirror.Replica.IsComplete)
+                && !silent.Exists(mirror => topic.IsIn(mirror) && topic.CutOf(mirror) is null);
+            round.Note(id, isSound: (isAnswered || !isWaiting) && (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }));
+        }
+
+        yield return All.Calls(repairs);
+    }
+
+    private bool IsCurrent(FederatedTopic topic) => ReferenceEquals(_machine.Image.Topics.GetValueOrDefault(topic.ClusterName), topic);
+
+    /// <summary>The link stops a mirror whose last batch differs from the home's. It also stops for other reasons, so the logs are compared.</summary>
+    private IEnumerable<RegionCall> FindDiverged(Round round)
+    {
+        var region = _machine.Region;
+        var mirrored = round.Topics.FindAll(topic => topic.Mirrors.Contains(region) && !topic.IsCutDue(region) && topic.Bug != PlantedBug.DivergedMirrorStays);
+        if (mirrored.Count == 0)
+        {
+            yield break;
+        }
+
+        var links = new ReadReports([region]);
+        yield return links;
+        foreach (var topic in mirrored.Where(topic => links.Result.Of(topic, region).Any(static mirror => mirror.State == MirrorState.Failed)))
+        {
+            if (IsCurrent(topic) && round.Replicas.GetValueOrDefault(topic.HomeId!.Value) is { IsComplete: true } own)
+            {
+                yield return All.One(NoteIfDiverged(topic, region, own.Ends)) with { MayFail = true };
+            }
+        }
+    }
+
+    private static IEnumerable<RegionCall> NoteIfDiverged(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends)
+    {
+        var compare = new Compare(topic, new(region, topic.FencingEpoch, [.. ends]), ends);
+        yield return compare;
+        var diverged = new List<OffsetRange>();
+        foreach (var range in compare.Result.Beyond(ends))
+        {
+            // If the home has no records there, it is behind, and copies them back when it finds out.
+            var read = new ReadRecords(topic.Home, topic, range.Partition, range.From);
+            yield return read;
+            if (read.Result.Records.Length > 0)
+            {
+                diverged.Add(range);
+            }
+        }
+
+        if (diverged.Count > 0)
+        {
+            yield return new Execute(new FederationCommand.NoteDiverged(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, region, ends.Count, diverged));
+        }
+    }
+
+    /// <summary>One check of some topics.</summary>
+    private sealed record Round(List<FederatedTopic> Topics)
+    {
+        /// <summary>The question to the region's own cluster; null until it is asked.</summary>
+        public ReadReplicas? Own { get; set; }
+
+        /// <summary>Its answer, by topic id.</summary>
+        public Dictionary<Guid, ReplicaState> Replicas { get; set; } = [];
+
+        /// <summary>The topics for which the cluster may decide by itself whether it accepts writes.</summary>
+        public HashSet<Guid> Sound { get; } = [];
+
+        public void Note(Guid topicId, bool isSound)
+        {
+            if (isSound)
+            {
+                Sound.Add(topicId);
+            }
+        }
+    }
+}

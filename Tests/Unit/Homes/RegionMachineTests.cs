@@ -1,0 +1,131 @@
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using Kernel.Machines;
+using Protocol.Wire;
+using Protocol.Wire.Records;
+using Tests.Unit.Partitions;
+using static Tests.Unit.Homes.OrdersLedger;
+
+namespace Tests.Unit.Homes;
+
+/// <summary>The machine of region us, with clusters in memory. Each batch has one record.</summary>
+public sealed class RegionMachineTests
+{
+    private readonly RegionMachine _machine = new(Us, maxCalls: 4);
+
+    // The end offsets in the regions that answer.
+    private readonly Dictionary<RegionId, long[]> _ends = new() { [Us] = [10, 7], [Ap] = [30, 5] };
+    private OrdersLedger _ledger = new();
+    private Instant _now;
+    private long _epoch = 2;
+    private long _highWatermark = long.MaxValue;
+
+    [Fact]
+    public void A_new_home_gets_the_records_of_other_mirrors_partition_by_partition()
+    {
+        BeginFailover();
+        Run(seconds: 0);
+        Assert.Equal([30L, 7L], _ledger.Orders.HomeStart);
+    }
+
+    [Theory]
+    [InlineData(true, 30)]
+    [InlineData(false, 10)]
+    public void With_an_rpo_a_new_home_waits_longer_for_a_mirror_that_starts_again(bool hasRpo, long start)
+    {
+        _ledger = new(hasRpo ? new() { ["rpo.max"] = "0" } : null);
+        _ends.Remove(Ap, out var ends);
+        BeginFailover();
+        Run(seconds: 10);
+        _ends[Ap] = ends!;
+        Run(seconds: 1);
+        Assert.Equal([start, 7L], _ledger.Orders.HomeStart);
+    }
+
+    [Fact]
+    public void With_an_rpo_a_new_home_waits_until_the_other_mirrors_copy_no_more_from_the_old_home()
+    {
+        (_ledger, _epoch) = (new(new() { ["rpo.max"] = "0" }), 1);
+        BeginFailover();
+        Run(seconds: 1);
+        (_ends[Ap], _epoch) = ([35, 5], 2);
+        Run(seconds: 1);
+        Assert.Equal([35L, 7L], _ledger.Orders.HomeStart);
+    }
+
+    [Fact]
+    public void A_new_home_waits_for_records_that_a_mirror_has_not_committed_again_after_an_election()
+    {
+        _highWatermark = 20;
+        BeginFailover();
+        Run(seconds: 1);
+        _highWatermark = 30;
+        Run(seconds: 1);
+        Assert.Equal([30L, 7L], _ledger.Orders.HomeStart);
+    }
+
+    [Fact]
+    public void A_broker_that_starts_behind_a_mirror_accepts_no_writes_even_if_the_mirror_stops_answering()
+    {
+        MakeUsTheHome();
+        var checks = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 0, isLedgerWritable: false);
+        _ends.Remove(Ap);
+        Run(seconds: 120, isLedgerWritable: false);
+        Assert.True(checks.IsHeld(OrdersId));
+    }
+
+    [Fact]
+    public void A_broker_that_starts_waits_only_some_seconds_for_mirrors_that_do_not_answer()
+    {
+        MakeUsTheHome();
+        _ends.Remove(Ap);
+        var checks = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 5);
+        Assert.True(checks.IsHeld(OrdersId));
+        Run(seconds: 6);
+        Assert.False(checks.IsHeld(OrdersId));
+        Assert.True(_machine.IsIdle);
+    }
+
+    private void BeginFailover()
+    {
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
+        _ = new HomeTasks(_machine, compares: true);
+    }
+
+    private void MakeUsTheHome()
+    {
+        _ledger.FailOver(Us, [0, 0]);
+        _ledger.Report([0, 0], Ap);
+    }
+
+    /// <summary>Answers the machine's calls at once, and lets time pass.</summary>
+    private void Run(int seconds, bool isLedgerWritable = true)
+    {
+        var (end, calls, outbox) = (_now + TimeSpan.FromSeconds(seconds), new Queue<RegionCall>(), new Outbox<RegionCall>());
+        do
+        {
+            calls.TryDequeue(out var call);
+            _now = call is null && _machine.Deadline is { } deadline && deadline <= end ? deadline : _now;
+            var isSilent = call is RegionCall.Execute ? !isLedgerWritable : call is RegionCall.ReadReplicas { Region: { } region } && !_ends.ContainsKey(region);
+            var result = call is null || isSilent ? null : Answer(call);
+            _machine.Step(new(_ledger.Image, null, call, result, isSilent ? new("no answer") : null), new(_now, 0), outbox);
+            outbox.Effects.ToList().ForEach(calls.Enqueue);
+            outbox.Clear();
+        }
+        while (calls.Count > 0 || _machine.Deadline <= end);
+        _now = end;
+    }
+
+    private object? Answer(RegionCall call) => call switch
+    {
+        RegionCall.Execute execute => _ledger.Do(execute.Command),
+        RegionCall.AlterHome => new AlterAnswer(ErrorCode.None, null, [.. _ends[Us]], []),
+        RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us]) },
+        RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),
+        RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
+        _ => null,
+    };
+}

@@ -1,0 +1,110 @@
+using System.Text.Json;
+using Confluent.Kafka;
+using Tests.World.Harness;
+using Xunit;
+
+namespace Tests.World;
+
+/// <summary>A home lacks records that its mirrors have, or the control ledger is older than the clusters. No acknowledged record is lost.</summary>
+public sealed class RepairTests
+{
+    private const string Topic = "orders";
+    private readonly List<string> _acknowledged = [];
+
+    [Fact]
+    public async Task A_new_home_gets_the_records_that_only_a_restarted_mirror_has()
+    {
+        await using var regions = TestFederation.OfSingleMachines("us", "eu", "ap");
+        await regions.StartAsync();
+        await regions.UntilAllVoteAsync();
+        await regions.FedAsync("eu", "topic", "create", Topic, "--home", "eu", "--mirror", "us,ap", "--config", "rpo.max=0");
+        await WriteAsync(regions, "eu", count: 10, mirror: "us");
+        await regions["us"].KillAsync();
+        await WriteAsync(regions, "eu", count: 20, mirror: "ap");
+        await Task.WhenAll(regions["eu"].KillAsync(), regions["ap"].KillAsync());
+        await Task.WhenAll(regions["us"].StartAsync(), regions["ap"].StartAsync());
+
+        await regions.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss");
+        await WriteAsync(regions, "us", count: 1, mirror: "ap");
+        AssertComplete(regions, "us", "ap");
+    }
+
+    [Fact]
+    public async Task A_home_with_an_old_or_an_empty_disk_copies_its_records_back_before_it_accepts_writes()
+    {
+        await using var regions = TestFederation.OfSingleMachines("us", "eu");
+        var home = regions["eu"][1];
+        await regions.StartAsync();
+        await regions.FedAsync("us", "topic", "create", Topic, "--home", "eu", "--mirror", "us");
+        await WriteAsync(regions, "eu", count: 10, mirror: "us");
+        await home.KillAsync();
+        var yesterday = home.SaveDisk();
+        await home.StartAsync();
+        await WriteAsync(regions, "eu", count: 20, mirror: "us");
+
+        foreach (var damage in new Action[] { () => home.RestoreDisk(yesterday), home.Wipe })
+        {
+            await home.KillAsync();
+            damage();
+            await home.StartAsync();
+            await WriteAsync(regions, "eu", count: 1, mirror: "us");
+            AssertComplete(regions, "eu", "us");
+        }
+
+        // No region knows whether eu had acknowledged more records than its mirror has.
+        var status = "";
+        await Wait.UntilAsync(
+            async () => (status = await regions.FedAsync("us", "status")).Contains($"fed moves close {Topic} --region eu", StringComparison.Ordinal),
+            () => $"{status}\n{regions.Output}");
+        using var closed = JsonDocument.Parse(await regions.FedAsync("us", "moves", "close", Topic, "--region", "eu", "-o", "json"));
+        Assert.Equal(["closed"], closed.RootElement.GetProperty("moves").EnumerateArray().Select(static move => move.GetProperty("loss").GetString()));
+    }
+
+    [Fact]
+    public async Task A_ledger_from_a_backup_follows_a_move_that_it_does_not_know()
+    {
+        await using var regions = TestFederation.OfSingleMachines("us", "eu");
+        var (keeper, follower) = (regions["us"][1], regions["eu"][1]);
+        var backup = $"{keeper.ConfigFile}.backup";
+        await regions.StartAsync();
+        await regions.FedAsync("us", "topic", "create", Topic, "--home", "us", "--mirror", "eu");
+        await WriteAsync(regions, "us", count: 10, mirror: "eu");
+        await ControlAsync(keeper, "backup", "--out", backup);
+        await regions.FedAsync("us", "topic", "move", Topic, "--to", "eu");
+        await WriteAsync(regions, "eu", count: 10, mirror: "us");
+
+        await Task.WhenAll(keeper.KillAsync(), follower.KillAsync());
+        await ControlAsync(keeper, "recover", "--from", backup);
+        Directory.Delete(Path.Combine(follower.DataFolder, "control"), recursive: true);
+        await regions.StartAsync();
+        await WriteAsync(regions, "us", count: 1, mirror: "eu");
+        await Replicas.FollowAsync(regions.Gateway("eu"), regions.Gateway("us"), Topic, partitions: 1, () => regions.Output);
+        AssertComplete(regions, "eu", "us");
+    }
+
+    private static Task<string> ControlAsync(Machine machine, params string[] arguments) =>
+        Run.AsyncOk("dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "control", .. arguments, "--config", machine.ConfigFile]);
+
+    /// <summary>Writes records through a region's gateway, and waits until another region has what that region has.</summary>
+    private async Task WriteAsync(TestFederation regions, string region, int count, string mirror)
+    {
+        var config = new ProducerConfig { BootstrapServers = regions.Gateway(region), EnableIdempotence = true, MessageTimeoutMs = 120_000 };
+        using var producer = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        try
+        {
+            for (var i = 0; i < count; i++)
+            {
+                _acknowledged.Add((await producer.ProduceAsync(Topic, new() { Value = $"{_acknowledged.Count}" }, TestContext.Current.CancellationToken)).Value);
+            }
+        }
+        catch (KafkaException e)
+        {
+            Assert.Fail($"{region} does not accept record {_acknowledged.Count}: {e.Message}\n{regions.Output}");
+        }
+
+        await Replicas.FollowAsync(regions.Gateway(region), regions.Gateway(mirror), Topic, partitions: 1, () => regions.Output);
+    }
+
+    private void AssertComplete(TestFederation regions, params string[] names) =>
+        Assert.All(names, region => Assert.Equal(_acknowledged, Replicas.ReadAll(regions.Gateway(region), Topic, partitions: 1).Select(static record => record.Value)));
+}

@@ -101,9 +101,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>
     /// Whether the broker has joined the ISRs of its partitions since its start, so that another broker may be restarted. It stays ready if it falls behind later: it still
-    /// serves the partitions that it leads.
+    /// serves the partitions that it leads. It is not ready while it reaches no controller: then no replica can leave an ISR, so writes with acks=all wait for the lost ones.
     /// </summary>
-    public bool IsReady => Volatile.Read(ref _stop) is null
+    public bool IsReady => Volatile.Read(ref _stop) is null && HasController
         && (_hasJoinedIsrs || (_hasJoinedIsrs = InSyncCheck.HasJoined(Metadata.Image.Topics.Values.SelectMany(static topic => topic.Partitions), Options.NodeId)));
 
     /// <summary>Whether the broker reaches the controller of its cluster. If not, the broker may be cut off from the others.</summary>
@@ -138,6 +138,11 @@ public sealed partial class BrokerNode : IAsyncDisposable
         if (Metadata.Trouble is { } trouble)
         {
             troubles.Add(new(BrokerProblemKind.Metadata, $"the broker's metadata log: {trouble}"));
+        }
+
+        if (!HasController)
+        {
+            troubles.Add(new(BrokerProblemKind.Metadata, "the broker reaches no controller, so its partitions may refuse writes and get no other leaders"));
         }
 
         if (Volatile.Read(ref _failedLogs) is > 0 and var failed)
@@ -263,6 +268,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_metadata_version", "gauge", "Records that led to the cluster's metadata.", image.Version);
         metrics.Write("broker_epoch", "gauge", "How often the only broker of a cluster has started, minus one.", image.BrokerEpoch);
         metrics.Write("broker_rpo_waiting_topics", "gauge", "Topics whose producers wait longer than usual for other regions.", RpoTroubles().Count());
+        metrics.Write("broker_has_controller", "gauge", "1 while the broker reaches a controller. Otherwise its metrics of replicas are out of date.", HasController ? 1 : 0);
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
         metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
         metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", _isrCounts.Expands);

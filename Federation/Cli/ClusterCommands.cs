@@ -29,6 +29,12 @@ internal static class ClusterCommands
                 }
             }
 
+            if (cluster.Controller < 0)
+            {
+                Output.Say("fed: the cluster has no controller, so writes may fail, and the leaders and replicas above are out of date; start a majority of its controllers");
+                return ExitCode.Unreachable;
+            }
+
             return code;
         });
         return new Command("cluster", "The broker cluster of a region") { status, ReplicaCommands.BuildBalance() };

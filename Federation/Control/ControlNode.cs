@@ -289,7 +289,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             async c =>
             {
                 // Regions do not announce their progress, so ask them until they are done.
-                while ((description = await DescribeAsync(topic, c).ConfigureAwait(false)).State == "creating")
+                while ((description = await DescribeAsync(topic, c).ConfigureAwait(false)).State is "creating" or TopicStates.Degraded)
                 {
                     await Task.Delay(LookAgainAfter, options.Clock.Provider, c).ConfigureAwait(false);
                 }
@@ -319,9 +319,14 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         return new(FederationError.None, null, description, isGone);
     }
 
-    private static ControlOutcome Refused(FederatedTopic topic, RegionId region, TopicVerdict verdict) => new(
-        verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid,
-        $"{region} refuses the topic: {verdict.Message ?? verdict.Error.ToString()}".Replace(topic.Tenant.Name + ".", "", StringComparison.Ordinal), null, true);
+    /// <summary>Throws <see cref="IOException"/> if the cluster could not decide: then nothing is wrong with the topic, and the request may be repeated.</summary>
+    private static ControlOutcome Refused(FederatedTopic topic, RegionId region, TopicVerdict verdict)
+    {
+        var why = (verdict.Message ?? verdict.Error.ToString()).Replace(topic.Tenant.Name + ".", "", StringComparison.Ordinal);
+        return verdict.Error is ErrorCode.RequestTimedOut or ErrorCode.NotController or ErrorCode.KafkaStorageError
+            ? throw new IOException($"the cluster of {region} cannot create topics at the moment: {why}")
+            : new(verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid, $"{region} refuses the topic: {why}", null, true);
+    }
 
     private Task<bool> IsReadyInTimeAsync(FederatedTopic topic, MirrorCatchUp? catchUp, CancellationToken cancel) => InTimeAsync(
         async c =>

@@ -37,6 +37,13 @@ groups:
         annotations:
           summary: "{{ $value }} logs of a broker in {{ $labels.region }} accept no writes after an error of their disk; restart the broker when the disk works again"
           runbook: docs/runbooks/log-failed.md
+      - alert: FederationBrokerWithoutController
+        expr: broker_has_controller == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} reaches no controller of the cluster in {{ $labels.region }}, so writes may fail; `fed cluster status` shows the brokers that do not answer"
+          runbook: docs/runbooks/broker-without-controller.md
       - alert: FederationPartitionsOffline
         expr: broker_offline_partitions > 0
         for: 1m

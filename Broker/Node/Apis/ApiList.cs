@@ -22,7 +22,7 @@ public static class ApiList
         // Cluster
         new ApiVersionsApi(() => node.Apis, node.Metadata, node.Options.NodeId),
         new MetadataApi(node.Metadata, node.Partitions, brokers),
-        new DescribeClusterApi(node.Metadata, brokers),
+        new DescribeClusterApi(node.Metadata, brokers, () => node.HasController),
         new CreateTopicsApi(node.Metadata),
         new DeleteTopicsApi(node.Metadata),
         new CreatePartitionsApi(node.Metadata),

@@ -5,7 +5,8 @@ using Protocol.Wire.Messages;
 namespace Broker.Node.Apis;
 
 /// <summary>Returns the cluster's brokers, and the one to which clients should send administrative requests (KIP-700, KIP-919).</summary>
-internal sealed class DescribeClusterApi(MetadataStore metadata, ClusterBrokers brokers) : Api<DescribeClusterRequest, DescribeClusterResponse>
+/// <param name="hasController">If not, the answer names no controller. So operators' tools know that this broker's metadata may be out of date.</param>
+internal sealed class DescribeClusterApi(MetadataStore metadata, ClusterBrokers brokers, Func<bool> hasController) : Api<DescribeClusterRequest, DescribeClusterResponse>
 {
     private const sbyte OfBrokers = 1;
     private const sbyte OfControllers = 2;
@@ -24,7 +25,7 @@ internal sealed class DescribeClusterApi(MetadataStore metadata, ClusterBrokers 
         return new(new DescribeClusterResponse
         {
             ClusterId = image.ClusterId,
-            ControllerId = brokers.ControllerOf(image),
+            ControllerId = hasController() ? brokers.ControllerOf(image) : -1,
             Brokers = [.. brokers.All(image, context.Connection.Listener, request.IncludeFencedBrokers).Select(b => new DescribeClusterResponse.DescribeClusterBroker
             {
                 BrokerId = b.NodeId,

@@ -12,7 +12,7 @@ namespace Federation.Control.Clusters;
 
 /// <summary>
 /// Describes a region's cluster. Uses only the Kafka protocol, so the cluster may also be Apache Kafka. Each call connects to the first broker that answers and
-/// reads the present state.
+/// reads the present state. A broker without a controller has old metadata, so another one is preferred.
 /// </summary>
 /// <param name="brokers">Some of the cluster's brokers.</param>
 public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
@@ -24,17 +24,20 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     private const short ClusterVersion = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long the other brokers have to answer if one has no controller. It is part of <see cref="Limit"/>.</summary>
+    private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(2);
+
     /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
 
-    /// <summary>The cluster's findings, and the names of its topics. If no broker answers, that is the finding, and the names are null.</summary>
+    /// <summary>The cluster's findings, and the names of its topics. If no broker answers or there is no controller, that is the finding, and the names are null.</summary>
     public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(ExamineLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            return await AskAsync(ExamineAsync, Limit, both.Token).ConfigureAwait(false);
+            return await InspectAsync(ExamineAsync, Limit, both.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
@@ -44,18 +47,24 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     /// <summary>Throws <see cref="IOException"/> when no broker answers in time.</summary>
-    public Task<ClusterResource> DescribeAsync(CancellationToken cancel) => AskAsync(DescribeAsync, Limit, cancel);
+    public Task<ClusterResource> DescribeAsync(CancellationToken cancel) => InspectAsync(DescribeAsync, Limit, cancel);
 
     /// <summary>
-    /// The partitions of a topic; null if the cluster has no topic with this name. Throws <see cref="IOException"/> when no broker answers in time.
+    /// The partitions of a topic; null if the cluster has no topic with this name. Throws like <see cref="AskAsync"/>.
     /// </summary>
     /// <param name="clusterName">The topic's name on the cluster.</param>
     public Task<PartitionList?> PartitionsAsync(string clusterName, CancellationToken cancel) =>
         AskAsync((calls, within) => PartitionsAsync(calls, clusterName, within), Limit, cancel);
 
-    /// <summary>Runs a function with the first broker that answers. Throws <see cref="IOException"/> when no broker answers in time.</summary>
+    /// <summary>Runs a function with a broker that has current metadata. Throws <see cref="IOException"/> when no broker answers in time, or the cluster has no controller.</summary>
     /// <param name="limit">The time that the function has with one broker.</param>
-    internal async Task<T> AskAsync<T>(Func<ClusterCalls, CancellationToken, Task<T>> ask, TimeSpan limit, CancellationToken cancel)
+    internal Task<T> AskAsync<T>(Func<ClusterCalls, CancellationToken, Task<T>> ask, TimeSpan limit, CancellationToken cancel) => InspectAsync(
+        (calls, members, within) => members.Silent is { } silent ? throw new NoControllerException(ClusterChecks.WithoutController(silent).Evidence) : ask(calls, within),
+        limit,
+        cancel);
+
+    /// <summary>Runs a function with the first broker that answers, or with another one if only that has a controller.</summary>
+    private async Task<T> InspectAsync<T>(Func<ClusterCalls, Members, CancellationToken, Task<T>> inspect, TimeSpan limit, CancellationToken cancel)
     {
         var why = "";
         foreach (var broker in brokers)
@@ -67,9 +76,19 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             {
                 try
                 {
-                    return await ask(calls, both.Token).ConfigureAwait(false);
+                    var (members, current) = await MembersAsync(calls, both.Token).ConfigureAwait(false);
+                    if (current is null)
+                    {
+                        return await inspect(calls, members, both.Token).ConfigureAwait(false);
+                    }
+
+                    var other = new ClusterCalls(current, clock);
+                    await using (other.ConfigureAwait(false))
+                    {
+                        return await inspect(other, members, both.Token).ConfigureAwait(false);
+                    }
                 }
-                catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
+                catch (Exception e) when (BrokerFailure.Is(e) && e is not NoControllerException && !cancel.IsCancellationRequested)
                 {
                     why = $"{broker.Host}:{broker.Port}: {(e is OperationCanceledException ? $"no answer within {limit.TotalSeconds:0} s" : e.Message)}";
                 }
@@ -77,6 +96,41 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
         }
 
         throw new IOException($"No broker of the cluster answers ({why}).");
+    }
+
+    /// <summary>The cluster's brokers. If the one that is asked has no controller and another one has, also the address of that one.</summary>
+    private async Task<(Members Members, DnsEndPoint? Current)> MembersAsync(ClusterCalls calls, CancellationToken cancel)
+    {
+        var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
+        if (described.ErrorCode != 0 || described.ControllerId >= 0)
+        {
+            return (new(described, null), null);
+        }
+
+        var addresses = described.Brokers.ConvertAll(static broker => new DnsEndPoint(broker.Host, broker.Port));
+        var answers = await Task.WhenAll(addresses.Select(address => ProbeAsync(address, cancel))).ConfigureAwait(false);
+        return Array.FindIndex(answers, static answer => answer?.ControllerId >= 0) is >= 0 and var at
+            ? (new(answers[at]!, null), addresses[at])
+            : (new(described, [.. described.Brokers.Where((_, i) => answers[i] is null).Select(static broker => broker.BrokerId)]), null);
+    }
+
+    /// <summary>The cluster as a broker describes it; null if it does not answer.</summary>
+    private async Task<DescribeClusterResponse?> ProbeAsync(DnsEndPoint broker, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(ProbeLimit, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        var calls = new ClusterCalls(broker, clock);
+        await using (calls.ConfigureAwait(false))
+        {
+            try
+            {
+                return await BrokersAsync(calls, both.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
+            {
+                return null;
+            }
+        }
     }
 
     /// <summary>The cluster's brokers. Apache Kafka includes the fenced ones from version 4.0 on.</summary>
@@ -104,9 +158,9 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             p.PartitionIndex, p.LeaderId, [.. p.ReplicaNodes], [.. p.IsrNodes], Array.Find(moves, move => move.Partition == p.PartitionIndex)))]);
     }
 
-    private static async Task<ClusterResource> DescribeAsync(ClusterCalls calls, CancellationToken cancel)
+    private static async Task<ClusterResource> DescribeAsync(ClusterCalls calls, Members members, CancellationToken cancel)
     {
-        var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
+        var described = members.Described;
         var topics = await TopicsAsync(calls, null, cancel).ConfigureAwait(false);
         var partitions = await FactsAsync(calls, topics, cancel).ConfigureAwait(false);
 
@@ -124,7 +178,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
                 b.BrokerId,
                 $"{b.Host}:{b.Port}",
                 b.Rack,
-                b.IsFenced ? "fenced" : "running",
+                members.Silent is { } silent ? (silent.Contains(b.BrokerId) ? "unreachable" : "no-controller") : b.IsFenced ? "fenced" : "running",
                 partitions.Count(p => p.Leader == b.BrokerId),
                 partitions.Count(p => p.Replicas.Contains(b.BrokerId))))],
             topics.Count,
@@ -135,14 +189,14 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             moves.Length == 0 ? null : moves);
     }
 
-    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(ClusterCalls calls, CancellationToken cancel)
+    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(ClusterCalls calls, Members members, CancellationToken cancel)
     {
-        var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
-        if (described.ErrorCode != 0)
+        if (members.Silent is { } silent)
         {
-            throw new IOException($"it does not describe the cluster: {(ErrorCode)described.ErrorCode}");
+            return ([ClusterChecks.WithoutController(silent)], null);
         }
 
+        var described = members.Described;
         var topics = await TopicsAsync(calls, null, cancel).ConfigureAwait(false);
         var partitions = await FactsAsync(calls, topics, cancel).ConfigureAwait(false);
         var moves = (partitions.Exists(p => p.IsUnderReplicated) ? await ReplicaMoves.ListAsync(calls, cancel).ConfigureAwait(false) : [])
@@ -182,4 +236,15 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             .Where(r => r.Configs.Count > 0)
             .ToDictionary(r => r.ResourceName, r => int.Parse(r.Configs[0].Value ?? "1", CultureInfo.InvariantCulture), StringComparer.Ordinal);
     }
+
+    /// <summary>The brokers of a cluster.</summary>
+    /// <param name="Silent">If the cluster has no controller, the brokers that do not answer; else null.</param>
+    private sealed record Members(DescribeClusterResponse Answer, int[]? Silent)
+    {
+        /// <summary>Throws <see cref="IOException"/> if the broker has refused to name them.</summary>
+        public DescribeClusterResponse Described => Answer.ErrorCode == 0 ? Answer : throw new IOException($"it does not describe the cluster: {(ErrorCode)Answer.ErrorCode}");
+    }
+
+    /// <summary>No broker has a controller, so it does not help to ask the next one.</summary>
+    private sealed class NoControllerException(string message) : IOException(message);
 }

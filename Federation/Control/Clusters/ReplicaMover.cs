@@ -18,7 +18,7 @@ internal sealed record MoveOutcome(FederationError Error, string? Message, Repli
 
 /// <summary>
 /// Spreads replicas and preferred leaders evenly over a cluster's brokers. Uses only the Kafka protocol, and keeps no state: the cluster carries out the moves.
-/// Each method throws <see cref="IOException"/> when no broker answers in time.
+/// Each method throws <see cref="IOException"/> when no broker answers in time, or the cluster has no controller.
 /// </summary>
 internal sealed class ReplicaMover(ClusterInspector cluster)
 {

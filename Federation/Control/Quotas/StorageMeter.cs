@@ -38,6 +38,7 @@ public sealed class StorageMeter : IAsyncDisposable
     private volatile Dictionary<string, long> _partitions = [];
     private volatile Dictionary<string, long> _topics = [];
     private volatile string? _problem;
+    private volatile bool _isDenied;
     private Instant? _failingSince;
 
     /// <summary>Starts to measure. Disposing it stops that.</summary>
@@ -64,6 +65,9 @@ public sealed class StorageMeter : IAsyncDisposable
 
     /// <summary>Why the quotas for storage have no effect: the cluster denies the measurements, or they keep failing. Null if they work, or if there are no such quotas.</summary>
     public string? Problem => TenantsWith(QuotaDimension.Storage).Count > 0 ? _problem : null;
+
+    /// <summary>Whether <see cref="Problem"/> is a missing permission, and not a broker that fails.</summary>
+    public bool IsDenied => _isDenied;
 
     public async ValueTask DisposeAsync()
     {
@@ -156,7 +160,8 @@ public sealed class StorageMeter : IAsyncDisposable
                 _log.LogWarning("the storage and partitions of tenants cannot be measured, so the last values are used: {Problem}", e.Message);
             }
 
-            if (e is UnauthorizedAccessException || _clock.Monotonic - _failingSince.Value >= Tolerated)
+            _isDenied = e is UnauthorizedAccessException;
+            if (_isDenied || _clock.Monotonic - _failingSince.Value >= Tolerated)
             {
                 _problem = e.Message;
             }

@@ -12,6 +12,9 @@ internal static class TopicStates
     /// <summary>The state of a topic whose mirrors are open, but still lack records or committed offsets.</summary>
     public const string CatchingUp = "catching-up";
 
+    /// <summary>The state of a topic whose home serves it, while the region of a mirror does not answer. That mirror may or may not exist.</summary>
+    public const string Degraded = "degraded";
+
     /// <summary>The problem of a region that is in the ledger but not running. Only its topics wait for it.</summary>
     public static string NotHere(RegionId region) => $"region {region} is in the ledger but not among the regions that run here; start with it";
 
@@ -100,7 +103,7 @@ internal static class TopicStates
 
             if (mirrors.Count < topic.Partitions || mirrors.Exists(m => m.CopyLogEnd < 0))
             {
-                return ("creating", report is { SilentSinceMs: null } ? $"{region} is creating its mirror" : $"{region} does not answer");
+                return report is { SilentSinceMs: null } ? ("creating", $"{region} is creating its mirror") : (Degraded, $"{region} does not answer");
             }
 
             if (mirrors.Exists(static m => m is { State: MirrorState.CatchingUp, LagRecords: > 0 }))

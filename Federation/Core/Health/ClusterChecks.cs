@@ -54,6 +54,13 @@ public static class ClusterChecks
         }
     }
 
+    /// <summary>The only finding of a cluster without a controller. Its metadata does not change, so it still shows lost brokers as leaders and in sync.</summary>
+    /// <param name="silent">The brokers that do not answer.</param>
+    public static Finding WithoutController(IReadOnlyCollection<int> silent) => FindingKind.ClusterWithoutController.About(
+        FindingSubject.OwnRegion,
+        "the cluster has no controller, so partitions get no new leaders, writes with acks=all fail if a replica is lost, and topics cannot be changed"
+        + (silent.Count == 0 ? "" : $"; brokers that do not answer: {string.Join(", ", silent.Order())}"));
+
     /// <summary>The partition's worst problem. Replicas on a broker that is down are in the broker's finding, and new replicas are expected to lag.</summary>
     private static FindingKind? KindOf(PartitionFacts partition, HashSet<int> running) =>
         partition.IsOffline ? FindingKind.PartitionsOffline

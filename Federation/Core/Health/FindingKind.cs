@@ -26,6 +26,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Clusters.
     public static readonly FindingKind ClusterUnreachable = new("cluster-unreachable", Severity.Critical, "Start the region's brokers with their data folders, or repair their network.");
     public static readonly FindingKind GatewayWithoutCluster = ClusterUnreachable with { Code = "gateway-without-cluster" };
+    public static readonly FindingKind ClusterWithoutController = new(
+        "cluster-without-controller", Severity.Critical, "Start a majority of the cluster's controllers with their data folders, or repair the network between them.");
     public static readonly FindingKind BrokerDown = new("broker-down", Severity.Warning, "Start the broker with its data folder.");
     public static readonly FindingKind BrokerStopped = new("broker-stopped", Severity.Critical, "Remove the cause, and start the broker's process again with its data folder.");
     public static readonly FindingKind BrokerDisk = new(

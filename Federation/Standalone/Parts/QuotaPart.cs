@@ -109,7 +109,8 @@ internal sealed class QuotaPart : IRegionPart
         {
             (FindingKind.QuotaServiceDown, _trouble),
             (FindingKind.QuotaStoreDown, _node is { IsReady: false } ? "the quota store does not answer; gateways use their shares of the quotas" : null),
-            (FindingKind.StorageNotMeasured, _storage?.Problem is { } why ? $"the quotas for storage have no effect on new data, because it cannot be measured: {why}" : null),
+            (_storage?.IsDenied == true ? FindingKind.StorageNotMeasured : FindingKind.StorageNotMeasured with { Remedy = "Start the region's brokers, or repair the network to them." },
+                _storage?.Problem is { } why ? $"the quotas for storage have no effect on new data, because it cannot be measured: {why}" : null),
         }.Where(static check => check.Evidence is not null).Select(static check => check.Kind.About(FindingSubject.OwnRegion, check.Evidence!)),
     ];
 

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 namespace Protocol.Contracts.Control;
 
 /// <summary>Answer of `GET /v1/cluster`: the region's broker cluster and its problems.</summary>
-/// <param name="Controller">The node that leads the cluster's metadata log; -1 if unknown.</param>
+/// <param name="Controller">The node that leads the cluster's metadata log; -1 if there is none. Then the numbers of partitions are those from before it was lost.</param>
 /// <param name="Offline">Partitions without a leader: they accept no reads or writes.</param>
 /// <param name="UnderMinIsr">Partitions with fewer in-sync replicas than min.insync.replicas: writes with acks=all are refused.</param>
 /// <param name="UnderReplicated">Partitions with a replica that is not in sync.</param>
@@ -21,7 +21,7 @@ public sealed record ClusterResource(
     ReplicaMove[]? Moves = null);
 
 /// <summary>A registered broker.</summary>
-/// <param name="State">running or fenced. A fenced broker is down or starting.</param>
+/// <param name="State">running or fenced. A fenced broker is down or starting. In a cluster without a controller: unreachable or no-controller.</param>
 /// <param name="Leads">The number of partitions that the broker leads.</param>
 /// <param name="Replicas">The number of partitions with a replica on the broker.</param>
 public sealed record ClusterBroker(int Id, string Address, string? Rack, string State, int Leads, int Replicas);

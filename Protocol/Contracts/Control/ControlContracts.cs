@@ -71,7 +71,7 @@ public sealed record TopicResource
 
     /// <summary>
     /// "creating" until the home serves the topic and every mirror is open, then "ready"; "catching-up" while a mirror lacks older records; "failed" with a reason;
-    /// "deleting" and "deleted" after a deletion.
+    /// "degraded" while the region of a mirror does not answer; "deleting" and "deleted" after a deletion.
     /// </summary>
     public required string State { get; init; }
 

@@ -39,7 +39,7 @@ internal sealed class ClusterApis : IDisposable
         [
             new ApiVersionsApi(() => table!, metadata, NodeId),
             new MetadataApi(metadata, Partitions, brokers),
-            new DescribeClusterApi(metadata, brokers),
+            new DescribeClusterApi(metadata, brokers, static () => true),
             new CreateTopicsApi(metadata),
             new DeleteTopicsApi(metadata),
             new CreatePartitionsApi(metadata),

@@ -36,6 +36,15 @@ public sealed class ClusterCommandsTests
     }
 
     [Fact]
+    public async Task Status_fails_if_the_cluster_has_no_controller()
+    {
+        await using var server = await Fed.ServerAsync(200, Json, Cluster().Replace("\"controller\":1", "\"controller\":-1", StringComparison.Ordinal));
+        var (code, _, errors) = await RunAsync("cluster status", server.Url);
+        Assert.Equal(7, code);
+        Assert.Contains("the cluster has no controller", errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_of_a_healthy_cluster_has_no_more_than_its_size()
     {
         await using var server = await Fed.ServerAsync(200, Json, Cluster());

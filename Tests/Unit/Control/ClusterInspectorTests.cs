@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Broker.Core.Metadata;
 using Federation.Control.Clusters;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Hosting;
 using Tests.Unit.Cluster;
@@ -49,6 +50,32 @@ public class ClusterInspectorTests
         string[] ones =
             ["broker_under_min_isr_partitions", "broker_under_replicated_partitions", "broker_offline_partitions", "broker_fenced_brokers", "broker_active_controller"];
         await Wait.UntilAsync(() => ones.All(metric => Sum(cluster, metric) == 1), "the sum of a metric over all brokers is not 1");
+    }
+
+    /// <summary>The last broker's metadata still shows the second one as running, because no controller can fence it.</summary>
+    [Fact]
+    public async Task A_cluster_that_has_lost_most_controllers_does_not_look_healthy()
+    {
+        await using var cluster = new BrokerCluster(3);
+        await cluster.StartAsync(1, 2, 3);
+        var inspector = new ClusterInspector([.. cluster.Controllers.Select(c => new DnsEndPoint(c.Host, c.Port))], Clock.System);
+        var last = cluster.Nodes[3];
+        await Wait.UntilAsync(() => last.IsReady && Sum(cluster, "broker_has_controller") == 3, "a broker has no controller");
+
+        await cluster.StopAsync(1);
+        await cluster.StopAsync(2);
+        await Wait.UntilAsync(() => !last.IsReady, "the last broker stays ready");
+        Assert.Equal(0, Sum(cluster, "broker_has_controller"));
+        Assert.Contains(last.Troubles(), static text => text.Contains("reaches no controller", StringComparison.Ordinal));
+
+        var finding = Assert.Single((await inspector.ExamineAsync(CancellationToken.None)).Findings);
+        Assert.Equal(("cluster-without-controller", Severity.Critical), (finding.Code, finding.Severity));
+        Assert.Contains("brokers that do not answer: 1, 2", finding.Evidence, StringComparison.Ordinal);
+        var described = await inspector.DescribeAsync(CancellationToken.None);
+        Assert.Equal(-1, described.Controller);
+        Assert.Equal(["unreachable", "unreachable", "no-controller"], described.Brokers.Select(b => b.State));
+        Assert.StartsWith("the cluster has no controller", (await Assert.ThrowsAnyAsync<IOException>(() => inspector.PartitionsAsync("t", CancellationToken.None))).Message, StringComparison.Ordinal);
+        await Assert.ThrowsAnyAsync<IOException>(() => new ReplicaMover(inspector).ElectAsync(null, CancellationToken.None));
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Time.Testing;
+using Protocol.Wire;
 
 namespace Tests.Unit.Control;
 
@@ -37,6 +38,18 @@ public sealed class ControlNodeTests
         var create = new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>());
         var outcome = await new ControlNode(options, store).CreateTopicAsync(create, adopt: false, CancellationToken.None);
         Assert.Equal((FederationError.Invalid, "us refuses the topic: it has other brokers"), (outcome.Error, outcome.Message));
+        Assert.Empty(store.Image.Topics);
+    }
+
+    [Fact]
+    public async Task A_topic_is_not_called_invalid_if_its_cluster_cannot_decide()
+    {
+        var store = new MemoryLedger(Clock.System);
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        var home = new FakeRegion("eu") { Refuses = static _ => true, Refusal = ErrorCode.RequestTimedOut };
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = _ => home, Clock = Clock.System }, store);
+        var create = new FederationCommand.CreateTopic("demo", "t", 1, "eu", [], new Dictionary<string, string>());
+        await Assert.ThrowsAsync<IOException>(() => node.CreateTopicAsync(create, adopt: false, CancellationToken.None));
         Assert.Empty(store.Image.Topics);
     }
 

@@ -17,6 +17,9 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>Whether the policy of its cluster refuses a topic.</summary>
     public Func<FederatedTopic, bool> Refuses { get; init; } = _ => false;
 
+    /// <summary>The error for such a topic.</summary>
+    public ErrorCode Refusal { get; init; } = ErrorCode.PolicyViolation;
+
     public string? Failure { get; init; }
 
     public string? Trouble { get; init; }
@@ -48,7 +51,7 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     {
         if (Refuses(topic))
         {
-            return Task.FromResult(new TopicVerdict(ErrorCode.PolicyViolation, "the policy refuses it", 0));
+            return Task.FromResult(new TopicVerdict(Refusal, "the policy refuses it", 0));
         }
 
         OnTry(topic);

@@ -39,13 +39,50 @@ public sealed class OtherClustersTests : IAsyncDisposable
         Serve(ApiKey.DescribeCluster, version);
         Answer(received => received.Message switch
         {
-            DescribeClusterRequest => new DescribeClusterResponse { ClusterId = "old", Brokers = [new() { BrokerId = 1, Host = "h", Port = 1 }] },
+            DescribeClusterRequest => new DescribeClusterResponse { ClusterId = "old", ControllerId = 1, Brokers = [new() { BrokerId = 1, Host = "h", Port = 1 }] },
             MetadataRequest => _broker.DefaultMetadata(),
             _ => new ListPartitionReassignmentsResponse(),
         });
         var cluster = await new ClusterInspector([Address], Clock.System).DescribeAsync(CancellationToken.None);
         Assert.Equal("running", Assert.Single(cluster.Brokers).State);
         Assert.Equal(version, Assert.Single(_broker.RequestsOf(ApiKey.DescribeCluster)).Version);
+    }
+
+    [Fact]
+    public async Task A_broker_that_is_cut_off_does_not_speak_for_its_cluster()
+    {
+        await using var other = new FakeBroker();
+        IWireMessage Describe(FakeBroker.Received received, int controller) => received.Message switch
+        {
+            DescribeClusterRequest => new DescribeClusterResponse
+            {
+                ControllerId = controller,
+                Brokers = [new() { BrokerId = 1, Host = Address.Host, Port = Address.Port, IsFenced = controller > 0 }, new() { BrokerId = 2, Host = Address.Host, Port = other.EndPoint.Port }],
+            },
+            MetadataRequest => _broker.DefaultMetadata(),
+            _ => new ListPartitionReassignmentsResponse(),
+        };
+        Answer(received => Describe(received, controller: -1));
+        other.Answer = received => new(Describe(received, controller: 2));
+        var cluster = await new ClusterInspector([Address], Clock.System).DescribeAsync(CancellationToken.None);
+        Assert.Equal(["fenced", "running"], cluster.Brokers.Select(static broker => broker.State));
+        Assert.Empty(_broker.RequestsOf(ApiKey.Metadata));
+    }
+
+    [Fact]
+    public async Task A_broker_that_fails_is_not_taken_for_a_missing_permission()
+    {
+        Answer(received => received.Message is MetadataRequest ? _broker.DefaultMetadata() : new DescribeLogDirsResponse { ErrorCode = (short)ErrorCode.UnknownServerError });
+        var limits = new TestLimits();
+        limits.Set(new QuotaRule(new QuotaKey(new QuotaEntity("acme"), QuotaDimension.Storage), 1000));
+        var time = new FakeTimeProvider();
+        await using var meter = new StorageMeter([Address], limits, new MemoryLedger(Clock.System), new Clock(time), NullLogger.Instance);
+        await Wait.UntilAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(5));
+            return meter.Problem is not null;
+        });
+        Assert.False(meter.IsDenied);
     }
 
     [Theory]
@@ -97,6 +134,7 @@ public sealed class OtherClustersTests : IAsyncDisposable
         await using var meter = new StorageMeter([Address], limits, new MemoryLedger(Clock.System), new Clock(time), NullLogger.Instance);
         await Wait.UntilAsync(() => meter.Problem is not null);
         Assert.Contains("denies DescribeLogDirs", meter.Problem, StringComparison.Ordinal);
+        Assert.True(meter.IsDenied);
         Assert.Empty(meter.Stored);
 
         isDenied = false;

@@ -26,7 +26,7 @@ public sealed class TopicStatesTests
         Assert.Equal(("failed", "eu does not answer, and other regions cannot write to the topic without it"), StateOf(eu: Silent, us: Running));
 
     [Fact]
-    public void A_lost_region_does_not_open_its_mirror() => Assert.Equal(("creating", "us does not answer"), StateOf(eu: Running, us: Silent));
+    public void A_topic_whose_mirror_is_lost_is_not_being_created() => Assert.Equal(("degraded", "us does not answer"), StateOf(eu: Running, us: Silent));
 
     [Fact]
     public void A_topic_is_not_ready_while_a_mirror_catches_up() => Assert.Equal(

@@ -76,7 +76,7 @@ internal sealed class BrokerTrio : IAsyncDisposable
             async () =>
             {
                 var answers = await Task.WhenAll(_brokers.Select(static broker => Ask.OnceAsync<DescribeClusterRequest, DescribeClusterResponse>(broker.Host, broker.Port, new(), 0)));
-                id = answers.OfType<DescribeClusterResponse>().CountBy(static answer => answer.ControllerId).FirstOrDefault(static each => each.Value > 1).Key;
+                id = answers.OfType<DescribeClusterResponse>().CountBy(static answer => answer.ControllerId).FirstOrDefault(static each => each is { Key: > 0, Value: > 1 }).Key;
                 return id > 0;
             },
             () => $"no controller is known:\n{Output}");

@@ -1,5 +1,6 @@
 using System.CommandLine.Parsing;
 using System.Globalization;
+using Kernel;
 
 namespace Federation.Cli;
 
@@ -19,4 +20,15 @@ internal static class NumberOption
     }
 
     public static int? ReadIfSaid(ArgumentResult argument) => Read(argument);
+
+    /// <summary>Reads a duration, as `24h` or a number of seconds.</summary>
+    public static long? ReadSeconds(ArgumentResult argument)
+    {
+        if (!Durations.TryParse(argument.Tokens is [var token] ? token.Value : "", unitMs: 1000, out var seconds, out var why))
+        {
+            argument.AddError($"{(argument.Parent as OptionResult)?.Option.Name}: {why}");
+        }
+
+        return seconds;
+    }
 }

@@ -21,7 +21,7 @@ internal static class VerifyCommand
         var topic = new Argument<string?>("topic") { Description = "The topic (default: all topics with a mirror)", Arity = ArgumentArity.ZeroOrOne };
         var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topic (default: demo; without a topic, all tenants)" };
         var megabytes = new Option<int?>("--max-mb") { Description = "Stop when the regions have read about this many megabytes (default: no limit)", CustomParser = NumberOption.ReadIfSaid };
-        var seconds = new Option<int?>("--max-seconds") { Description = $"Stop after this many seconds (default: {DefaultSeconds})", CustomParser = NumberOption.ReadIfSaid };
+        var seconds = new Option<long?>("--max-seconds") { Description = $"Stop after this time, as 5m or a number of seconds (default: {DefaultSeconds})", CustomParser = NumberOption.ReadSeconds };
         return new Command("verify", "Compares mirrors with their homes, and finds the first offset that differs. Ends with 9 if one does") { topic, tenant, megabytes, seconds }
             .Does(async (client, parsed, format, cancel) =>
             {

@@ -1,5 +1,7 @@
 using System.Globalization;
 using Federation.Cli;
+using Kernel;
+using QuotaService.Core.Quotas;
 
 namespace Loadtests.Scenarios;
 
@@ -78,13 +80,13 @@ public sealed record LoadOptions
             options = name switch
             {
                 "--url" => options with { Url = Address(name, value) },
-                "--region" => options with { Region = value },
-                "--other" => options with { Other = value },
+                "--region" => options with { Region = value.ToLowerInvariant() },
+                "--other" => options with { Other = value.ToLowerInvariant() },
                 "--credential" => options with { CredentialFile = value },
-                "--rate" => options with { Rate = Number(name, value, 1, 1_000_000) },
-                "--seconds" => options with { Seconds = Number(name, value, 1, 86_400) },
-                "--warmup" => options with { WarmUpSeconds = Number(name, value, 0, 3_600) },
-                "--size" => options with { ValueBytes = Number(name, value, 8, 1_000_000) },
+                "--rate" => options with { Rate = Amount(name, value, isBytes: false, 1, 1_000_000) },
+                "--seconds" => options with { Seconds = Duration(name, value, 1, 86_400) },
+                "--warmup" => options with { WarmUpSeconds = Duration(name, value, 0, 3_600) },
+                "--size" => options with { ValueBytes = Amount(name, value, isBytes: true, 8, 1_000_000) },
                 "--partitions" => options with { Partitions = Number(name, value, 1, 1_000) },
                 "--lose" => options with { LossCommand = value },
                 _ => options with { ReportFile = value },
@@ -105,6 +107,14 @@ public sealed record LoadOptions
             throw new LoadException($"{name}: {e.Message}", e);
         }
     }
+
+    /// <summary>A size, or else a number per second.</summary>
+    private static int Amount(string name, string text, bool isBytes, int least, int most) =>
+        Quantity.TryParse(text, isBytes, isRate: !isBytes, out var amount, out _) && amount >= least && amount <= most ? (int)amount : Number(name, text, least, most);
+
+    /// <summary>A duration in seconds.</summary>
+    private static int Duration(string name, string text, int least, int most) =>
+        Durations.TryParse(text, unitMs: 1000, out var seconds, out _) && seconds >= least && seconds <= most ? (int)seconds : Number(name, text, least, most);
 
     private static int Number(string name, string text, int least, int most) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= least && number <= most

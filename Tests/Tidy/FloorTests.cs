@@ -36,7 +36,7 @@ public class FloorTests
 
         // Puts both programs into one package.
         ["Federation.Tool"] = ["Federation.Standalone", "Federation.Cli"],
-        ["Loadtests"] = ["Protocol.Wire", "Protocol.Transport", "Protocol.Contracts", "Kernel"],
+        ["Loadtests"] = ["Protocol.Wire", "Protocol.Transport", "Protocol.Contracts", "QuotaService.Core", "Kernel"],
 
         // Benchmarks internal code of these projects, so it may reference them, as their tests do.
         ["Loadtests.Micro"] = ["Broker.Node", "Federation.Gateway"],

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -44,15 +43,7 @@ internal static class CredentialCommands
         var overlap = new Option<long?>("--overlap")
         {
             Description = "How long the previous password still works, as 30m, 24h or a number of seconds (default: 1d)",
-            CustomParser = static result =>
-            {
-                if (!Durations.TryParse(result.Tokens is [var token] ? token.Value : "", unitMs: 1000, out var seconds, out var why))
-                {
-                    result.AddError($"--overlap: {why}");
-                }
-
-                return seconds;
-            },
+            CustomParser = NumberOption.ReadSeconds,
         };
         return new Command("rotate", "Replaces a credential's password, and shows the new one once") { Name, Tenant, overlap }.Does(async (client, parsed, format, cancel) =>
         {

@@ -97,6 +97,15 @@ public sealed class LoadRunTests
     }
 
     [Fact]
+    public void Options_take_units_and_capitals_as_those_of_other_commands()
+    {
+        var (options, _) = LoadOptions.Parse(["--rate", "2k/s", "--seconds", "5m", "--warmup", "30s", "--size", "1KiB", "--region", "US"]);
+        Assert.Equal((2000, 300, 30, 1024, "us"), (options.Rate, options.Seconds, options.WarmUpSeconds, options.ValueBytes, options.Region));
+        Assert.Throws<LoadException>(() => LoadOptions.Parse(["--rate", "1kB/s"]));
+        Assert.Throws<LoadException>(() => LoadOptions.Parse(["--seconds", "2d"]));
+    }
+
+    [Fact]
     public void The_address_can_be_host_and_port_as_for_other_commands()
     {
         Assert.Equal("http://localhost:8080/", LoadOptions.Parse(["--url", "localhost:8080"]).Options.Url.AbsoluteUri);

@@ -10,13 +10,15 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Region eu has three machines that run all roles, and us has one. Applications in each region write to a topic whose home is the other one. Each machine of eu is killed in
-/// turn, and then the active one is frozen. The test prints how soon everything works again, for docs/reliability.md.
+/// Region eu has three machines that run all roles, and us has one. Applications in each region write to a topic whose home is the other one. The active machine of eu is
+/// killed. With EACH_MACHINE=1, each machine is killed in turn and started again, and then the active one is frozen. The test prints how soon everything works again, for
+/// docs/reliability.md.
 /// </summary>
 public sealed class StandbyTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int Partitions = 3;
     private const string AllRoles = $"broker gateway {RegionPlan.Services}";
+    private static readonly bool IsEachMachine = TestSettings.Number("EACH_MACHINE", 0) == 1;
     private static readonly HttpClient Http = new() { Timeout = Wait.Limit };
 
     // A request that was passed on to a frozen machine gets no answer, so the test asks again, as a client does.
@@ -35,21 +37,14 @@ public sealed class StandbyTests(ITestOutputHelper output) : IAsyncDisposable
         await using var toEu = new CheckedLoad(_federation.Gateway("us"), "of-eu", Partitions, perSecond: 100);
         await using var toUs = new CheckedLoad(_federation.Gateway("eu"), "of-us", Partitions, perSecond: 100);
         await Task.WhenAll(toEu.GroupCommitsAsync(Output), toUs.GroupCommitsAsync(Output));
-        for (var left = Eu.ToList(); left.Count > 0;)
+        if (IsEachMachine)
         {
-            var active = await ActiveAsync();
-            var lost = left.Contains(active) ? active : left[0];
-            left.Remove(lost);
-            await lost.KillAsync();
-            await UntilEverythingWorksAsync($"{lost.Name} ({(lost == active ? "active" : "standby")}) killed", lost, toEu, toUs);
-            await lost.StartAsync();
+            await LoseEachMachineAsync(toEu, toUs);
         }
-
-        var frozen = await ActiveAsync();
-        frozen.Freeze();
-        await UntilEverythingWorksAsync($"{frozen.Name} (active) frozen", frozen, toEu, toUs);
-        frozen.Thaw();
-        await UntilEverythingWorksAsync($"{frozen.Name} continues", Eu.First(machine => machine != frozen), toEu, toUs);
+        else
+        {
+            await KillAsync(await ActiveAsync(), toEu, toUs);
+        }
 
         var moves = await Http.GetFromJsonAsync($"{Us.Url}/v1/moves", MoveJson.Default.MoveList);
         Assert.DoesNotContain(moves!.Moves, static move => move.From != move.To);
@@ -94,6 +89,33 @@ public sealed class StandbyTests(ITestOutputHelper output) : IAsyncDisposable
         {
             await _federation.FedAsync(home, "topic", "create", $"of-{home}", "--partitions", $"{Partitions}", "--home", home, "--mirror", mirror, "--failover", "auto");
         }
+    }
+
+    private async Task LoseEachMachineAsync(CheckedLoad toEu, CheckedLoad toUs)
+    {
+        for (var left = Eu.ToList(); left.Count > 0;)
+        {
+            var active = await ActiveAsync();
+            var lost = left.Contains(active) ? active : left[0];
+            left.Remove(lost);
+            await KillAsync(lost, toEu, toUs);
+            var since = Stopwatch.GetTimestamp();
+            await lost.StartAsync();
+            output.WriteLine($"{lost.Name} is ready {Stopwatch.GetElapsedTime(since).TotalSeconds:F1} s after its start");
+        }
+
+        var frozen = await ActiveAsync();
+        frozen.Freeze();
+        await UntilEverythingWorksAsync($"{frozen.Name} (active) frozen", frozen, toEu, toUs);
+        frozen.Thaw();
+        await UntilEverythingWorksAsync($"{frozen.Name} continues", Eu.First(machine => machine != frozen), toEu, toUs);
+    }
+
+    private async Task KillAsync(Machine lost, CheckedLoad toEu, CheckedLoad toUs)
+    {
+        var role = lost == await ActiveAsync() ? "active" : "standby";
+        await lost.KillAsync();
+        await UntilEverythingWorksAsync($"{lost.Name} ({role}) killed", lost, toEu, toUs);
     }
 
     private async Task<Machine> ActiveAsync()

@@ -7,14 +7,11 @@ using Federation.Core.Homes;
 namespace Federation.Control.Ledger;
 
 /// <summary>
-/// Entries of the control log as JSON: an object with one member, whose name is the kind of record. Kinds are added, never changed. For followers of the ledger, there is also
+/// Entries of the control log as JSON: an object with one member, whose name is the kind of record. Kinds are added, never changed. For copies of the ledger, there is also
 /// an entry with the whole state, in place of the records that led to it.
 /// </summary>
 internal static class ControlEntry
 {
-    /// <summary>A record that changes nothing, because no topic has this name.</summary>
-    private const string NoChange = """{"tenant":"","name":""}""";
-
     private static readonly ControlCodec Images = new();
 
     // Each kind is serialized by itself: the serializer needs 0.1 s to prepare all of them, and a new federation starts with one.
@@ -56,13 +53,10 @@ internal static class ControlEntry
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>Whether an entry has a whole state. Older versions cannot read it.</summary>
-    public static bool IsImage(ReadOnlySpan<byte> entry) => entry.StartsWith(ImageStart);
-
     /// <summary>Brings a ledger to the state after an entry. Throws <see cref="InvalidDataException"/> as <see cref="Decode"/> does.</summary>
     public static void Apply(FederationLedger ledger, ReadOnlySpan<byte> entry)
     {
-        if (IsImage(entry))
+        if (entry.StartsWith(ImageStart))
         {
             ledger.Return(Images.ReadImage(entry[ImageStart.Length..^1]));
         }
@@ -85,14 +79,6 @@ internal static class ControlEntry
         using (var writer = new Utf8JsonWriter(bytes))
         {
             writer.WriteStartObject();
-            if (record is FederationRecord.TenantsUsed or FederationRecord.RecordsSkipped or FederationRecord.RolesClaimed)
-            {
-                // Clients and processes cause these records at any time, so also while some regions still run an older version. That version skips members that it does not know, but
-                // does not accept an entry without one that it knows.
-                writer.WritePropertyName("topicDeleted");
-                writer.WriteRawValue(NoChange);
-            }
-
             writer.WritePropertyName(name);
             JsonSerializer.Serialize(writer, record, ControlEntryJson.Default.GetTypeInfo(type)!);
             writer.WriteEndObject();
@@ -125,6 +111,7 @@ internal static class ControlEntry
                 }
                 else
                 {
+                    // The last one counts: version 0.2.0 wrote a record that changes nothing before some kinds.
                     record = (FederationRecord?)JsonSerializer.Deserialize(ref reader, ControlEntryJson.Default.GetTypeInfo(type)!) ?? record;
                 }
             }

@@ -1,3 +1,4 @@
+using Consensus;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
 using Hosting;
@@ -11,24 +12,19 @@ namespace Federation.Control.Ledger;
 using Host = LedgerHost<FederationCommand, FederationRecord, FederationReply, FederationImage>;
 
 /// <summary>
-/// The ledger of a federation with a single control node: a quorum of one. Other processes can follow it. If more control nodes are configured later, they join the same
-/// ledger (<see cref="QuorumLedger"/>). Thread-safe.
+/// The ledger of a federation with a single control node: a Raft quorum with one voter. Other processes are its observers (<see cref="Peers.LedgerFollower"/>). If more
+/// control nodes are configured later, they join the same ledger (<see cref="QuorumLedger"/>). Thread-safe.
 /// </summary>
 public sealed class ControlStore : IControlLedger, IDisposable
 {
-    private readonly Lock _gate = new();
+    /// <summary>No election depends on these fetches, so they can be rare.</summary>
+    internal static readonly RaftSettings Fetches = new() { MaxFetchWait = TimeSpan.FromSeconds(3), RequestTimeout = TimeSpan.FromSeconds(10) };
+
     private readonly Host _host;
 
-    // Null until a process follows the ledger.
-    private LedgerFeed? _feed;
-
-    // The state after the newest record that the feed has, or would have.
-    private FederationImage _fed;
-
-    private ControlStore(Host host, LedgerFeed? feed)
+    private ControlStore(Host host)
     {
-        (_host, _feed, _fed) = (host, feed, host.Image);
-        host.Applied += (_, after, records) => OnApplied(after, records);
+        _host = host;
         host.Changed += () => Changed?.Invoke();
     }
 
@@ -42,35 +38,17 @@ public sealed class ControlStore : IControlLedger, IDisposable
     /// <summary>Always null: this node decides all changes, so its image is the newest, also while the disk refuses further changes.</summary>
     string? IFederationView.Trouble => null;
 
-    /// <summary>What followers of the ledger get. When it has become long, another one replaces it.</summary>
-    internal LedgerFeed Feed
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _feed ??= new LedgerFeed(_fed);
-            }
-        }
-    }
-
-    /// <summary>The length of the feed; 0 if no process follows the ledger.</summary>
-    internal long FeedEnd
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _feed?.End ?? 0;
-            }
-        }
-    }
+    /// <summary>
+    /// The quorum's id for observers. It is new at each start, so that they begin with new replicas: this node may have returned with an old disk, a backup or another
+    /// node's copy, and no other voter would notice. So no observer depends on the epochs of an earlier start, and this node can start on a full disk, without writing one.
+    /// </summary>
+    internal Guid RunId { get; } = Guid.NewGuid();
 
     /// <summary>Opens the ledger in a folder, which is made when it is missing. Throws <see cref="InvalidDataException"/> when its log is damaged.</summary>
     public static ControlStore Open(string folder, Clock clock) => Open(folder, "", clock, NullLogger.Instance);
 
     /// <summary>
-    /// Opens or creates the ledger in a folder. Takes over the ledger that an older version, or a process that followed a lost control node, has stored there. Throws
+    /// Opens or creates the ledger in a folder. Takes over the state that version 0.1.0, or a process that followed a lost control node, has stored there. Throws
     /// <see cref="InvalidDataException"/> if the ledger is damaged or has other voters.
     /// </summary>
     /// <param name="node">The node's name, if it creates the ledger.</param>
@@ -80,7 +58,6 @@ public sealed class ControlStore : IControlLedger, IDisposable
         var log = Path.Combine(Path.GetFullPath(folder), ControlLog.Name);
         var moved = MovedLog.Read(log);
         var ledger = new FederationLedger();
-        byte[]? old = null;
         if (!LedgerFolder.Exists(folder))
         {
             if (moved is not null)
@@ -88,11 +65,11 @@ public sealed class ControlStore : IControlLedger, IDisposable
                 throw MovedLog.Lost(folder);
             }
 
-            old = File.Exists(log) ? ControlLog.Read(log, entry => ControlEntry.Apply(ledger, entry.Span)) : null;
+            ledger.Return(StoredCopy.Read(folder) ?? ledger.Image);
         }
 
         // `fed up` may name its regions in another order than before, so the id of the first start counts.
-        var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = moved ?? QuorumOptions.IdOf(node) };
+        var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = moved ?? QuorumOptions.IdOf(node), Raft = Fetches };
         var host = Host.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, logger);
         try
         {
@@ -107,10 +84,10 @@ public sealed class ControlStore : IControlLedger, IDisposable
             {
                 // The host has the ledger on disk. If this write is lost, the next start repeats it.
                 File.WriteAllBytes(log, MovedLog.Of(options.NodeId));
+                StoredCopy.DeleteReplicas(folder);
             }
 
-            // Followers of the older version can continue with the old log, and cannot read an image.
-            return new ControlStore(host, old is null ? null : new LedgerFeed(old));
+            return new ControlStore(host);
         }
         catch
         {
@@ -128,16 +105,5 @@ public sealed class ControlStore : IControlLedger, IDisposable
 
     public void Dispose() => _host.Dispose();
 
-    private void OnApplied(FederationImage after, IReadOnlyList<FederationRecord> records)
-    {
-        lock (_gate)
-        {
-            _fed = after;
-            _feed?.Append(records);
-            if (_feed is { IsLong: true })
-            {
-                _feed = null;
-            }
-        }
-    }
+    internal Task<RaftMessage> AnswerAsync(RaftMessage request, CancellationToken cancel) => _host.AnswerAsync(request, cancel);
 }

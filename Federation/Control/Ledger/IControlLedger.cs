@@ -7,13 +7,13 @@ namespace Federation.Control.Ledger;
 /// </summary>
 public interface IControlLedger : IFederationView
 {
-    /// <summary>
-    /// Whether all processes of the federation prove to brokers that they know its secret. During an upgrade, some still run a version that does not, and brokers have to accept
-    /// their requests.
-    /// </summary>
+    /// <summary>Always true: since version 0.2.0, links prove to brokers that they know the federation's secret.</summary>
     bool HasLinkProofs => true;
 
-    /// <summary>Like <see cref="HasLinkProofs"/>, for the requests that grant leases, report what mirrors have and import offsets. A later version added their proofs.</summary>
+    /// <summary>
+    /// Whether all processes send such a proof with the requests that grant leases, report what mirrors have and import offsets. Version 0.2.0 does not, so brokers have to
+    /// accept these requests without it during an upgrade.
+    /// </summary>
     bool HasApiProofs => true;
 
     /// <summary>

@@ -160,7 +160,7 @@ internal sealed class RegionDriver : IAsyncDisposable
             catch (Exception e)
             {
                 // Whatever it is, the procedure decides whether to try again.
-                failure = new(e.Message, IsUnsupported: e is Regions.OlderRegionException);
+                failure = new(e.Message);
             }
         }
 

@@ -176,16 +176,6 @@ public sealed class TenantOnboarder : IAsyncDisposable
                 : (reply, null);
         }
 
-        if (start.Acls.Count > 0 && _options.Ledger.Image.Tenants.Find(start.Tenant) is { Acls.IsEmpty: true })
-        {
-            // During an upgrade, the node that decides for the ledger may have an older version, which ignores the ACLs of new tenants.
-            var added = await _options.Ledger.ExecuteAsync(new FederationCommand.ChangeAcls(start.Tenant, start.Acls, []), cancel).ConfigureAwait(false);
-            if (added.Error != FederationError.None)
-            {
-                return (added, null);
-            }
-        }
-
         NoteStep(start.Tenant, "ledger", began);
         await _bus.SendAsync(new ContinueOnboarding(start.Tenant), cancel).ConfigureAwait(false);
         using var late = new CancellationTokenSource(patience, _options.Clock.Provider);

@@ -1,21 +1,33 @@
-using System.Buffers;
+using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Grpc.Core;
 using Hosting;
 using Hosting.Durability;
+using Hosting.Ledgers;
 using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Peers;
 
 namespace Federation.Control.Peers;
 
+using Host = LedgerHost<FederationCommand, FederationRecord, FederationReply, FederationImage>;
+
 /// <summary>
-/// This process's copy of a ledger that another machine keeps. It receives the ledger's log as a stream and writes it to disk, so the process can start and
-/// serve while the control node is unreachable. It forwards commands to the control node. At any time, <see cref="Image"/> is a state that the ledger had.
+/// The ledger of a single control node (<see cref="ControlStore"/>) in another process, which is an observer of that node's Raft quorum. It gets a new replica whenever the
+/// control node has started, and serves the former state until that replica has caught up. So it also starts and serves while the control node is unreachable. It forwards
+/// commands to the control node. At any time, <see cref="Image"/> is a state that the ledger had.
 /// </summary>
 public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
 {
+    /// <summary>See <see cref="FollowRequest.Version"/>.</summary>
+    internal const uint Version = 3;
+
+    // The end of the stream shows sooner than these timeouts that the control node is lost. No node has the contact's id.
+    private static readonly RaftSettings Fetches =
+        ControlStore.Fetches with { FetchTimeout = TimeSpan.FromSeconds(20), ElectionTimeout = TimeSpan.FromSeconds(5), Contacts = [(-1, "")] };
+
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(10);
     private readonly string _folder;
@@ -23,25 +35,12 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     private readonly (string Region, string Node) _self;
     private readonly Clock _clock;
     private readonly ILogger _logger;
-    private readonly ControlLog _log;
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _isCurrent = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private FederationLedger _ledger = new();
     private volatile FederationImage _image;
-
-    // The image has all records before this offset of the log. The log is written before the image changes, so the log's end may be higher.
-    private long _imageEnd;
-
-    // Where the entries that are being applied and written begin. If that failed, the next attempt begins there too.
-    private long _newest = -1;
-
-    // Bytes of entries that are not complete yet, and the offset of the next ones.
-    private ArrayBufferWriter<byte> _received = new();
-    private long _next;
-    private bool _isReplacing;
+    private volatile Host? _replica;
     private volatile string? _trouble;
     private volatile bool _isSilent;
-    private volatile bool _hasLinkProofs = true;
     private volatile bool _hasApiProofs;
     private Task _following = Task.CompletedTask;
 
@@ -52,8 +51,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         _self = (region, node);
         _clock = clock;
         _logger = logger;
-        _log = ControlLog.Open(Path.Combine(folder, ControlLog.Name), entry => ControlEntry.Apply(_ledger, entry.Span));
-        (_image, _imageEnd) = (_ledger.Image, _log.End);
+        _image = StoredCopy.Read(folder) ?? FederationImage.Empty;
         Secret = FederationSecret.Read(folder);
     }
 
@@ -65,14 +63,13 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     public byte[]? Secret { get; private set; }
 
     /// <summary>Why this process receives no changes of the ledger at present; null while it receives them.</summary>
-    public string? Trouble => _trouble;
+    public string? Trouble => _replica?.Status.Trouble ?? _trouble;
 
     /// <summary>The address of the control node while it does not answer, so that the ledger cannot be changed; null while it answers.</summary>
     public string? SilentNode => _trouble is not null && _isSilent ? _channel.Address.Authority : null;
 
     /// <inheritdoc/>
-    /// <remarks>The control node that keeps the ledger is upgraded last. True until it has answered.</remarks>
-    public bool HasLinkProofs => _hasLinkProofs;
+    public bool HasLinkProofs => true;
 
     /// <inheritdoc/>
     /// <remarks>False until the control node has answered: during an upgrade, a restarted broker must get its lease although that node cannot be reached.</remarks>
@@ -116,7 +113,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            await this.UntilAsync(image => reply.State > 0 ? image.Version >= reply.State : Volatile.Read(ref _imageEnd) >= reply.Length, both.Token).ConfigureAwait(false);
+            await this.UntilAsync(image => image.Version >= reply.State, both.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
@@ -131,7 +128,6 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         await _stop.CancelAsync().ConfigureAwait(false);
         await _following.ConfigureAwait(false);
         _channel.Dispose();
-        _log.Dispose();
         _stop.Dispose();
     }
 
@@ -165,96 +161,88 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
 
     private async Task FollowAsync(CancellationToken cancel)
     {
-        var request = new FollowRequest { Version = LedgerFeed.Images, Region = _self.Region, Node = _self.Node, Length = _log.End, Crc = _log.Checksum() };
-        (_received, _next, _isReplacing) = (new ArrayBufferWriter<byte>(), _log.End, false);
+        var request = new FollowRequest { Version = Version, Region = _self.Region, Node = _self.Node };
         if (Secret is { } secret)
         {
             request.Federation = Google.Protobuf.ByteString.CopyFrom(FederationIdentity.Of(secret));
         }
 
         using var call = _channel.Client.Follow(request, cancellationToken: cancel);
-        var isFirst = true;
-        while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
-        {
-            var message = call.ResponseStream.Current;
-            Take(message);
-            if (isFirst)
-            {
-                isFirst = false;
-                (_hasLinkProofs, _hasApiProofs) = (message.LinkProofs, message.ApiProofs);
-                Secret ??= FederationSecret.Write(_folder, message.Secret.ToByteArray());
-            }
-
-            // If the last attempt failed because of an entry, the next message has that entry again.
-            if (_trouble is not null && _newest != _log.End)
-            {
-                _trouble = null;
-                LogFollows(_logger, _channel.Address.Authority);
-            }
-
-            // The first message only has the offset where the log continues. The copy is complete enough once it has entries, because every ledger has an entry
-            // for its own region.
-            if (_log.End > 0)
-            {
-                _isCurrent.TrySetResult();
-            }
-        }
-    }
-
-    private void Take(LedgerBytes message)
-    {
-        if (message.Offset == 0)
-        {
-            // The copy stays in use until the first entries are complete. Usually the first entry is the whole state.
-            (_received, _next, _isReplacing) = (new ArrayBufferWriter<byte>(), 0, _log.End > 0);
-        }
-
-        if (message.Offset != _next)
-        {
-            throw new InvalidDataException($"the ledger's log continues at {message.Offset}, but {_next} is expected");
-        }
-
-        _received.Write(message.Entries.Span);
-        _next += message.Entries.Length;
-        var (entries, length) = ControlLog.Split(_received.WrittenMemory);
-        if (length == 0)
+        if (!await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
         {
             return;
         }
 
-        _newest = _log.End;
-
-        // Apply before writing: if a newer control node wrote an entry that this version cannot read, this node must still be able to restart.
-        var ledger = new FederationLedger();
-        ledger.Return(_isReplacing ? FederationImage.Empty : _ledger.Image);
-        foreach (var entry in entries)
+        var first = call.ResponseStream.Current;
+        (_hasApiProofs, _isSilent) = (first.ApiProofs, false);
+        if (!first.Quorum.IsEmpty)
         {
-            ControlEntry.Apply(ledger, entry.Span);
+            await ObserveAsync(first, call.ResponseStream.MoveNext(cancel)).ConfigureAwait(false);
+            return;
         }
 
-        var bytes = _received.WrittenSpan[..length].ToArray();
-        if (_isReplacing)
+        void Take(FederationImage image)
         {
-            if (ledger.Image.Version < _image.Version)
+            StoredCopy.Write(_folder, image);
+            Publish(image, first);
+        }
+
+        await StateStream.ReadAsync(call.ResponseStream, Take, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Runs a replica until the stream has ended.</summary>
+    private async Task ObserveAsync(LedgerBytes first, Task ended)
+    {
+        var (quorum, node) = (new Guid(first.Quorum.Span), QuorumOptions.IdOf(RegionNode.KeyOf(_self.Region, _self.Node)));
+        var name = StoredCopy.NameOf(quorum, node);
+        var options = new LedgerOptions { Folder = Path.Combine(_folder, name), Name = "control ledger", NodeId = node, Forms = false, QuorumId = quorum, Raft = Fetches };
+        using var replica = Host.Open(options, new FederationLedger(), new ControlCodec(), new OnlyVoter(_channel, quorum), _clock, _logger);
+        var changed = new SemaphoreSlim(1);
+        replica.Changed += () => changed.Release();
+        _replica = replica;
+        try
+        {
+            FederationImage? published = null;
+            while (await Task.WhenAny(ended, changed.WaitAsync(CancellationToken.None)).ConfigureAwait(false) != ended)
             {
-                LogReplaced(_logger, _channel.Address.Authority);
+                // A replica that is behind would take back changes that this process has served.
+                if (replica.Image is var image && image.Version >= first.State && !ReferenceEquals(image, published))
+                {
+                    if (published is null)
+                    {
+                        StoredCopy.UseReplica(_folder, name);
+                    }
+
+                    Publish(published = image, first);
+                }
             }
 
-            _log.Replace(bytes);
-            _isReplacing = false;
+            await ended.ConfigureAwait(false);
         }
-        else
+        finally
         {
-            _log.Append(bytes);
+            _replica = null;
+        }
+    }
+
+    /// <summary>Serves a state that is on disk.</summary>
+    private void Publish(FederationImage image, LedgerBytes first)
+    {
+        // The secret is last: a process that has one starts with its copy.
+        Secret ??= FederationSecret.Write(_folder, first.Secret.ToByteArray());
+        if (image.Version < _image.Version)
+        {
+            LogReplaced(_logger, _channel.Address.Authority);
         }
 
-        var rest = _received.WrittenSpan[length..].ToArray();
-        _received = new();
-        _received.Write(rest);
-        _ledger = ledger;
-        _image = ledger.Image;
-        Volatile.Write(ref _imageEnd, _log.End);
-        _newest = -1;
+        _image = image;
+        if (_trouble is not null)
+        {
+            _trouble = null;
+            LogFollows(_logger, _channel.Address.Authority);
+        }
+
+        _isCurrent.TrySetResult();
         Changed?.Invoke();
     }
 
@@ -280,4 +268,20 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "this node's copy of the federation's ledger differs from the ledger at {Control} and is replaced")]
     private static partial void LogReplaced(ILogger logger, string control);
+
+    /// <summary>Sends all requests to the configured control node, whichever id and address its ledger has for it.</summary>
+    private sealed class OnlyVoter(PeerChannel channel, Guid quorum) : ILedgerPeers
+    {
+        public async Task<RaftMessage?> AskAsync(int node, string endpoint, RaftMessage request, CancellationToken cancel)
+        {
+            try
+            {
+                return await QuorumPeers.SendAsync(channel.Quorum, quorum, request, cancel).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is RpcException or InvalidDataException)
+            {
+                return null;
+            }
+        }
+    }
 }

@@ -99,8 +99,7 @@ internal static class PeerCodec
             .. RepeatedTexts.Restore(reply.Mirrors).Select(m => new PartitionMirrorStatus(
                 m.Topic, m.Partition, m.Source, region, (MirrorState)m.State, m.SourceEnd, m.CopyEnd, m.LagMs, m.HasError ? m.Error : null)
                 {
-                    // Older versions send only the lag, which is at least as long.
-                    SilentMs = m.HasSilentMs ? m.SilentMs : m.LagMs,
+                    SilentMs = m.SilentMs,
                 }),
         ],
         reply.Unready.GroupBy(static t => t.Name).ToDictionary(static t => t.Key, static t => t.First().HasReason ? t.First().Reason : null),

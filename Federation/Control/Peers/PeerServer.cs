@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -39,6 +40,10 @@ public sealed class PeerServer : IAsyncDisposable
         {
             builder.Services.AddSingleton(new QuorumService(quorum));
         }
+        else if (options.Ledger is ControlStore store)
+        {
+            builder.Services.AddSingleton(new ObserverService(store));
+        }
 
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromSeconds(1));
@@ -62,6 +67,10 @@ public sealed class PeerServer : IAsyncDisposable
         if (options.Ledger is QuorumLedger)
         {
             app.MapGrpcService<QuorumService>();
+        }
+        else if (options.Ledger is ControlStore)
+        {
+            app.MapGrpcService<ObserverService>();
         }
 
         if (secure is not null)

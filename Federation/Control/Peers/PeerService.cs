@@ -35,7 +35,7 @@ public sealed record PeerOptions
     public Clock Clock { get; init; } = Clock.System;
 }
 
-/// <summary>Answers other control nodes. If this node keeps the ledger, also streams it to the processes that follow it.</summary>
+/// <summary>Answers other control nodes. If this is the only control node, also admits the observers of its ledger.</summary>
 internal sealed partial class PeerService(PeerOptions options) : ControlPeer.ControlPeerBase
 {
     private const int MaxChunkBytes = 2 * 1024 * 1024;
@@ -54,37 +54,26 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
 
         LogFollows(options.Logger, request.Region, request.Node);
-        var feed = FeedFor(request, store);
-        var offset = feed.BeginsWith(request.Length, request.Crc) ? request.Length : 0;
-        var changed = new SemaphoreSlim(0);
-        void OnChanged() => changed.Release();
-        store.Changed += OnChanged;
+        var first = new LedgerBytes
+        {
+            Secret = ByteString.CopyFrom(options.Secret.Span),
+            LinkProofs = true,
+            ApiProofs = true,
+            Quorum = ByteString.CopyFrom(store.RunId.ToByteArray()),
+            State = store.Image.Version,
+        };
         try
         {
-            await responseStream.WriteAsync(new() { Offset = offset, Secret = ByteString.CopyFrom(options.Secret.Span), LinkProofs = true, ApiProofs = true }, context.CancellationToken).ConfigureAwait(false);
-            while (true)
-            {
-                while (feed.End > offset)
-                {
-                    var entries = feed.Read(offset, MaxChunkBytes);
-                    await responseStream.WriteAsync(new() { Offset = offset, Entries = UnsafeByteOperations.UnsafeWrap(entries) }, context.CancellationToken).ConfigureAwait(false);
-                    offset += entries.Length;
-                }
+            await responseStream.WriteAsync(first, context.CancellationToken).ConfigureAwait(false);
 
-                await changed.WaitAsync(context.CancellationToken).ConfigureAwait(false);
-                if (FeedFor(request, store) is var newest && newest != feed)
-                {
-                    (feed, offset) = (newest, 0);
-                }
-            }
+            // An observer fetches while the stream is open.
+            await (request.Version >= LedgerFollower.Version
+                ? Task.Delay(Timeout.Infinite, context.CancellationToken)
+                : StateStream.WriteAsync(store, responseStream, context.CancellationToken)).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (context.CancellationToken.IsCancellationRequested)
         {
             // The follower is gone, or this node stops.
-        }
-        finally
-        {
-            store.Changed -= OnChanged;
         }
     }
 
@@ -93,7 +82,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         try
         {
             var reply = await options.Ledger.ExecuteAsync(PeerCodec.Read(request), context.CancellationToken).ConfigureAwait(false);
-            return new() { Json = PeerCodec.Write(reply), Length = options.Ledger is ControlStore store ? store.FeedEnd : 0, State = options.Ledger.Image.Version };
+            return new() { Json = PeerCodec.Write(reply), State = options.Ledger.Image.Version };
         }
         catch (InvalidDataException e)
         {
@@ -278,10 +267,6 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         await region.NoteGatewaysAsync(request.Node, [.. request.Clients.Select(PeerCodec.Read)], acknowledged, context.CancellationToken).ConfigureAwait(false);
         return new();
     }
-
-    private static LedgerFeed FeedFor(FollowRequest request, ControlStore store) =>
-        store.Feed is var feed && request.Version >= feed.Version ? feed : throw new RpcException(new(
-            StatusCode.FailedPrecondition, "the control node runs a newer version: start it on this node too. Until then, this node serves the last state that it received"));
 
     private IRegionPeer RegionOf(string name)
     {

@@ -222,10 +222,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            var message = $"region {region} does not send the records of {fork}: {channel.Explain(e)}";
-
-            // Older versions do not know the request, or return only forks. Then they answer with these words, which newer versions do not use.
-            throw e.StatusCode == StatusCode.Unimplemented || e.Status.Detail == $"{region} has no fork {fork}" ? new OlderRegionException(message, e) : new IOException(message, e);
+            throw new IOException($"region {region} does not send the records of {fork}: {channel.Explain(e)}", e);
         }
     }
 

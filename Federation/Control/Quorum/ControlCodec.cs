@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text.Json;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
-using Federation.Core.Tenancy.Accounts;
 using Kernel.Machines;
 
 namespace Federation.Control.Quorum;
@@ -12,27 +11,6 @@ namespace Federation.Control.Quorum;
 /// </summary>
 internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationImage>
 {
-    /// <summary>The first feature level with automatic failover.</summary>
-    public const int Leases = 2;
-
-    /// <summary>The first feature level at which forks can be reconciled and discarded.</summary>
-    public const int Forks = 3;
-
-    /// <summary>The first feature level with policies for topics.</summary>
-    public const int Policies = 4;
-
-    /// <summary>
-    /// The first feature level with the last uses of tenants, tenants whose writes are refused, and policies about schemas. Versions before it read records of such
-    /// policies, but their images and snapshots lack the rules about schemas.
-    /// </summary>
-    public const int Uses = 5;
-
-    /// <summary>
-    /// The first feature level with policies about the size of records, which versions before it ignore, and with the records that producers leave out after a failover.
-    /// All versions that can read it also prove to brokers that they know the federation's secret.
-    /// </summary>
-    public const int SizesAndSkipped = 6;
-
     /// <summary>The first feature level at which all processes send a proof with the requests that grant leases, report what mirrors have and import offsets.</summary>
     public const int ApiProofs = 7;
 
@@ -48,13 +26,8 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     {
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.RolesClaimed => Standbys,
-        FederationRecord.RecordsSkipped => SizesAndSkipped,
-        FederationRecord.TenantsUsed or FederationRecord.TenantStateChanged { State: TenantState.ReadOnly } => Uses,
-        FederationRecord.PolicySet { Policy.MaxRecordBytes: not null } => SizesAndSkipped,
-        FederationRecord.PolicySet { Policy: { KeySchema: not null } or { ValueSchema: not null } } => Uses,
-        FederationRecord.PolicySet => Policies,
-        FederationRecord.ForkSettled or FederationRecord.ForkReconciled => Forks,
-        FederationRecord.FailoverSet or FederationRecord.LeaseRenewed => Leases,
+
+        // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,
     };
 

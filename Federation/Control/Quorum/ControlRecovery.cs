@@ -32,19 +32,14 @@ public static class ControlRecovery
     {
         var ledger = new FederationLedger();
         var copy = LedgerCopy.Read(folder, ledger, new ControlCodec());
-        var log = Path.Combine(folder, ControlLog.Name);
-        if (copy is null && MovedLog.Read(log) is not null)
+        if (copy is null && MovedLog.Read(Path.Combine(folder, ControlLog.Name)) is not null)
         {
             throw MovedLog.Lost(folder);
         }
 
-        if (copy is null && File.Exists(log))
+        if (copy is null)
         {
-            ControlLog.Read(log, entry => ControlEntry.Apply(ledger, entry.Span));
-        }
-        else if (copy is null)
-        {
-            throw new InvalidDataException($"{folder} has no control ledger: check the configuration's data folder");
+            ledger.Return(StoredCopy.Read(folder) ?? throw new InvalidDataException($"{folder} has no control ledger: check the configuration's data folder"));
         }
 
         var secret = FederationSecret.Read(folder) ?? throw new InvalidDataException($"{folder} has no file named secret, without which the ledger is of no use");
@@ -107,7 +102,7 @@ public static class ControlRecovery
         var before = Empty(folder, clock);
 
         // The secret is last: a node that has one starts with the copy.
-        Disk.ReplaceFile(Path.Combine(folder, ControlLog.Name), ControlLog.Encode([ControlEntry.Encode(own.Image)]), isSecret: true);
+        StoredCopy.Write(folder, own.Image);
         FederationSecret.Write(folder, own.Secret);
         return before;
     }

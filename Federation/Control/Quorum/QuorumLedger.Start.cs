@@ -37,7 +37,7 @@ public sealed partial class QuorumLedger
         var first = new FederationLedger();
         if (forms)
         {
-            first.Return(ReadOldLog());
+            first.Return(ReadCopy());
             Secret = FederationSecret.ReadOrCreate(_options.Folder);
         }
 
@@ -73,33 +73,21 @@ public sealed partial class QuorumLedger
         _keepingVoters.Start(KeepVotersAsync);
     }
 
-    /// <summary>Reads the log of a federation that had a single control node with an older version. The first node brings it into the quorum.</summary>
-    private FederationImage ReadOldLog()
+    /// <summary>The state with which the first node begins the ledger: its copy of a single control node's ledger, if it has one.</summary>
+    private FederationImage ReadCopy()
     {
         if (HasLostLedger)
         {
             throw MovedLog.Lost(_options.Folder);
         }
 
-        var path = Path.Combine(_options.Folder, ControlLog.Name);
-        var ledger = new FederationLedger();
-        if (File.Exists(path))
+        if (StoredCopy.Read(_options.Folder) is not { } copy)
         {
-            ControlLog.Read(path, entry => ControlEntry.Apply(ledger, entry.Span));
-            LogTakenOver(_logger, path, ledger.Image.Version);
+            return FederationImage.Empty;
         }
 
-        return ledger.Image;
-    }
-
-    /// <summary>
-    /// Whether this node has the log of an older version, and so need not wait for the other nodes to bring it into the quorum. A log that begins with an image is a copy from
-    /// another node, which has the ledger, perhaps with later changes.
-    /// </summary>
-    private bool HasOldLog()
-    {
-        var path = Path.Combine(_options.Folder, ControlLog.Name);
-        return File.Exists(path) && File.ReadAllBytes(path) is { Length: > ControlLog.HeadBytes } log && !ControlEntry.IsImage(log.AsSpan(ControlLog.HeadBytes));
+        LogTakenOver(_logger, _options.Folder, copy.Version);
+        return copy;
     }
 
     /// <summary>
@@ -110,7 +98,6 @@ public sealed partial class QuorumLedger
     {
         var others = _options.Voters.Where(v => v.Key != _options.Node).ToList();
         var hasLost = HasLostLedger;
-        var hasOldLog = IsFirst && !hasLost && HasOldLog();
         var reported = "";
         while (true)
         {
@@ -122,7 +109,7 @@ public sealed partial class QuorumLedger
             }
 
             // A node that lost its disk looks like a new node. So create a ledger only when no other node has one.
-            if (IsFirst && answers.All(a => a is { HasLedger: false } || (a is null && hasOldLog)))
+            if (IsFirst && answers.All(static a => a is { HasLedger: false }))
             {
                 return null;
             }

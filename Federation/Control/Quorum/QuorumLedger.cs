@@ -26,7 +26,6 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private volatile Host? _host;
-    private volatile bool _hasLinkProofs;
     private volatile bool _hasApiProofs;
     private readonly BackgroundLoop _keepingVoters;
     private readonly bool _hadReplica;
@@ -70,10 +69,10 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     };
 
     /// <inheritdoc/>
-    /// <remarks>The level of the ledger rises when all processes can read it, and stays.</remarks>
-    public bool HasLinkProofs => _hasLinkProofs || (_hasLinkProofs = Status?.Level >= ControlCodec.SizesAndSkipped);
+    public bool HasLinkProofs => true;
 
     /// <inheritdoc/>
+    /// <remarks>The level of the ledger rises when all processes can read it, and stays.</remarks>
     public bool HasApiProofs => _hasApiProofs || (_hasApiProofs = Status?.Level >= ControlCodec.ApiProofs);
 
     /// <summary>Whether this node has a state of the ledger. The replica of a node that still joins, or was stopped while it joined, has none.</summary>

@@ -38,14 +38,11 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
             return null;
         }
 
-        var bytes = new ArrayBufferWriter<byte>(256);
-        RaftMessageCodec.Write(bytes, request);
         try
         {
-            var message = new QuorumMessage { Quorum = ByteString.CopyFrom(Quorum.ToByteArray()), Message = UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory) };
-            var response = await client.AskAsync(message, cancellationToken: cancel).ConfigureAwait(false);
+            var response = await SendAsync(client, Quorum, request, cancel).ConfigureAwait(false);
             Interlocked.Exchange(ref _lastRefusal, null);
-            return RaftMessageCodec.Read(response.Message.Span);
+            return response;
         }
         catch (RpcException e)
         {
@@ -60,6 +57,15 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
         {
             return null;
         }
+    }
+
+    /// <summary>Sends a request to a node of a quorum. Throws <see cref="RpcException"/>, or <see cref="InvalidDataException"/> if the response cannot be read.</summary>
+    public static async Task<RaftMessage> SendAsync(ControlQuorum.ControlQuorumClient client, Guid quorum, RaftMessage request, CancellationToken cancel)
+    {
+        var bytes = new ArrayBufferWriter<byte>(256);
+        RaftMessageCodec.Write(bytes, request);
+        var message = new QuorumMessage { Quorum = ByteString.CopyFrom(quorum.ToByteArray()), Message = UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory) };
+        return RaftMessageCodec.Read((await client.AskAsync(message, cancellationToken: cancel).ConfigureAwait(false)).Message.Span);
     }
 
     /// <summary>A client for a node; null when its address is unknown.</summary>

@@ -29,12 +29,18 @@ internal sealed class QuorumService(QuorumLedger ledger) : ControlQuorum.Control
         return Task.FromResult(reply);
     }
 
-    public override async Task<QuorumMessage> Ask(QuorumMessage request, ServerCallContext context)
+    public override Task<QuorumMessage> Ask(QuorumMessage request, ServerCallContext context)
     {
         Check(request.Quorum);
+        return AnswerAsync(request, ledger.AnswerAsync, context.CancellationToken);
+    }
+
+    /// <summary>Passes a request to a replica, and returns its response.</summary>
+    public static async Task<QuorumMessage> AnswerAsync(QuorumMessage request, Func<RaftMessage, CancellationToken, Task<RaftMessage>> replica, CancellationToken cancel)
+    {
         try
         {
-            var response = await ledger.AnswerAsync(RaftMessageCodec.Read(request.Message.Span), context.CancellationToken).ConfigureAwait(false);
+            var response = await replica(RaftMessageCodec.Read(request.Message.Span), cancel).ConfigureAwait(false);
             var bytes = new ArrayBufferWriter<byte>(256);
             RaftMessageCodec.Write(bytes, response);
             return new QuorumMessage { Quorum = request.Quorum, Message = UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory) };

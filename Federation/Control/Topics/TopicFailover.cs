@@ -16,7 +16,7 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
         return quorum is null || quorum.Voters.Count < MinVoters
             ? $"automatic failover needs {MinVoters} control nodes, which decide together that a region is lost; this federation has {quorum?.Voters.Count ?? 1}: "
                 + "name more `control-nodes` in the configuration"
-            : quorum.Level < ControlCodec.Leases ? "automatic failover needs a newer version on some control nodes: upgrade all of them first" : null;
+            : null;
     }
 
     /// <summary>Changes a topic's mode, and waits until its home has confirmed it.</summary>

@@ -67,10 +67,7 @@ public abstract partial record FederationRecord
     /// <summary>A partition's records of a fork were appended to the topic.</summary>
     public sealed record ForkReconciled(string Tenant, string Name, string Fork, ReconciledRange Range) : OfMove(Tenant, Name);
 
-    /// <summary>
-    /// After a failover, producers have left out records at the new home. It is not derived from <see cref="OfMove"/>, so that older versions can skip it: clients cause
-    /// it at any time, also during an upgrade.
-    /// </summary>
+    /// <summary>After a failover, producers have left out records at the new home.</summary>
     /// <param name="FencingEpoch">That of the failover.</param>
     /// <param name="Partitions">All that is known. Replaces what earlier records say.</param>
     public sealed record RecordsSkipped(string Tenant, string Name, long FencingEpoch, IReadOnlyList<SkippedRecords> Partitions) : FederationRecord;

@@ -150,8 +150,8 @@ public sealed class HomeTasks
             var compare = new Compare(topic, cut, ends) { MayFail = true };
             yield return compare;
 
-            // During an upgrade, or if the home is lost too, the region continues without the comparison. If the logs differ earlier, it gets another fork later.
-            if (compare.Failure is { IsUnsupported: false } failure && _machine.Now - (attempts.UncomparedSince ??= _machine.Now) < HomeLimit)
+            // If the home is lost too, the region continues without the comparison. If the logs differ earlier, it gets another fork later.
+            if (compare.Failure is { } failure && _machine.Now - (attempts.UncomparedSince ??= _machine.Now) < HomeLimit)
             {
                 yield return new Fail(failure.Message);
             }

@@ -105,8 +105,7 @@ public abstract record RegionCall
 }
 
 /// <summary>Why a call has failed.</summary>
-/// <param name="IsUnsupported">The other region has an older version, so it is no use to try again.</param>
-public sealed record RegionFailure(string Message, bool IsUnsupported = false);
+public sealed record RegionFailure(string Message);
 
 /// <summary>The cluster's answer to <see cref="RegionCall.AlterHome"/>.</summary>
 /// <param name="Ends">Committed end offset of every partition, by number; empty with an error.</param>

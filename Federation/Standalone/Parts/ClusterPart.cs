@@ -112,7 +112,7 @@ internal sealed class ClusterPart : IRegionPart
         Controllers = [.. role.Controllers.Select(static c => new NodeAddress(c.NodeId, c.Address.Host, c.Address.Port))],
         IsOnlyController = role.IsOnlyController,
         RegionSlot = context.Slot,
-        FederationSecret = () => context.Ledger.HasLinkProofs ? context.Federation.Secret : ReadOnlyMemory<byte>.Empty,
+        FederationSecret = () => context.Federation.Secret,
         NeedsApiProofs = () => context.Ledger.HasApiProofs,
         Rack = role.Rack ?? context.Region.Name,
         Listeners = [.. role.Listeners.Select(l => new Listener(l.Name, l.Bind, l.Advertised.Host, l.Advertised.Port) { Tls = l.OpenTls(context.Logger("broker")) })],

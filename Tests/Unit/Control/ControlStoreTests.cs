@@ -94,25 +94,17 @@ public sealed class ControlStoreTests : IDisposable
     }
 
     [Fact]
-    public void A_followers_log_that_is_cut_at_any_byte_opens_with_a_prefix_and_goes_on()
+    public void The_log_of_an_older_version_that_is_cut_at_any_byte_has_an_earlier_state()
     {
         var whole = File.ReadAllBytes(WriteOldLog());
-        var lengths = new HashSet<int>();
+        var versions = new HashSet<long>();
         for (var cut = 0; cut < whole.Length; cut++)
         {
             File.WriteAllBytes(LogPath, whole[..cut]);
-            var entries = 0;
-            using (var log = ControlLog.Open(LogPath, _ => entries++))
-            {
-                log.Append(ControlLog.Encode([[1, 2, 3]]));
-            }
-
-            lengths.Add(entries);
-            ControlLog.Read(LogPath, _ => entries--);
-            Assert.Equal(-1, entries);
+            versions.Add(StoredCopy.Read(_folder)!.Version);
         }
 
-        Assert.Equal([0, 1, 2, 3], lengths.Order());
+        Assert.Equal([0, 1, 2, 3], versions.Order());
     }
 
     [Fact]

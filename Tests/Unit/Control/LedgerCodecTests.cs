@@ -53,25 +53,11 @@ public sealed class LedgerCodecTests
         Assert.Equal("""{"regionJoined":{"region":"eu","slot":0}}""", System.Text.Encoding.UTF8.GetString(ControlEntry.Encode(record)));
     }
 
-    /// <summary>Older versions skip unknown members, but refuse an entry without a known one.</summary>
     [Fact]
-    public void Entries_that_gateways_cause_have_a_member_that_older_versions_know()
+    public void An_entry_of_the_last_release_with_two_members_is_its_second_record()
     {
-        var record = new FederationRecord.TenantsUsed(7, [new("acme", UseKind.Write, "User:app")]);
-        Assert.Equal(
-            """{"topicDeleted":{"tenant":"","name":""},"tenantsUsed":{"day":7,"uses":[{"tenant":"acme","kind":2,"name":"User:app"}]}}""",
-            System.Text.Encoding.UTF8.GetString(ControlEntry.Encode(record)));
-    }
-
-    /// <summary>An older control node would leave out the rule, and its snapshots too.</summary>
-    [Fact]
-    public void Rules_about_schemas_are_written_once_all_control_nodes_know_them()
-    {
-        var codec = new ControlCodec();
-        Assert.Equal(ControlCodec.Policies, codec.LevelOf(new FederationRecord.PolicySet("acme", "", new(AllAcks: true))));
-        Assert.Equal(ControlCodec.Uses, codec.LevelOf(new FederationRecord.PolicySet("acme", "", new(AllAcks: true, KeySchema: true))));
-        Assert.Equal(ControlCodec.Uses, codec.LevelOf(new FederationRecord.PolicySet("acme", "orders", new(ValueSchema: false))));
-        Assert.Equal(ControlCodec.SizesAndSkipped, codec.LevelOf(new FederationRecord.PolicySet("acme", "", new(MaxRecordBytes: 1))));
+        var record = ControlEntry.Decode("""{"topicDeleted":{"tenant":"","name":""},"tenantsUsed":{"day":7,"uses":[{"tenant":"acme","kind":2,"name":"User:app"}]}}"""u8);
+        Assert.Equal(UseKind.Write, Assert.Single(Assert.IsType<FederationRecord.TenantsUsed>(record).Uses).Kind);
     }
 
     [Fact]

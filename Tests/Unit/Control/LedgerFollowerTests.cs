@@ -1,14 +1,13 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
+using Federation.Control.Quorum;
 using Federation.Core.Homes;
-using Grpc.Core;
 using Hosting;
 using Kernel.Ids;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Peers;
-using Tests.Unit.Apis;
 
 namespace Tests.Unit.Control;
 
@@ -33,7 +32,6 @@ public sealed class LedgerFollowerTests : IDisposable
         Assert.Equal(["eu", "us"], follower.Image.Regions.Keys);
         Assert.Equal(["eu", "us"], store.Image.Regions.Keys);
         Assert.Equal(FederationSecret.Read(PathOf("eu")), follower.Secret);
-        Assert.True(follower.HasLinkProofs);
         Assert.True(follower.HasApiProofs);
         var refused = await follower.ExecuteAsync(new FederationCommand.DeleteTopic("demo", "none"));
         Assert.Equal((FederationError.NotFound, "tenant demo has no federated topic none"), (refused.Error, refused.Message));
@@ -112,26 +110,56 @@ public sealed class LedgerFollowerTests : IDisposable
         await Wait.UntilAsync(() => follower.Image.Regions.ContainsKey("ap"));
     }
 
-    [Fact]
-    public async Task A_follower_does_not_keep_an_entry_that_it_cannot_apply_and_logs_the_error_once()
+    /// <summary>The control node's log has other records at the same offsets, and in the same epoch.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task A_running_follower_takes_the_ledger_of_a_control_node_that_returns_with_an_old_disk(int laterChanges)
     {
-        var (requests, lines) = (new CountingLogger(), new CountingLogger());
-        using (var store = OpenStore("eu"))
+        OpenStore("eu").Dispose();
+        Directory.CreateDirectory(PathOf("old"));
+        foreach (var file in Directory.GetFiles(PathOf("eu")))
         {
-            await using var server = await ServeAsync(store, "eu", logger: requests);
-            await using var follower = Follow(server.Url, "us", lines);
-            await follower.WaitForStateAsync(CancellationToken.None).WaitAsync(Limit);
-
-            // A topic without mirrors and settings. The next command makes the control node send it.
-            store.Feed.Append([new FederationRecord.TopicCreated("demo", "orders", 1, "eu", null!, 1, null!)]);
-            store.Execute(new FederationCommand.JoinRegion(new RegionId("ap")));
-            await Wait.UntilAsync(() => requests.Lines.Count >= 4);
-            Assert.NotNull(follower.Trouble);
+            File.Copy(file, Path.Combine(PathOf("old"), Path.GetFileName(file)));
         }
 
-        Assert.Single(lines.Lines, static line => line.Contains("Value cannot be null", StringComparison.Ordinal));
-        await using var again = Follow(new Uri($"http://127.0.0.1:{Ports.Free()}"), "us");
-        Assert.Equal(["eu"], again.Image.Regions.Keys);
+        var port = Ports.Free();
+        await using var follower = Follow(new Uri($"http://127.0.0.1:{port}"), "us");
+        using (var store = OpenStore("eu"))
+        {
+            store.Execute(new FederationCommand.JoinRegion(new("lost")));
+            await using var server = await ServeAsync(store, "eu", port);
+            await Wait.UntilAsync(() => follower.Image.Regions.ContainsKey("lost"));
+        }
+
+        using var old = ControlStore.Open(PathOf("old"), Clock.System);
+        for (var i = 0; i < laterChanges; i++)
+        {
+            old.Execute(new FederationCommand.JoinRegion(new($"later{i}")));
+        }
+
+        await using var returned = await ServeAsync(old, "old", port);
+        await Wait.UntilAsync(() => follower.Image.Regions.Keys.SequenceEqual(old.Image.Regions.Keys));
+        Assert.Equal(old.Image.Regions.Keys, ControlRecovery.Read(PathOf("us"), "us", Clock.System).Image.Regions.Keys);
+        Assert.Single(Directory.GetDirectories(PathOf("us")));
+    }
+
+    [Fact]
+    public async Task A_follower_that_starts_again_continues_with_its_replica_and_refuses_to_start_without_it()
+    {
+        using var store = OpenStore("eu");
+        await using var server = await ServeAsync(store, "eu");
+        var replicas = new HashSet<string>();
+        foreach (var region in new[] { "us", "ap" })
+        {
+            store.Execute(new FederationCommand.JoinRegion(new(region)));
+            await using var follower = Follow(server.Url, "us");
+            await Wait.UntilAsync(() => follower.Image.Regions.ContainsKey(region));
+            replicas.UnionWith(Directory.GetDirectories(PathOf("us")));
+        }
+
+        Directory.Delete(Assert.Single(replicas), recursive: true);
+        Assert.Contains("has lost its copy", Assert.Throws<InvalidDataException>(() => OpenStore("us")).Message, StringComparison.Ordinal);
     }
 
     /// <summary>The follower gets the whole state in parts, because it is longer than a message.</summary>
@@ -159,36 +187,23 @@ public sealed class LedgerFollowerTests : IDisposable
         Assert.Equal((100, 2), (again.Image.Topics.Count, again.Image.Regions.Count));
     }
 
-    /// <summary>Regions are upgraded one after the other.</summary>
+    /// <summary>Regions are upgraded one after the other. `UpgradeTests` runs the programs of that release.</summary>
     [Fact]
-    public async Task A_follower_of_the_older_version_gets_only_records_and_is_refused_when_there_is_a_state_instead()
+    public async Task A_follower_of_the_last_release_gets_each_state_on_the_stream_also_one_that_is_longer_than_a_message()
     {
-        var record = new FederationRecord.RegionJoined("eu", 0);
-        Directory.CreateDirectory(PathOf("eu"));
-        await File.WriteAllBytesAsync(Path.Combine(PathOf("eu"), ControlLog.Name), ControlLog.Encode([ControlEntry.Encode(record)]));
-        using (var upgraded = OpenStore("eu"))
-        {
-            upgraded.Execute(new FederationCommand.JoinRegion(new("us")));
-            await using var server = await ServeAsync(upgraded, "eu");
-            using var channel = new PeerChannel(server.Url);
-            using var call = channel.Client.Follow(new FollowRequest { Version = 1 });
-            var bytes = new List<byte>();
-            while (ControlLog.Split(bytes.ToArray()).Entries.Count < 2)
-            {
-                Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
-                bytes.AddRange(call.ResponseStream.Current.Entries);
-            }
-
-            var records = ControlLog.Split(bytes.ToArray()).Entries.Select(static entry => ControlEntry.Decode(entry.Span)).ToArray();
-            Assert.Equal(new FederationRecord[] { record, new FederationRecord.RegionJoined("us", 1) }, records);
-        }
-
         using var store = OpenStore("eu");
-        await using var next = await ServeAsync(store, "eu");
-        using var late = new PeerChannel(next.Url);
-        using var refused = late.Client.Follow(new FollowRequest { Version = 1 });
-        var failure = await Assert.ThrowsAsync<RpcException>(() => refused.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
-        Assert.Contains("runs a newer version", failure.Status.Detail, StringComparison.Ordinal);
+        await using var server = await ServeAsync(store, "eu");
+        using var channel = new PeerChannel(server.Url);
+        using var call = channel.Client.Follow(new FollowRequest { Version = 2 });
+        Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Limit));
+        Assert.True(call.ResponseStream.Current.LinkProofs);
+        var states = new ConcurrentQueue<FederationImage>();
+        var reading = StateStream.ReadAsync(call.ResponseStream, states.Enqueue, CancellationToken.None);
+        await Wait.UntilAsync(() => !states.IsEmpty);
+        var settings = new Dictionary<string, string> { ["a"] = new('x', 30_000) };
+        await Task.WhenAll(Enumerable.Range(0, 100).Select(i => store.ExecuteAsync(new FederationCommand.CreateTopic("demo", $"t{i}", 1, "eu", [], settings)).AsTask()));
+        await Wait.UntilAsync(() => reading.IsCompleted || states.Last().Topics.Count == 100);
+        Assert.Equal((0, 100), (states.First().Topics.Count, states.Last().Topics.Count));
     }
 
     [Fact]
@@ -234,12 +249,12 @@ public sealed class LedgerFollowerTests : IDisposable
         return store;
     }
 
-    private Task<PeerServer> ServeAsync(ControlStore store, string region, int port = 0, ILogger? logger = null) => PeerServer.StartAsync(
+    private Task<PeerServer> ServeAsync(ControlStore store, string region, int port = 0) => PeerServer.StartAsync(
         new IPEndPoint(IPAddress.Loopback, port),
-        new PeerOptions { Ledger = store, Region = () => null, Secret = FederationSecret.Read(PathOf(region))!, Logger = logger ?? NullLogger.Instance },
+        new PeerOptions { Ledger = store, Region = () => null, Secret = FederationSecret.Read(PathOf(region))!, Logger = NullLogger.Instance },
         secure: null,
         CancellationToken.None);
 
-    private LedgerFollower Follow(Uri url, string region, ILogger? logger = null) =>
-        LedgerFollower.Open(PathOf(region), url, region, region, Clock.System, logger ?? NullLogger.Instance);
+    private LedgerFollower Follow(Uri url, string region) =>
+        LedgerFollower.Open(PathOf(region), url, region, region, Clock.System, NullLogger.Instance);
 }

@@ -63,7 +63,7 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         await Wait.UntilAsync(() => _nodes[leader].Ledger.Image.Topics.ContainsKey("demo.flights"));
 
         // The nodes have learned that all of them run this version.
-        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.HasLinkProofs && n.Ledger.HasApiProofs));
+        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.HasApiProofs));
     }
 
     [Fact]
@@ -143,6 +143,22 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         Assert.All(_nodes.Values, n => Assert.Equal(secret, n.Ledger.Secret));
     }
 
+    [Fact]
+    public async Task An_observer_of_a_single_control_node_becomes_a_voter_of_three()
+    {
+        using (var single = ControlStore.Open(Path.Combine(_folder, "eu"), "eu", Clock.System, NullLogger.Instance))
+        {
+            single.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+            var peers = new PeerOptions { Ledger = single, Region = () => null, Secret = FederationSecret.ReadOrCreate(Path.Combine(_folder, "eu")), Logger = NullLogger.Instance };
+            await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), peers, secure: null, CancellationToken.None);
+            await using var observer = LedgerFollower.Open(Path.Combine(_folder, "us"), server.Url, "us", "us", Clock.System, NullLogger.Instance);
+            await observer.WaitForStateAsync(CancellationToken.None).WaitAsync(Limit);
+        }
+
+        await FormAsync("eu", "us", "ap");
+        await Wait.UntilAsync(() => _nodes.Values.All(n => n.Ledger.Status!.Voters.Count == 3 && n.Ledger.Image.Regions.ContainsKey("eu")));
+    }
+
     /// <summary>Otherwise there would be two ledgers that accept changes.</summary>
     [Fact]
     public async Task The_first_node_waits_for_the_one_that_keeps_the_ledger_if_it_has_only_a_copy()
@@ -154,7 +170,7 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
             keeper.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
             var secret = FederationSecret.ReadOrCreate(Path.Combine(_folder, "eu"));
             var copy = Directory.CreateDirectory(Path.Combine(_folder, "us")).FullName;
-            await File.WriteAllBytesAsync(Path.Combine(copy, ControlLog.Name), ControlLog.Encode([ControlEntry.Encode(keeper.Image)]));
+            StoredCopy.Write(copy, keeper.Image);
             FederationSecret.Write(copy, secret);
             keeper.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
 

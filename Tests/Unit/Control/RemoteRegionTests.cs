@@ -36,17 +36,16 @@ public sealed class RemoteRegionTests : IDisposable
         Assert.StartsWith("unreachable since", failure.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("us has no fork demo.orders", true)]
-    [InlineData("partition 0 of demo.orders has no leader", false)]
-    public async Task A_home_with_an_older_version_is_recognized(string answer, bool isOlder)
+    [Fact]
+    public async Task A_region_says_why_it_sends_no_records()
     {
+        const string answer = "partition 0 of demo.orders has no leader";
         using var store = ControlStore.Open(_folder, Clock.System);
         var peers = new PeerOptions { Ledger = store, Region = () => new FakeRegion("us") { NoFork = answer }, Secret = default, Logger = NullLogger.Instance };
         await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, CancellationToken.None);
         using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), Clock.System);
         var failure = await Assert.ThrowsAnyAsync<IOException>(() => region.ReadForkAsync("demo.orders", 0, 0, CancellationToken.None));
-        Assert.Equal(isOlder, failure is OlderRegionException);
+        Assert.Contains(answer, failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class SecretFilesTests : IDisposable
     {
         var path = Path.Combine(_folder, "federation.log");
         File.WriteAllBytes(path, []);
-        ControlLog.Open(path, _ => { }).Dispose();
+        StoredCopy.Write(_folder, FederationImage.Empty);
         if (!OperatingSystem.IsWindows())
         {
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(path));

@@ -150,17 +150,6 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
         Assert.Equal("cut 1 at 37", _eu.Done[^1]);
     }
 
-    [Fact]
-    public async Task A_region_returns_to_a_home_with_an_older_version()
-    {
-        await LoseEuAsync();
-        _eu.Ends = [30, 45];
-        _eu.HasOlderHome = true;
-        _eu.IsOut = false;
-        await _store.UntilAsync(image => image.Topics["demo.orders"].Cuts.IsEmpty, TestContext.Current.CancellationToken);
-        Assert.Equal([new OffsetRange(1, 39, 45)], Assert.Single(Orders.Forks).Ranges);
-    }
-
     /// <summary>If eu waited for ever until it can compare its log with that of us, no region could become the home any more.</summary>
     [Fact]
     public async Task A_region_returns_although_the_new_home_is_lost_too()
@@ -357,13 +346,10 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
         /// <summary>Where its log differs from the home's, if that is before the offset at which the home began to write.</summary>
         public long DiffersFrom { get; set; } = long.MaxValue;
 
-        /// <summary>The home cannot return records for a comparison.</summary>
-        public bool HasOlderHome { get; set; }
-
         public Task<ReplicaCut> CompareAsync(FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel)
         {
             Assert.Equal(topic.Home, home.Region);
-            return HasOlderHome ? Task.FromException<ReplicaCut>(new OlderRegionException("an older version", new IOException())) : Task.FromResult(cut with { Offsets = [.. cut.Offsets.Select(offset => Math.Min(offset, DiffersFrom))] });
+            return Task.FromResult(cut with { Offsets = [.. cut.Offsets.Select(offset => Math.Min(offset, DiffersFrom))] });
         }
 
         public List<string> Done { get; } = [];

@@ -185,11 +185,11 @@ public sealed class TenantOnboarderTests : IDisposable
     }
 
     [Fact]
-    public async Task A_tenant_gets_its_ACLs_also_from_an_older_ledger_that_ignores_them_at_first()
+    public async Task A_tenant_gets_its_ACLs()
     {
-        using var ledger = await OpenAsync("older");
+        using var ledger = await OpenAsync("acls");
         var acl = new Acl(AclResource.Topic, "orders", AclPattern.Literal, "User:billing", Acl.Wildcard, AclOperation.Read, AclPermission.Allow);
-        await using var onboarder = Start(new Older(ledger), isMassTransit: false, static (_, _) => { });
+        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { });
         var (_, result) = await onboarder.RunAsync(Acme with { Acls = [acl] }, TimeSpan.FromSeconds(30), default);
         Assert.True(result!.IsComplete, result.Problem);
         Assert.Equal(acl, Assert.Single(ledger.Image.Tenants.Find("acme")!.Acls.All));
@@ -385,21 +385,6 @@ public sealed class TenantOnboarderTests : IDisposable
         }
 
         public ValueTask DisposeAsync() => bus.DisposeAsync();
-    }
-
-    /// <summary>A ledger of a version that does not know the ACLs of <see cref="FederationCommand.StartOnboarding"/>.</summary>
-    private sealed class Older(IControlLedger ledger) : IControlLedger
-    {
-        public FederationImage Image => ledger.Image;
-
-        public event Action? Changed
-        {
-            add => ledger.Changed += value;
-            remove => ledger.Changed -= value;
-        }
-
-        public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default) =>
-            ledger.ExecuteAsync(command is FederationCommand.StartOnboarding start ? start with { Acls = [] } : command, cancel);
     }
 
     /// <summary>A ledger whose process may end before or after any write.</summary>

@@ -107,7 +107,10 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
             next = end;
         }
 
-        return refusal;
+        // If all records were deleted, the copy's log must start after them. Otherwise its reconciliation would wait for them for ever.
+        return refusal is null && end < range.To && logStart >= range.To
+            ? (await AppendAsync(target, range, WireRecords.Empty, range.To, completeFrom: end, cancel).ConfigureAwait(false)).Refusal
+            : refusal;
     }
 
     private async Task<(long End, string? Refusal)> AppendAsync(

@@ -41,7 +41,7 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
         _ => null,
     };
 
-    /// <summary>The task with which the home's cluster accepts writes. Repeating it only reads the cluster's state.</summary>
+    /// <summary>The task with which the home's cluster accepts writes. If the cluster has carried it out, repeating it only reads the cluster's state.</summary>
     public static HomeTask OfHome(FederatedTopic topic) => new(null, topic.FencingEpoch, HomeStep.Promoted, [])
     {
         NeedsLease = topic.Failover == FailoverMode.Auto && topic.Bug != PlantedBug.HomeWithoutLease,

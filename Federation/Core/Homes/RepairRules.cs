@@ -18,11 +18,8 @@ public static class RepairRules
     private const int UnknownEpochs = 16;
 
     /// <summary>The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs.</summary>
-    public static FederationImage AfterRestore(FederationImage image) => image with
-    {
-        Topics = image.Topics.SetItems(image.Topics.Select(static topic =>
-            KeyValuePair.Create(topic.Key, topic.Value with { ReservedEpoch = topic.Value.NextFencingEpoch + UnknownEpochs }))),
-    };
+    public static FederationImage AfterRestore(FederationImage image) =>
+        image with { Topics = image.Topics.SetItems(image.Topics.Select(static topic => KeyValuePair.Create(topic.Key, AfterRestore(topic.Value)))) };
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
     /// <param name="region">The region that checks.</param>
@@ -91,6 +88,13 @@ public static class RepairRules
             EarlierLosses = isKnown ? topic.EarlierLosses
                 : LossRules.With(topic.EarlierLosses, [new(new(topic.Home, null), raised.FencingEpoch, Offsets(static range => range.To, others: -1)) { HasReturned = true }]),
         };
+    }
+
+    /// <summary>A failover that the backup has caught at its beginning gets a new epoch. The new home may have ended it since, and would refuse to begin it again.</summary>
+    private static FederatedTopic AfterRestore(FederatedTopic topic)
+    {
+        var reserved = topic with { ReservedEpoch = topic.NextFencingEpoch + UnknownEpochs };
+        return topic.IsStartUnknown ? reserved with { FencingEpoch = reserved.NextFencingEpoch, LastFailover = reserved.NextFencingEpoch } : reserved;
     }
 
     /// <summary>

@@ -54,6 +54,13 @@ public sealed partial class MirrorMachine
             topic.Partitions.ForEach(static partition => partition.ForgetSource());
         }
 
+        // After a failover, the mirror may have had partitions before the source. The source has ignored their positions, so they are sent again.
+        foreach (var added in topic.Partitions.Take(described.PartitionCount).Skip(topic.PartitionCount).Where(static partition => partition.Phase == CopyPhase.Following))
+        {
+            DropWaiting(added, now, outbox);
+            added.Phase = CopyPhase.Unopened;
+        }
+
         topic.Phase = TopicPhase.Described;
         topic.TopicId = described.TopicId;
         topic.PartitionCount = described.PartitionCount;

@@ -106,6 +106,18 @@ public sealed class HomeTasks
             }
         }
 
+        if (task.Step == HomeStep.Promoted)
+        {
+            // The cluster may have come back with an older disk since the last step. It started as a mirror then, so its writes were not held.
+            var own = new ReadReplicas(null, [id]);
+            yield return own;
+            if (own.Result is [var replica] && RepairRules.RepairOf(topic, region, replica, []) is FederationCommand.RestoreHome restore)
+            {
+                yield return new Execute(restore);
+                yield return new Fail(restore.Cause);
+            }
+        }
+
         var alter = new AlterHome(id, task, []);
         yield return alter;
         var isMissing = alter.Result.Error == ErrorCode.UnknownTopicId;

@@ -75,7 +75,11 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
     private List<TopicOutcome> Begun() => _moves.FindAll(static move => move.Refusal is null);
 
-    private IEnumerable<FederatedTopic> Present() => Begun().Select(move => _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName)).OfType<FederatedTopic>();
+    private IEnumerable<FederatedTopic> Present() => Begun().Select(TopicOf).OfType<FederatedTopic>();
+
+    /// <summary>The move's topic as it is now; null if it was deleted, even if another one has its name.</summary>
+    private FederatedTopic? TopicOf(TopicOutcome move) =>
+        _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName) is { } topic && (move.Topic.HomeId is null || move.Topic.HomeId == topic.HomeId) ? topic : null;
 
     /// <summary>How many steps the moves still have to make.</summary>
     private int StepsLeft() => Present().Sum(static topic => topic.Move is { } move ? MovePhase.Promoting - move.Phase + 1 : 0);
@@ -139,7 +143,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it. A leased topic gets another home from
         // LostRegions, when the lease of the old one has ended.
         var from = move.Topic.Home;
-        if ((move.Refusal is not null && !AcceptsLoss) || _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName) is not { IsLeased: false } topic || topic.Home != from)
+        if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { IsLeased: false } topic || topic.Home != from)
         {
             yield break;
         }

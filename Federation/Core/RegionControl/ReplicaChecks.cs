@@ -143,7 +143,10 @@ public sealed class ReplicaChecks
             // Regions that have not returned since a failover are not waited for.
             var isAnswered = own is { IsComplete: true } && mirrors[id].All(static mirror => mirror.Replica.IsComplete)
                 && !silent.Exists(mirror => topic.IsIn(mirror) && topic.CutOf(mirror) is null);
-            round.Note(id, isSound: (isAnswered || !isWaiting) && (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }));
+
+            // If the cluster has already ended a failover, this process's ledger does not say yet which records it must have.
+            var isKnown = (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }) && !(topic.IsStartUnknown && own is { Source: null });
+            round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown);
         }
 
         yield return All.Calls(repairs);

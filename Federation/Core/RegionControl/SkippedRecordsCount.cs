@@ -32,6 +32,14 @@ public static class SkippedRecordsCount
 
     private static IEnumerable<RegionCall> Read(FederatedTopic topic)
     {
+        // The question would make a cluster with an old disk the home. That one has to be repaired first.
+        var own = new ReadReplicas(null, [topic.HomeId!.Value]);
+        yield return own;
+        if (own.Result is [var replica] && (replica.Source is not null || replica.FencingEpoch != topic.FencingEpoch))
+        {
+            yield break;
+        }
+
         var ask = new AlterHome(topic.HomeId!.Value, HomeTask.OfHome(topic), []);
         yield return ask;
         if (SkippedRules.AreNew(topic.LastMove!, ask.Result.Skipped))

@@ -53,7 +53,7 @@ public class KafkaHomeClusterTests
         await Assert.ThrowsAsync<IOException>(() => cluster.AlterHomeAsync(TopicId, ReplicaOfUs, [], TestContext.Current.CancellationToken));
     }
 
-    /// <summary>A region that was away for longer than a topic's retention can still return.</summary>
+    /// <summary>A region that was away for longer than a topic's retention can still return. The fork's log starts after the records, so that its readers skip them.</summary>
     [Fact]
     public async Task A_fork_is_kept_without_the_records_that_retention_has_deleted()
     {
@@ -71,6 +71,7 @@ public class KafkaHomeClusterTests
         var topic = new FederatedTopic(new TenantId("demo"), "orders", 2, new("us"), [new RegionId("eu")], 2, ImmutableSortedDictionary<string, string>.Empty) { HomeId = TopicId };
         var fork = new TopicFork(new("eu"), 2, "orders.fork-2", [new(1, 10, 15)]);
         Assert.Null(await cluster.KeepAsync(topic, fork, TestContext.Current.CancellationToken));
+        Assert.Equal(15, ((MirrorAppendRequest)broker.RequestsOf(ApiKey.MirrorAppend).Last().Message).Partitions[0].SourceLogStartOffset);
     }
 
     /// <summary>The producer has sent its last batch again after the failover.</summary>

@@ -16,6 +16,7 @@ public sealed class RegionMachineTests
 
     // The end offsets in the regions that answer.
     private readonly Dictionary<RegionId, long[]> _ends = new() { [Us] = [10, 7], [Ap] = [30, 5] };
+    private readonly List<RegionCall> _calls = [];
     private OrdersLedger _ledger = new();
     private Instant _now;
     private long _epoch = 2;
@@ -66,6 +67,18 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void A_new_home_that_has_lost_records_since_it_was_drained_copies_them_back_first()
+    {
+        _ledger.Do(new FederationCommand.MoveTopic("demo", "orders", "us"));
+        _ledger.Report([30, 7], Eu, Us);
+        _ends[Eu] = [30, 7];
+        _ = new HomeTasks(_machine, compares: true);
+        Run(seconds: 1);
+        Assert.Null(_ledger.Orders.Move);
+        Assert.Equal([30L, 7L], _ends[Us]);
+    }
+
+    [Fact]
     public void A_broker_that_starts_behind_a_mirror_accepts_no_writes_even_if_the_mirror_stops_answering()
     {
         MakeUsTheHome();
@@ -87,6 +100,40 @@ public sealed class RegionMachineTests
         Run(seconds: 6);
         Assert.False(checks.IsHeld(OrdersId));
         Assert.True(_machine.IsIdle);
+    }
+
+    [Fact]
+    public void A_broker_that_has_ended_a_failover_holds_writes_until_its_ledger_knows_that()
+    {
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
+        var checks = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 20);
+        Assert.True(checks.IsHeld(OrdersId));
+    }
+
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(1, 0)]
+    public void The_question_about_skipped_records_does_not_make_an_old_disk_the_home(long epoch, int questions)
+    {
+        MakeUsTheHome();
+        _epoch = epoch;
+        SkippedRecordsCount.Start(_machine);
+        Run(seconds: 1);
+        Assert.Equal(questions, _calls.OfType<RegionCall.AlterHome>().Count());
+    }
+
+    [Fact]
+    public void A_failover_leaves_a_new_topic_alone_that_has_got_the_name_of_its_topic()
+    {
+        _machine.Start(new MoveRequest([_ledger.Orders], "us") { IsFailover = true, AcceptsLoss = true }.Run(_machine));
+        Run(seconds: 1);
+        _ledger.Do(new FederationCommand.DeleteTopic("demo", "orders"));
+        _ledger.Do(new FederationCommand.ForgetTopic("demo", "orders"));
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 2, "eu", ["us"], new Dictionary<string, string>()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "orders", Guid.NewGuid()));
+        Run(seconds: 60);
+        Assert.Equal((Eu, true, null), (_ledger.Orders.Home, _machine.IsIdle, _machine.Failure));
     }
 
     private void BeginFailover()
@@ -113,6 +160,7 @@ public sealed class RegionMachineTests
             var result = call is null || isSilent ? null : Answer(call);
             _machine.Step(new(_ledger.Image, null, call, result, isSilent ? new("no answer") : null), new(_now, 0), outbox);
             outbox.Effects.ToList().ForEach(calls.Enqueue);
+            _calls.AddRange(outbox.Effects);
             outbox.Clear();
         }
         while (calls.Count > 0 || _machine.Deadline <= end);
@@ -126,6 +174,8 @@ public sealed class RegionMachineTests
         RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us]) },
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
+        RegionCall.ReadReports => new MirrorReports([]),
+        RegionCall.HasTopic => true,
         _ => null,
     };
 }

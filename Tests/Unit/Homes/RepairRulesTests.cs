@@ -106,6 +106,16 @@ public sealed class RepairRulesTests
     }
 
     [Fact]
+    public void A_restored_ledger_begins_an_unfinished_failover_again_in_a_new_epoch()
+    {
+        var ledger = new OrdersLedger();
+        ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
+        ledger.Image = RepairRules.AfterRestore(ledger.Image);
+        var task = HomeTask.Of(ledger.Orders, Us)!;
+        Assert.Equal((HomeStep.Fenced, 20L, 20L), (task.Step, task.FencingEpoch, ledger.Orders.LastFailover));
+    }
+
+    [Fact]
     public void A_restored_ledger_does_not_give_out_the_next_epochs_again()
     {
         _ledger.Image = RepairRules.AfterRestore(_ledger.Image);

@@ -425,6 +425,14 @@ public class MirrorMachineTests
         Assert.Equal(5, _mirror.Status().CopyLogEnd);
     }
 
+    [Fact]
+    public void A_partition_that_the_mirror_had_before_the_source_is_resumed_when_the_source_has_it()
+    {
+        _mirror.Declare(2).Step(new MirrorInput.StreamOpened(_mirror.Stream)).Describe(partitions: 1).Opened(copyEnd: 0, partitions: 2).Effects.Clear();
+        _mirror.Describe(partitions: 2).Opened(copyEnd: 0, partitions: 2);
+        Assert.Equal(1, Assert.Single(Assert.Single(_mirror.Effects.OfType<MirrorEffect.SendResume>()).Positions).Partition);
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(-5)]

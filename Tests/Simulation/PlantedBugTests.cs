@@ -5,7 +5,6 @@ using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
 using Tests.Simulation.Routing;
 using Tests.Simulation.Storage;
-using HomeBug = Federation.Core.Homes.PlantedBug;
 using QuorumBug = Consensus.PlantedBug;
 using ReplicationBug = Broker.Core.Replication.PlantedBug;
 using RoutingBug = Federation.Core.Routing.PlantedBug;
@@ -56,9 +55,9 @@ public class PlantedBugTests
             yield return ($"replication: {bug}", () => ReplicationSimulationTests.FindBug(bug));
         }
 
-        foreach (var bug in Enum.GetValues<HomeBug>().Where(bug => bug != HomeBug.None))
+        foreach (var bug in HomeSimulationTests.BugNames)
         {
-            yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug));
+            yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug, firstSeed: 1));
         }
 
         foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))

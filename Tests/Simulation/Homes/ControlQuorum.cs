@@ -23,33 +23,32 @@ internal sealed class ControlQuorum(HomeSimulation world)
 
     public int Leader { get; private set; }
 
-    private bool HasLeader => world.Hosts[Leader].LeadingEpoch == _epoch && IsInTouch(world.Hosts[Leader]);
+    public bool HasLeader => world.Hosts[Leader].LeadingEpoch == _epoch && IsInTouch(world.Hosts[Leader]);
 
-    public FederatedTopic Topic => _ledger.Image.Topics[HomeSimulation.Topic];
+    public FederationImage Image => _ledger.Image;
 
-    /// <summary>Creates the topic, whose home is the first region.</summary>
-    public void CreateTopic(Guid topicId, int partitions, int mirrors, FailoverMode failover)
+    /// <summary>Creates topics in the ledger, and on the clusters of their homes.</summary>
+    public void CreateTopics(FederationCommand create)
     {
         foreach (var region in HomeSimulation.Regions)
         {
             Decide(new FederationCommand.JoinRegion(region));
         }
 
-        string[] names = [.. HomeSimulation.Regions.Select(static region => region.Name)];
-        Decide(new FederationCommand.CreateTopic(HomeSimulation.Tenant, HomeSimulation.TopicName, partitions, names[0], names[1..(1 + mirrors)], world.Configs)
+        Decide(create);
+        foreach (var topic in Image.Topics.Values)
         {
-            Failover = failover,
-        });
-        var image = _ledger.Image;
-        _ledger.Return(image with { Topics = image.Topics.SetItem(HomeSimulation.Topic, Topic with { Bug = world.Bug }) });
-        Decide(new FederationCommand.NoteHome(HomeSimulation.Tenant, HomeSimulation.TopicName, topicId));
+            _ledger.Return(Image with { Topics = Image.Topics.SetItem(topic.ClusterName, topic with { Bug = world.Bug }) });
+            Decide(new FederationCommand.NoteHome(HomeSimulation.Tenant, topic.Name, world.BrokerOf(topic.Home).CreateTopic(topic)));
+        }
     }
 
     /// <summary>Does what `fed control recover --from` does. No process may run.</summary>
     public void Restore(int version)
     {
         _ledger.Return(RepairRules.AfterRestore(Images[version]));
-        Images.Add(_ledger.Image);
+        Images.Add(Image);
+        Array.ForEach(world.Topics, topic => topic.Take(null, Image));
     }
 
     /// <summary>Begins when all control nodes run.</summary>
@@ -82,7 +81,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
         foreach (var record in records)
         {
             _ledger.Apply(record);
-            world.Checks.Changed(record, _ledger.Image);
+            Array.ForEach(world.Topics, topic => topic.Take(record, Image));
         }
 
         if (records.Count > 0)
@@ -104,6 +103,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
         if (HasLeader)
         {
             _heardAtMs = world.NowMs;
+            world.Hosts[Leader].Learn(Version);
             Array.ForEach(world.Processes, Replicate);
         }
         else if (world.NowMs - _heardAtMs > ElectionMs && world.Hosts.Where(IsInTouch).ToList() is { Count: > 0 } candidates)

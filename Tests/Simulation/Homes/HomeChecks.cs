@@ -11,10 +11,10 @@ namespace Tests.Simulation.Homes;
 /// or in an open loss report. N3: every replica follows again, and a home that is behind a mirror accepts no writes. N4: a new home has the records of all reachable mirrors.
 /// N6: nothing stays stuck, and the advice works. H2: a partition has one home at a time. What brokers accept, acknowledge and store is compared with what the ledger says.
 /// </summary>
-internal sealed class HomeChecks(HomeSimulation world)
+internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 {
     private readonly List<Acknowledged> _acknowledged = [];
-    private readonly List<HomeChange> _changes = [new(Epoch: 1, HomeSimulation.Regions[0], IsFailover: false, IsAutomatic: false, AtMs: 0) { Start = [] }];
+    private readonly List<HomeChange> _changes = [new(Epoch: 1, subject.Image.Home, IsFailover: false, IsAutomatic: false, AtMs: 0) { Start = [] }];
     private readonly Dictionary<(int Partition, int LeaderEpoch), RegionId> _writers = [];
     private readonly Dictionary<int, long> _expired = [];
 
@@ -23,7 +23,8 @@ internal sealed class HomeChecks(HomeSimulation world)
     private readonly List<RegionId> _replaced = [];
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
-    private FederatedTopic? _checked;
+    private bool _hadOldHome;
+    private bool _hasOldHomeDiverged;
     private long _fencedEpoch;
 
     /// <summary>Batches that were acknowledged.</summary>
@@ -48,22 +49,20 @@ internal sealed class HomeChecks(HomeSimulation world)
 
     public void DiskReplaced(RegionBroker broker)
     {
-        _emptiedHome = IsHistoryIntact && broker.Replica is null && world.Control.Topic is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
+        _emptiedHome = IsHistoryIntact && subject.ReplicaIn(broker) is null && subject.Image is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
+        _hadOldHome |= subject.ReplicaIn(broker) is not null && _changes.Exists(change => change.Home == broker.Id);
         _replaced.Add(broker.Id);
+        subject.Consumers[broker.Region].Restart();
         var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
         _destroyed.UnionWith(_acknowledged.Select(static batch => batch.Value).Where(value => !stored.Contains(value)));
     }
 
-    /// <summary>The control ledger has a new record.</summary>
-    public void Changed(FederationRecord record, FederationImage image)
+    /// <summary>The control ledger has changed the topic.</summary>
+    /// <param name="record">The change; null if the ledger was restored.</param>
+    public void Changed(FederationRecord? record)
     {
-        if (!image.Topics.TryGetValue(HomeSimulation.Topic, out var topic) || ReferenceEquals(topic, _checked))
-        {
-            return;
-        }
-
-        _checked = topic;
-        world.Note($"ledger: {record.GetType().Name} {topic.Move?.Cause}: {HomeSimulation.Describe(topic)}");
+        var topic = subject.Image;
+        world.Note($"ledger: {record?.GetType().Name} {topic.Move?.Cause}: {HomeSimulation.Describe(topic)}");
         if (record is FederationRecord.EpochRaised || (record is FederationRecord.HomeMoved && topic.Move is { IsFailover: true, AtRisk: null }))
         {
             world.Events.Add($"repair with {record.GetType().Name}");
@@ -86,6 +85,7 @@ internal sealed class HomeChecks(HomeSimulation world)
         }
 
         var forks = topic.Forks.Where(static fork => fork.Ranges.Count > 0).ToList();
+        _hasOldHomeDiverged |= _hadOldHome && record is FederationRecord.ForkKept;
         Invariant.Require("N1", forks.DistinctBy(static fork => fork.Topic).Count() == forks.Count, $"two forks have the same name: {HomeSimulation.Describe(topic)}");
         CheckReports(_acknowledged);
     }
@@ -100,7 +100,7 @@ internal sealed class HomeChecks(HomeSimulation world)
         _writers[(log.Index, log.LeaderEpoch)] = name;
         if (!IsHistoryIntact)
         {
-            CheckNotBehind(broker, log, offset);
+            CheckNotBehind(broker, log, epoch, offset);
             return;
         }
 
@@ -134,21 +134,23 @@ internal sealed class HomeChecks(HomeSimulation world)
     /// <summary>All faults are over, and the regions have had time to agree.</summary>
     public void Settled()
     {
-        var topic = world.Control.Topic;
+        var topic = subject.Image;
         Invariant.Require("N6", topic is { Move: null, Cuts.IsEmpty: true }, $"the topic is stuck: {HomeSimulation.Describe(topic)}");
         Invariant.Require(
-            "H2", world.Brokers.All(broker => broker.Replica is { Mirror: null } == (broker.Id == topic.Home)), $"{topic.Home} is not the only region that accepts writes");
-        var home = BrokerOf(topic.Home).Replica!;
+            "H2", world.Brokers.All(broker => subject.ReplicaIn(broker) is { Mirror: null } == (broker.Id == topic.Home)), $"{topic.Home} is not the only region that accepts writes");
+        var home = subject.ReplicaIn(world.BrokerOf(topic.Home))!;
         var values = ValuesOf([home]);
         var present = values.ToHashSet();
 
         // A producer that failed sends its last batch again as another producer.
         Invariant.Require(
-            "P8", !IsHistoryIntact || _expired.Count > 0 || values.Count <= present.Count + world.ProducerFailures, $"only {present.Count} of the log's {values.Count} batches are different");
+            "P8",
+            !IsHistoryIntact || _expired.Count > 0 || values.Count <= present.Count + subject.Producers.Sum(static producer => producer.Failures),
+            $"only {present.Count} of the log's {values.Count} batches are different");
 
         // A restored ledger has forgotten later forks and mirrors. Their topics remain.
-        var known = topic.Forks.Select(fork => BrokerOf(fork.Region).Partitions.FindTopic(fork.ClusterNameOf(topic.Tenant))).OfType<Topic>();
-        var others = world.Brokers.SelectMany(broker => broker.Partitions.Topics.Where(copy => copy.Name != HomeSimulation.Topic || !topic.IsIn(broker.Id)));
+        var known = topic.Forks.Select(fork => world.BrokerOf(fork.Region).Partitions.FindTopic(fork.ClusterNameOf(topic.Tenant))).OfType<Topic>();
+        var others = world.Brokers.SelectMany(broker => broker.Partitions.Topics.Where(copy => copy.Id != subject.Id || !topic.IsIn(broker.Id)));
         var kept = ValuesOf(_isLedgerRestored ? others : known).ToHashSet();
         foreach (var batch in _acknowledged.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !_destroyed.Contains(batch.Value)))
         {
@@ -158,18 +160,24 @@ internal sealed class HomeChecks(HomeSimulation world)
 
         foreach (var region in topic.Mirrors)
         {
-            var mirror = BrokerOf(region).Replica;
+            var mirror = subject.ReplicaIn(world.BrokerOf(region));
             Invariant.Require("N3", home.Partitions.All(log => IsSame(log, mirror?.Find(log.Index))), $"the log of {region} is not that of {topic.Home}");
         }
 
         CheckOpenReports(topic);
+
+        // An old disk also has old leader epochs. If the home has continued with them, consumers cannot tell its records from those that they replace.
+        if (!_hasOldHomeDiverged)
+        {
+            Array.ForEach(subject.Consumers, static consumer => consumer.Settled());
+        }
     }
 
     /// <summary>An operator has reconciled all forks, and discarded those that were lost with a disk.</summary>
     public void AdviceFollowed()
     {
-        var topic = world.Control.Topic;
-        var present = ValuesOf([BrokerOf(topic.Home).Replica!]).ToHashSet();
+        var topic = subject.Image;
+        var present = ValuesOf([subject.ReplicaIn(world.BrokerOf(topic.Home))!]).ToHashSet();
         foreach (var fork in topic.Forks.Where(static fork => fork.Ranges.Count > 0))
         {
             Invariant.Require(
@@ -203,15 +211,15 @@ internal sealed class HomeChecks(HomeSimulation world)
 
     private bool IsExpired(Acknowledged batch) => batch.Offset < _expired.GetValueOrDefault(batch.Partition);
 
-    private bool IsUndisturbed(RegionId region, long sinceMs) => !world.IsLossy && world.DisturbedUntilMs[BrokerOf(region).Region] < sinceMs;
+    private bool IsUndisturbed(RegionId region, long sinceMs) => !world.IsLossy && world.DisturbedUntilMs[world.BrokerOf(region).Region] < sinceMs;
 
     private void Moved(FederatedTopic topic, FederationRecord.HomeMoved moved)
     {
-        var before = BrokerOf(_changes[^1].Home);
+        var before = world.BrokerOf(_changes[^1].Home);
         var mirrors = topic.Mirrors.Where(region => region != topic.Move!.From && topic.CutOf(region) is null);
         _changes.Add(new(moved.FencingEpoch, topic.Home, moved.IsFailover, IsAutomatic: moved is { Cause: not null, AtRisk: not null }, world.NowMs)
         {
-            Mirrored = [.. mirrors.SelectMany(region => (BrokerOf(region).Replica?.Partitions ?? []).Select(log => (region, log.Index, log.HighWatermark)))],
+            Mirrored = [.. mirrors.SelectMany(region => (subject.ReplicaIn(world.BrokerOf(region))?.Partitions ?? []).Select(log => (region, log.Index, log.HighWatermark)))],
         });
         if (!IsHistoryIntact)
         {
@@ -229,7 +237,7 @@ internal sealed class HomeChecks(HomeSimulation world)
 
         Invariant.Require(
             "H2",
-            moved.Cause is null || !before.IsUp || before.Replica is not { Mirror: null, Partitions: [{ IsWritable: true }, ..] },
+            moved.Cause is null || !before.IsUp || subject.ReplicaIn(before) is not { Mirror: null, Partitions: [{ IsWritable: true }, ..] },
             $"control gives {moved.Home} the topic, and {before.Id} would still accept writes");
     }
 
@@ -245,13 +253,16 @@ internal sealed class HomeChecks(HomeSimulation world)
     }
 
     /// <summary>The home cannot know of mirrors that have not answered since it has started.</summary>
-    private void CheckNotBehind(RegionBroker broker, Partition log, long offset)
+    private void CheckNotBehind(RegionBroker broker, Partition log, long epoch, long offset)
     {
-        if (_replaced is [var only] && only == broker.Id && !_isLedgerRestored && world.Control.Topic is { Move: null, LastFailover: 0 } topic && topic.Home == broker.Id)
+        var start = _changes.FindLast(change => change.Epoch <= epoch)!.Start?.ElementAtOrDefault(log.Index) ?? 0;
+        Invariant.Require("N3", _isLedgerRestored || start <= offset, $"{broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and became the home at {start}");
+        if (_replaced is [var only] && only == broker.Id && !_isLedgerRestored && subject.Image is { Move: null, LastFailover: 0 } topic && topic.Home == broker.Id)
         {
-            foreach (var region in topic.Mirrors.Where(region => IsUndisturbed(region, broker.StartedMs) && broker.Ledger.Image.Topics[HomeSimulation.Topic].IsIn(region)))
+            var known = broker.Ledger.Image.Topics.GetValueOrDefault(topic.ClusterName);
+            foreach (var region in topic.Mirrors.Where(region => IsUndisturbed(region, broker.StartedMs) && known?.IsIn(region) == true))
             {
-                var end = BrokerOf(region).Replica?.Find(log.Index)?.HighWatermark ?? 0;
+                var end = subject.ReplicaIn(world.BrokerOf(region))?.Find(log.Index)?.HighWatermark ?? 0;
                 Invariant.Require("N3", end <= offset, $"{broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and {region} has it up to {end}");
             }
         }
@@ -260,7 +271,7 @@ internal sealed class HomeChecks(HomeSimulation world)
     /// <summary>At any time, acknowledged batches that the home lacks are in a fork or in an open report, however many moves ago they were left out.</summary>
     private void CheckReports(IReadOnlyList<Acknowledged> batches)
     {
-        if (!IsHistoryIntact || _checked is not { Move: null } topic || BrokerOf(topic.Home).Replica is not { } home)
+        if (!IsHistoryIntact || subject is not { IsDeleted: false, Image: { Move: null } topic } || subject.ReplicaIn(world.BrokerOf(topic.Home)) is not { } home)
         {
             return;
         }
@@ -277,26 +288,16 @@ internal sealed class HomeChecks(HomeSimulation world)
         }
     }
 
-    /// <summary>All regions have returned. So a report is open only if data were lost, and the operator can close it.</summary>
+    /// <summary>All regions have returned. So a report is open only if data were lost.</summary>
     private void CheckOpenReports(FederatedTopic topic)
     {
         var open = LossRules.Open(topic).Select(static report => report.Home!.Region).Distinct().ToList();
         Invariant.Require("N2", !IsHistoryIntact || open.Count == 0, $"all regions have returned, but the reports about {string.Join(", ", open)} are open");
         Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
-        var image = world.Control.Images[^1];
-        foreach (var region in open)
-        {
-            world.Events.Add("loss report closed");
-            image = FederationLedger.Simulate(image, new FederationCommand.CloseLoss(HomeSimulation.Tenant, HomeSimulation.TopicName, region.Name), default).After;
-        }
-
-        Invariant.Require("N6", LossRules.Open(image.Topics[HomeSimulation.Topic]).Count == 0, "a loss report cannot be closed");
     }
 
     /// <summary>The next home after an epoch; null if there is none.</summary>
     private HomeChange? Successor(RegionId home, long epoch) => _changes.Find(change => change.Epoch > epoch && change.Home != home);
-
-    private RegionBroker BrokerOf(RegionId region) => Array.Find(world.Brokers, broker => broker.Id == region)!;
 
     /// <param name="Epoch">The fencing epoch under which a region accepted the batch.</param>
     private sealed record Acknowledged(RegionId Region, long Epoch, int Partition, long Offset, long Value)

@@ -9,9 +9,9 @@ using Tests.Simulation.Cluster;
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// Three regions and one topic: the control ledger, each region's control node, broker and links, producers that write through any region's gateway, and operators who move the
-/// topic's home, driven by one seed. All decisions are those of the production code. A run has either many short faults, or a few <see cref="Incidents"/>. Then the faults end,
-/// and the regions must agree.
+/// Three regions and one topic, which may be active-active: the control ledger, each region's control node, broker and links, clients, and operators who move the topic's home,
+/// driven by one seed. All decisions are those of the production code. A run has either many short faults, or a few <see cref="Incidents"/>. Then the faults end, and the
+/// regions must agree.
 /// </summary>
 internal sealed class HomeSimulation : SimulatedWorld
 {
@@ -21,49 +21,44 @@ internal sealed class HomeSimulation : SimulatedWorld
     public const string Tenant = "demo";
     public const string TopicName = "orders";
 
-    /// <summary>The topic's name on the clusters.</summary>
-    public const string Topic = "demo.orders";
-
     public static readonly RegionId[] Regions = [new("eu"), new("us"), new("ap")];
 
     private const int FaultsFromMs = 5_000;
     private const int FaultsUntilMs = 38_000;
     private const int MaxSettlingMs = 90_000;
-    private const int ProducingMs = 4_000;
+    private const int MaxWaitMs = 6_000;
     private const int MaxNotes = 300;
 
     private readonly Queue<string> _notes = new();
-    private readonly RegionProducer[] _producers;
+    private readonly HashSet<long> _producerIds = [];
     private readonly bool _hasIncidents;
     private readonly Fault[] _faults;
     private readonly int _faultEveryMs;
     private readonly int _commandEveryMs;
     private Exception? _failure;
     private long _values;
-    private long _producerIds;
 
-    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None)
+    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None, HostBug hostBug = HostBug.None)
         : base(seed)
     {
-        (Bug, _hasIncidents) = (bug, hasIncidents);
+        (Bug, HostBug, _hasIncidents) = (bug, hostBug, hasIncidents);
         Notes = new NoteLog(this);
         Loss = Random.Chance(hasIncidents ? 0.2 : 0.5) ? Random.NextDouble() * 0.03 : 0;
         Repeats = Random.Chance(0.5) ? Random.NextDouble() * 0.05 : 0;
         MaxDelayMs = 1 + Random.Next(Random.Chance(0.3) ? 100 : 10);
         MaxLinkDelayMs = 1 + Random.Next(Random.Chance(0.4) ? 600 : 50);
         MaxSyncMs = 1 + Random.Next(Random.Chance(0.3) ? 100 : 5);
-        MaxPauseMs = 150 + Random.Next(600);
+        MaxPauseMs = hasIncidents ? 300 + Random.Next(1_500) : 150 + Random.Next(600);
         IsLossy = Loss > 0;
-        Configs = hasIncidents && Random.Chance(0.25) ? new() { ["rpo.max"] = "0" } : [];
+        (HasRpo, IsActiveActive, HasSchemas) = (hasIncidents && Random.Chance(0.25), hasIncidents && Random.Chance(0.15), hasIncidents && Random.Chance(0.25));
         _faultEveryMs = 1_500 + Random.Next(5_000);
         _commandEveryMs = 1_500 + Random.Next(8_000);
         _faults = [.. Enum.GetValues<Fault>().Where(_ => Random.Chance(0.8))];
         Control = new ControlQuorum(this);
-        Checks = new HomeChecks(this);
+        Commits = new CopiedCommits(this);
         Hosts = [.. Enumerable.Range(0, Regions.Length).Select(region => new RegionHost(this, region, address: region))];
         Brokers = [.. Enumerable.Range(0, Regions.Length).Select(region => new RegionBroker(this, region, address: Regions.Length + region))];
         Processes = [.. Hosts, .. Brokers];
-        _producers = [.. Enumerable.Range(0, 3).Select(id => new RegionProducer(this, id))];
     }
 
     private enum Fault
@@ -93,15 +88,27 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>A bug that the production code has in this run.</summary>
     public PlantedBug Bug { get; }
 
-    /// <summary>The topic's settings.</summary>
-    public Dictionary<string, string> Configs { get; }
+    /// <summary>A bug that the simulation plants itself.</summary>
+    public HostBug HostBug { get; }
+
+    /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
+    public bool IsActiveActive { get; }
+
+    /// <summary>Whether the first partition of each topic is also a log of schemas.</summary>
+    public bool HasSchemas { get; }
 
     /// <summary>Whether a home acknowledges only records that another region has.</summary>
-    public bool HasRpo => Configs.Count > 0;
+    public bool HasRpo { get; }
 
     public ControlQuorum Control { get; }
 
-    public HomeChecks Checks { get; }
+    /// <summary>The topic, or its regional topics. Other ones after the topic was deleted and created again.</summary>
+    public SimulatedTopic[] Topics { get; private set; } = [];
+
+    /// <summary>The same, with those that were deleted.</summary>
+    public List<SimulatedTopic> AllTopics { get; } = [];
+
+    public CopiedCommits Commits { get; }
 
     public RegionHost[] Hosts { get; }
 
@@ -139,15 +146,20 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>Producers write nothing new.</summary>
     public bool IsEnding { get; private set; }
 
-    /// <summary>How often a producer failed, so that its application created another one.</summary>
-    public int ProducerFailures => _producers.Sum(static producer => producer.Failures);
-
-    /// <summary>The producers of a partition write nothing new until the regions have agreed.</summary>
-    public void PauseProducers(int partition) => Array.ForEach(_producers, producer => producer.Pause(partition));
+    /// <summary>The longest pause of a producer after an error.</summary>
+    public int MaxRetryPauseMs => _hasIncidents ? 400 : 50;
 
     public long NextValue() => ++_values;
 
-    public long NextProducerId() => ++_producerIds;
+    /// <summary>A producer asks a region for an id.</summary>
+    public long NextProducerId(RegionBroker broker)
+    {
+        var id = broker.NextProducerId();
+        Invariant.Require("N1", _producerIds.Add(id), $"{broker.Id} gives producer id {id} again");
+        return id;
+    }
+
+    public RegionBroker BrokerOf(RegionId region) => Brokers[Array.IndexOf(Regions, region)];
 
     public RegionProcess ProcessOf(int address) => Processes[address];
 
@@ -168,21 +180,55 @@ internal sealed class HomeSimulation : SimulatedWorld
         string[] lines =
         [
             .. _notes,
-            $"\nat {NowMs} ms, the ledger says: {Describe(Control.Topic)}",
+            $"\nat {NowMs} ms, the ledger says: {string.Join("; ", Topics.Select(static topic => Describe(topic.Image)))}",
             .. Hosts.Select(static host => host.Describe()),
-            .. Brokers.Select(static broker => broker.Describe()),
-            .. _producers.Select(static producer => producer.Describe()),
+            .. Topics.SelectMany(topic => Brokers.Select(broker => broker.Describe(topic))),
+            .. Topics.SelectMany(static topic => topic.Producers).Select(static producer => producer.Describe()),
         ];
         return string.Join('\n', lines);
     }
 
     /// <summary>What the ledger says about the topic's home.</summary>
     public static string Describe(FederatedTopic topic) =>
-        $"home {topic.Home}, fencing epoch {topic.FencingEpoch}, {topic.Failover}"
+        $"{topic.Name} has home {topic.Home}, fencing epoch {topic.FencingEpoch}, {topic.Failover}"
         + (topic.Move is { } move ? $", {move.Phase} from {move.From} to {move.To}{(move.IsFailover ? " (failover)" : "")}, ends {string.Join(", ", move.FencedEnds)}" : "")
         + (topic.HomeStart.IsEmpty ? "" : $", begins at {string.Join("/", topic.HomeStart)}")
         + string.Concat(topic.Cuts.Select(static cut => $", {cut.Region} removes what it has from {string.Join("/", cut.Offsets)} on"))
         + string.Concat(topic.Forks.Select(static fork => $", fork of {fork.Region} in epoch {fork.FencingEpoch}: {string.Join(", ", fork.Ranges)}"));
+
+    /// <summary>Creates the topic, and starts its clients. The brokers of the first two regions must run.</summary>
+    public void CreateTopics()
+    {
+        string[] names = [.. Regions.Select(static region => region.Name)];
+        var (partitions, last) = (1 + Random.Next(2), _hasIncidents && Random.Chance(0.3) ? 2 : 3);
+        Dictionary<string, string> configs = HasRpo ? new() { ["rpo.max"] = "0" } : [];
+        Control.CreateTopics(IsActiveActive ? new FederationCommand.JoinRegions(Tenant, TopicName, names[..2], partitions, names[2..last], configs)
+            : new FederationCommand.CreateTopic(Tenant, TopicName, partitions, names[0], names[1..last], configs)
+            {
+                Failover = Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual,
+            });
+        FirstVersion = Control.Version;
+        Topics = [.. Control.Image.Topics.Values.OrderBy(static topic => topic.Name, StringComparer.Ordinal).Select(topic => new SimulatedTopic(this, topic, IsActiveActive ? 2 : 3))];
+        AllTopics.AddRange(Topics);
+        foreach (var topic in Topics)
+        {
+            Array.ForEach(topic.Producers, static producer => producer.Next());
+            Array.ForEach(topic.Consumers, static consumer => consumer.Poll());
+            if (HasSchemas)
+            {
+                After(0, new SchemaRegistrations(this, topic).Next);
+            }
+        }
+    }
+
+    /// <summary>Deletes the replicas of deleted topics on a broker, if it runs.</summary>
+    public void RemoveDeletedTopics(RegionBroker broker)
+    {
+        foreach (var topic in AllTopics.Where(topic => topic.IsDeleted && broker.IsRunning && topic.ReplicaIn(broker) is not null))
+        {
+            broker.DeleteTopic(topic.Id);
+        }
+    }
 
     /// <summary>Makes the run fail if this task fails. No other code awaits the task.</summary>
     public void Watch(Task work) => _ = WatchAsync(work);
@@ -203,23 +249,15 @@ internal sealed class HomeSimulation : SimulatedWorld
         SynchronizationContext.SetSynchronizationContext(null);
         try
         {
-            Begin();
-            RunUntil(FaultsUntilMs);
+            RunUntil(Begin());
             Heal();
             Settle();
-            Array.ForEach(_producers, static producer => producer.Resume());
-            int[] before = [.. _producers.Select(static producer => producer.Done)];
-            RunUntil(NowMs + ProducingMs);
-            for (var i = 0; i < before.Length; i++)
-            {
-                Invariant.Require("A1", _producers[i].Done > before[i], $"producer {i} gets nothing acknowledged although all faults are over");
-            }
-
+            CheckProgress();
             IsEnding = true;
             Settle();
             ThrowIfFailed();
             Invariant.Require("A1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
-            Checks.Settled();
+            Array.ForEach(Topics, static topic => topic.Checks.Settled());
             FollowAdvice();
         }
         finally
@@ -242,25 +280,18 @@ internal sealed class HomeSimulation : SimulatedWorld
         }
     }
 
-    private void Begin()
+    /// <summary>Returns when the faults end.</summary>
+    private int Begin()
     {
         Array.ForEach(Brokers, static broker => broker.Start());
-        if (HasRpo)
-        {
-            Events.Add("rpo.max");
-        }
-
-        var (partitions, mirrors) = (1 + Random.Next(2), _hasIncidents && Random.Chance(0.3) ? 1 : 2);
-        Control.CreateTopic(Brokers[0].CreateTopic(partitions), partitions, mirrors, Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual);
-        FirstVersion = Control.Version;
+        Events.UnionWith(new[] { (HasRpo, "rpo.max"), (IsActiveActive, "active-active"), (HasSchemas, "schemas") }.Where(static kind => kind.Item1).Select(static kind => kind.Item2));
+        CreateTopics();
         Array.ForEach(Brokers, broker => broker.Learn(FirstVersion));
         Array.ForEach(Hosts, static host => host.Start());
         Control.Start();
-        Array.ForEach(_producers, static producer => producer.Next());
         if (_hasIncidents)
         {
-            new Incidents(this).Draw(FaultsFromMs, FaultsUntilMs);
-            return;
+            return new Incidents(this).Draw();
         }
 
         for (var at = (long)FaultsFromMs; at < FaultsUntilMs; at += 1 + Random.Next(2 * _faultEveryMs))
@@ -272,6 +303,8 @@ internal sealed class HomeSimulation : SimulatedWorld
         {
             At(at, () => Command(Hosts[Random.Next(Hosts.Length)], Random.Next(10)));
         }
+
+        return FaultsUntilMs;
     }
 
     /// <summary>Runs until no move, cut or mirror has needed anything for some seconds. If that takes too long, the checks say what is wrong.</summary>
@@ -281,34 +314,64 @@ internal sealed class HomeSimulation : SimulatedWorld
         while (NowMs < end && calm < (IsEnding ? 3 : 8))
         {
             RunUntil(NowMs + 1_000);
-            calm = Control.Topic is { Move: null, Cuts.IsEmpty: true } && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
+            calm = Topics.All(static topic => topic is { IsDeleted: false, Image: { Move: null, Cuts.IsEmpty: true } }) && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
+
+            // A deleted topic that has come back with an old disk has the name of the new one. An operator deletes it on that cluster.
+            Array.ForEach(Brokers, RemoveDeletedTopics);
         }
     }
 
-    /// <summary>An operator does what `fed status` says about forks.</summary>
+    private void CheckProgress()
+    {
+        var before = Topics.SelectMany(static topic => topic.Producers).ToDictionary(static producer => producer, static producer => producer.Done);
+        Array.ForEach([.. before.Keys], static producer => producer.Resume());
+        Invariant.Require(
+            "A1", RunUntil(() => before.All(static producer => producer.Key.Done > producer.Value)), "a producer gets nothing acknowledged although all faults are over");
+    }
+
+    /// <summary>Returns false if the condition does not hold soon.</summary>
+    private bool RunUntil(Func<bool> condition)
+    {
+        for (var end = NowMs + MaxWaitMs; NowMs < end && !condition();)
+        {
+            RunUntil(NowMs + 100);
+        }
+
+        return condition();
+    }
+
+    /// <summary>An operator runs the commands that `fed status` names, until it has no findings about topics.</summary>
     private void FollowAdvice()
     {
-        var waiting = TopicChecks.Of(Control.Images[^1], nowMs: 0).Where(static finding => finding.Code == FindingKind.ForkWaiting.Code);
-        foreach (var name in waiting.Select(static finding => finding.Remedy.Split('`')[1].Split(' ')[3]))
+        foreach (var (topic, words) in Advice(FindingKind.ForkWaiting, "reconcile"))
         {
-            Decide(name, discard: false);
-            if (ForkRules.Find(Control.Topic, name)!.State == ForkState.Reconciling)
+            if (!Decide(topic, words[0], discard: false))
             {
-                Invariant.Require("N6", Hosts.Any(static host => host.IsForkStuck), $"{name} is not reconciled, and no region says why");
-                Decide(name, discard: true);
+                Invariant.Require("N6", Hosts.Any(static host => host.IsForkStuck), $"{words[0]} is not reconciled, and no region says why");
+                Decide(topic, words[0], discard: true);
             }
         }
 
-        Checks.AdviceFollowed();
+        foreach (var (_, words) in Advice(FindingKind.LossOpen, "close"))
+        {
+            Events.Add("loss report closed");
+            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.CloseLoss(Tenant, words[0], words[^1])));
+        }
 
-        void Decide(string fork, bool discard)
+        Invariant.Require("N6", RunUntil(() => !Findings().Any()), $"after the advice, {Findings().First().Evidence}");
+        Array.ForEach(Topics, static topic => topic.Checks.AdviceFollowed());
+
+        IEnumerable<Finding> Findings() => TopicChecks.Of(Control.Image, Clock.GetUtcNow().ToUnixTimeMilliseconds());
+
+        // The arguments of `fed moves VERB` in the remedies.
+        IEnumerable<(SimulatedTopic Topic, string[] Words)> Advice(FindingKind kind, string verb) => Findings().Where(finding => finding.Code == kind.Code).Select(finding => (
+            Topics.Single(topic => finding.Subject == FindingSubject.Topic(topic.Image.ClusterName)), finding.Remedy.Split($"`fed moves {verb} ")[1].Split('`')[0].Split(' ')));
+
+        bool Decide(SimulatedTopic topic, string fork, bool discard)
         {
             Events.Add(discard ? "lost fork discarded" : "fork reconciled");
-            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, TopicName, fork, discard)));
-            for (var end = NowMs + ProducingMs; NowMs < end && ForkRules.Find(Control.Topic, fork)!.State != (discard ? ForkState.Discarded : ForkState.Reconciled);)
-            {
-                RunUntil(NowMs + 100);
-            }
+            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, topic.Image.Name, fork, discard)));
+            return RunUntil(() => ForkRules.Find(topic.Image, fork)!.State == (discard ? ForkState.Discarded : ForkState.Reconciled));
         }
     }
 
@@ -323,14 +386,14 @@ internal sealed class HomeSimulation : SimulatedWorld
         var fault = _faults[Random.Next(_faults.Length)];
         var region = Random.Next(4) switch
         {
-            0 => Array.IndexOf(Regions, Control.Topic.Home),
+            0 => Topics[0].Home,
             1 => Control.Leader,
             _ => Random.Next(Regions.Length),
         };
         Events.Add($"{fault}");
 
         // Then operators look for a remedy, in a region that they can still reach.
-        if (Regions[region] == Control.Topic.Home && Random.Chance(0.7))
+        if (region == Topics[0].Home && Random.Chance(0.7))
         {
             After(Random.Next(2_000), () => Command(Hosts[(region + 1 + Random.Next(Hosts.Length - 1)) % Hosts.Length], 4 + Random.Next(6)));
         }
@@ -348,8 +411,7 @@ internal sealed class HomeSimulation : SimulatedWorld
                 Restart(Brokers[region], isPowerCut: true, downMs);
                 break;
             case Fault.CutOneWay:
-                var other = Processes[(process.Address + 1 + Random.Next(Processes.Length - 1)) % Processes.Length];
-                Cut([Random.Chance(0.5) ? (process.Address, other.Address) : (other.Address, process.Address)], ChooseMs(20_000));
+                CutOneWay(process, ChooseMs(20_000));
                 break;
             case Fault.Isolation:
                 Isolate(region, ChooseMs(20_000));
@@ -385,13 +447,13 @@ internal sealed class HomeSimulation : SimulatedWorld
                 Watch(host.ExecuteAsync(new FederationCommand.CancelMove(Tenant, TopicName)));
                 break;
             case < 7:
-                var mode = Control.Topic.Failover == FailoverMode.Auto ? FailoverMode.Manual : FailoverMode.Auto;
+                var mode = Topics[0].Image.Failover == FailoverMode.Auto ? FailoverMode.Manual : FailoverMode.Auto;
                 Note($"operator: {mode} failover, at {host}");
                 Watch(host.ExecuteAsync(new FederationCommand.SetFailover(Tenant, TopicName, mode)));
                 break;
             default:
                 Note($"operator: fail over to {to}, at {host}");
-                Watch(host.MoveAsync(new() { From = host.Ledger.Image.Topics[Topic].Home.Name, To = Random.Chance(0.7) ? to.Name : null, Failover = true, AcceptLoss = true }));
+                Watch(host.MoveAsync(new() { From = host.Ledger.Image.Topics[Topics[0].Image.ClusterName].Home.Name, To = Random.Chance(0.7) ? to.Name : null, Failover = true, AcceptLoss = true }));
                 break;
         }
     }
@@ -416,6 +478,13 @@ internal sealed class HomeSimulation : SimulatedWorld
         {
             process.Start();
         }
+    }
+
+    /// <summary>No message gets from a process to some other one, or back.</summary>
+    public void CutOneWay(RegionProcess process, int ms)
+    {
+        var other = Processes[(process.Address + 1 + Random.Next(Processes.Length - 1)) % Processes.Length];
+        Cut([Random.Chance(0.5) ? (process.Address, other.Address) : (other.Address, process.Address)], ms);
     }
 
     /// <summary>Cuts a region off from the other regions.</summary>

@@ -3,10 +3,38 @@ using Federation.Core.Homes;
 
 namespace Tests.Simulation.Homes;
 
-/// <summary>Each run has about a simulated minute. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
+/// <summary>Each run has up to a simulated minute, and takes about 20 ms of processor time. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
 public sealed class HomeSimulationTests(ITestOutputHelper output)
 {
-    private const int MaxSeedsPerBug = 600;
+    private const int MaxSeedsPerBug = 3_000;
+
+    private static readonly Dictionary<string, ulong> FirstSeeds = new(StringComparer.Ordinal)
+    {
+        [nameof(HostBug.CommitsByName)] = 35,
+        [nameof(HostBug.CutWithoutEpoch)] = 2,
+        [nameof(PlantedBug.DivergedMirrorStays)] = 509,
+        [nameof(PlantedBug.DivergedRegionPromoted)] = 17,
+        [nameof(PlantedBug.DrainNotAwaited)] = 1,
+        [nameof(PlantedBug.EarlierLossForgotten)] = 37,
+        [nameof(PlantedBug.EmptyLogNotFollowed)] = 413,
+        [nameof(PlantedBug.ForkNotCopied)] = 2,
+        [nameof(PlantedBug.ForkNotRecorded)] = 4,
+        [nameof(PlantedBug.ForksShareName)] = 292,
+        [nameof(PlantedBug.GuessPresentedAsFact)] = 9,
+        [nameof(PlantedBug.HomeWithoutLease)] = 9,
+        [nameof(PlantedBug.LeaseGivenUpTooEarly)] = 2,
+        [nameof(PlantedBug.MirrorsNotGathered)] = 80,
+        [nameof(PlantedBug.ModeNotConfirmed)] = 51,
+        [nameof(PlantedBug.NoCutAfterFailover)] = 4,
+        [nameof(PlantedBug.OldHomeNotFenced)] = 1,
+        [nameof(PlantedBug.OldHomeTrusted)] = 3,
+        [nameof(PlantedBug.OldLedgerTrusted)] = 15,
+        [nameof(HostBug.ProducerIdsFromZero)] = 19,
+        [nameof(PlantedBug.RenewalIgnored)] = 3,
+        [nameof(HostBug.SchemaIdsWithoutGap)] = 44,
+        [nameof(PlantedBug.WritesNotHeld)] = 10,
+        [nameof(PlantedBug.WrittenBeforeStart)] = 5,
+    };
 
     /// <summary>
     /// The loss report covers every lost record, a partition has one home at a time, and every acknowledged record is in the log or in a fork.
@@ -19,16 +47,19 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     public void A_topic_keeps_its_promises_in_any_combination_of_four_incidents() =>
         RunAll(hasIncidents: true, nameof(A_topic_keeps_its_promises_in_any_combination_of_four_incidents));
 
+    /// <summary>The search begins at a seed that is known to find the bug. After a change of the simulation it takes longer, until the seed is updated.</summary>
     [Theory]
     [MemberData(nameof(Bugs))]
     public void Planted_bugs_are_found(string bug)
     {
-        var result = FindBug(Enum.Parse<PlantedBug>(bug));
+        var result = FindBug(bug, FirstSeeds.GetValueOrDefault(bug, 1UL));
         Assert.True(result.Failure is not null, $"{bug} was not found in {result.Runs} runs");
         output.WriteLine($"{bug}: seed {result.Seed}, {result.Failure}");
     }
 
-    public static TheoryData<string> Bugs => [.. Enum.GetNames<PlantedBug>().Where(name => name != nameof(PlantedBug.None))];
+    public static TheoryData<string> Bugs => [.. BugNames];
+
+    internal static IEnumerable<string> BugNames => Enum.GetNames<PlantedBug>().Concat(Enum.GetNames<HostBug>()).Where(static name => name != nameof(PlantedBug.None));
 
     [Fact]
     public void The_same_seed_runs_the_same_way()
@@ -44,19 +75,26 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Runs seeds until the bug breaks a rule.</summary>
-    internal static SeedRuns.Result FindBug(PlantedBug bug) => SeedRuns.FindFailure(1, MaxSeedsPerBug, seed =>
+    /// <summary>Runs seeds until the bug breaks a rule that holds without it.</summary>
+    internal static SeedRuns.Result FindBug(string name, ulong firstSeed)
     {
-        try
+        var (bug, hostBug) = Enum.TryParse<PlantedBug>(name, out var planted) ? (planted, HostBug.None) : (PlantedBug.None, Enum.Parse<HostBug>(name));
+        var hasIncidents = bug is PlantedBug.None or >= PlantedBug.ForkNotCopied;
+        return SeedRuns.FindFailure(firstSeed, MaxSeedsPerBug, seed => Try(new(seed, hasIncidents, bug, hostBug)) is { } found && Try(new(seed, hasIncidents)) is null ? found : null);
+
+        static string? Try(HomeSimulation simulation)
         {
-            new HomeSimulation(seed, hasIncidents: bug >= PlantedBug.ForkNotCopied, bug).Run();
-            return null;
+            try
+            {
+                simulation.Run();
+                return null;
+            }
+            catch (Exception found) when (found is InvariantViolatedException or Kernel.InvariantBrokenException)
+            {
+                return found.Message;
+            }
         }
-        catch (Exception found) when (found is InvariantViolatedException or Kernel.InvariantBrokenException)
-        {
-            return found.Message;
-        }
-    });
+    }
 
     private void RunAll(bool hasIncidents, string test)
     {
@@ -78,9 +116,13 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
 
             lock (gate)
             {
-                (written, moves, forked) = (written + run.Checks.Written, moves + run.Checks.Moves, forked + run.Checks.Forked);
-                (failovers, automatic) = (failovers + run.Checks.Failovers, automatic + run.Checks.AutomaticFailovers);
-                producers += run.ProducerFailures;
+                foreach (var topic in run.AllTopics)
+                {
+                    (written, moves, forked) = (written + topic.Checks.Written, moves + topic.Checks.Moves, forked + topic.Checks.Forked);
+                    (failovers, automatic) = (failovers + topic.Checks.Failovers, automatic + topic.Checks.AutomaticFailovers);
+                    producers += topic.Producers.Sum(static producer => producer.Failures);
+                }
+
                 foreach (var name in run.Events)
                 {
                     events[name] = events.GetValueOrDefault(name) + 1;

@@ -9,14 +9,26 @@ internal sealed class Incidents(HomeSimulation world)
 {
     private const int MaxIncidents = 4;
     private const int BackupEveryMs = 2_000;
+    private const int FromMs = 2_500;
+    private const int MaxGapMs = 6_000;
+    private const int MinLastMs = 3_500;
+    private const int CutOffMs = 15_000;
+    private const int RetryMs = 500;
+
     private readonly List<(RegionBroker.Backup[] Disks, int Ledger)> _backups = [];
-    private long _endMs;
+    private int _endMs;
     private bool _isLedgerRestored;
 
     private enum Incident
     {
+        /// <summary>A process ends.</summary>
+        Kill,
+
         /// <summary>All machines of a region lose power.</summary>
         RegionDown,
+
+        /// <summary>No message gets from one process to another.</summary>
+        CutLink,
 
         /// <summary>A region is cut off from the other regions. Producers still reach it.</summary>
         Isolation,
@@ -27,6 +39,9 @@ internal sealed class Incidents(HomeSimulation world)
         /// <summary>A region's disks are restored from a backup.</summary>
         OldDisk,
 
+        /// <summary>The same, and the region is cut off for longer than a home waits for its mirrors.</summary>
+        OldDiskWhileCutOff,
+
         /// <summary>A broker keeps its metadata, and loses its logs.</summary>
         LostLogs,
 
@@ -35,6 +50,9 @@ internal sealed class Incidents(HomeSimulation world)
 
         /// <summary>The home deletes old records of a partition, or all.</summary>
         Retention,
+
+        /// <summary>The topic is deleted, and another one gets its name.</summary>
+        RecreatedTopic,
 
         AddedPartition,
 
@@ -46,20 +64,21 @@ internal sealed class Incidents(HomeSimulation world)
         Failover,
     }
 
-    private int Home => Array.IndexOf(HomeSimulation.Regions, world.Control.Topic.Home);
-
-    /// <summary>Schedules the incidents. They are over at the end.</summary>
-    public void Draw(int fromMs, int untilMs)
+    /// <summary>Schedules the incidents. Returns when they are over.</summary>
+    public int Draw()
     {
-        _endMs = untilMs;
         world.After(BackupEveryMs, BackUp);
-        var (all, atMs) = (Enum.GetValues<Incident>(), fromMs);
+        var (all, atMs) = (Enum.GetValues<Incident>(), FromMs);
         for (var left = 1 + Math.Max(world.Random.Next(MaxIncidents), world.Random.Next(MaxIncidents)); left > 0; left--)
         {
             var incident = world.Random.Chance(0.25) ? Incident.Failover : all[world.Random.Next(all.Length)];
-            atMs += world.Random.Next((untilMs - fromMs) / (MaxIncidents + 1));
+            atMs += world.Random.Next(MaxGapMs);
+            _endMs = Math.Max(_endMs, atMs + (incident == Incident.OldDiskWhileCutOff ? CutOffMs : MinLastMs));
             world.After(atMs, () => Make(incident));
         }
+
+        // Some runs outlast the time for which a new home waits for other mirrors.
+        return _endMs += world.Random.Next(world.Random.Chance(0.2) ? 18_000 : 4_000);
     }
 
     private void BackUp()
@@ -73,15 +92,29 @@ internal sealed class Incidents(HomeSimulation world)
 
     private void Make(Incident incident)
     {
-        var region = world.Random.Chance(0.6) ? Home : world.Random.Next(world.Hosts.Length);
-        var backup = _backups[world.Random.Next(_backups.Count)];
-        var (topic, broker) = (world.Control.Topic, world.Brokers[region]);
+        var topic = world.Topics[world.Random.Next(world.Topics.Length)];
+        if (topic.IsDeleted && incident > Incident.Isolation)
+        {
+            // It happens to the new topic.
+            world.After(RetryMs, world.NowMs + RetryMs + MinLastMs < _endMs ? () => Make(incident) : static () => { });
+            return;
+        }
+
+        var region = world.Random.Chance(0.6) ? topic.Home : world.Random.Next(world.Hosts.Length);
+        var (backup, broker, name) = (_backups[world.Random.Next(_backups.Count)], world.Brokers[region], topic.Image.Name);
+        RegionProcess process = world.Random.Chance(0.5) ? world.Hosts[region] : broker;
         world.Events.Add($"{incident}");
-        world.Note($"incident: {incident}, region {HomeSimulation.Regions[region]}");
+        world.Note($"incident: {incident}, {process}");
         switch (incident)
         {
+            case Incident.Kill:
+                world.Restart(process, isPowerCut: false, Lasting());
+                break;
             case Incident.RegionDown:
                 Stop(region, Lasting());
+                break;
+            case Incident.CutLink:
+                world.CutOneWay(process, Lasting());
                 break;
             case Incident.Isolation:
                 world.Isolate(region, Lasting());
@@ -92,38 +125,83 @@ internal sealed class Incidents(HomeSimulation world)
             case Incident.OldDisk:
                 Replace(broker, backup.Disks[region]);
                 break;
+            case Incident.OldDiskWhileCutOff:
+                world.Isolate(region, (int)Math.Min(CutOffMs, _endMs - world.NowMs));
+                Replace(broker, backup.Disks[region]);
+                break;
             case Incident.LostLogs:
                 Replace(broker, broker.Disk with { Logs = null });
                 break;
             case Incident.RestoredLedger when !_isLedgerRestored:
-                _isLedgerRestored = true;
-                Array.ForEach(world.Hosts, host => Stop(host.Region, 1 + world.Random.Next(2_000)));
-                world.Control.Restore(backup.Ledger);
-                world.FirstVersion = world.Control.Version;
-                world.Checks.LedgerRestored();
+                // A ledger from before the topic's creation would not know it.
+                RestoreLedger(Math.Max(backup.Ledger, topic.FirstVersion));
                 break;
             case Incident.Retention:
-                Expire(world.Brokers[Home]);
+                Expire(topic);
                 break;
-            case Incident.AddedPartition when topic.Partitions < 3:
-                Operate(host => host.ExecuteAsync(new FederationCommand.AddPartitions(HomeSimulation.Tenant, HomeSimulation.TopicName, topic.Partitions + 1)));
+            case Incident.RecreatedTopic:
+                Operate(topic, RecreateAsync);
+                break;
+            case Incident.AddedPartition when topic.Image.Partitions < 3:
+                Operate(topic, host => host.ExecuteAsync(new FederationCommand.AddPartitions(HomeSimulation.Tenant, name, topic.Image.Partitions + 1)));
                 break;
             case Incident.AddedMirror:
-                Operate(host => host.ExecuteAsync(new FederationCommand.AddMirror(HomeSimulation.Tenant, HomeSimulation.TopicName, HomeSimulation.Regions[^1].Name)));
+                Operate(topic, host => host.ExecuteAsync(new FederationCommand.AddMirror(HomeSimulation.Tenant, name, HomeSimulation.Regions[^1].Name)));
                 break;
             case Incident.Move:
-                Operate(host => host.MoveAsync(new() { Topics = [HomeSimulation.TopicName], To = AnyMirror(), AcceptWait = true }));
+                Operate(topic, host => host.MoveAsync(new() { Topics = [name], To = AnyMirror(topic), AcceptWait = true }));
                 break;
             case Incident.Failover:
-                FailOver(Home);
+                FailOver(topic, topic.Home);
                 break;
+        }
+    }
+
+    private void RestoreLedger(int version)
+    {
+        _isLedgerRestored = true;
+        Array.ForEach(world.Hosts, host => Stop(host.Region, 1 + world.Random.Next(2_000)));
+        Array.ForEach(world.Topics, static topic => topic.Checks.LedgerRestored());
+        world.Control.Restore(version);
+        world.FirstVersion = world.Control.Version;
+    }
+
+    private Task RecreateAsync(RegionHost host)
+    {
+        world.After(RetryMs, CreateWhenRemoved);
+        return host.ExecuteAsync(world.IsActiveActive
+            ? new FederationCommand.PartRegions(HomeSimulation.Tenant, HomeSimulation.TopicName)
+            : new FederationCommand.DeleteTopic(HomeSimulation.Tenant, HomeSimulation.TopicName));
+    }
+
+    /// <summary>The regions that know of a deletion remove their replicas. When all have, the operator creates the topic again.</summary>
+    private void CreateWhenRemoved()
+    {
+        world.After(RetryMs, CreateWhenRemoved);
+        var running = world.Hosts.Where(static host => host is { IsRunning: true, Broker.IsRunning: true }).ToList();
+        foreach (var host in running)
+        {
+            foreach (var topic in host.Ledger.Image.Leaving.Values.Where(topic => topic.IsIn(host.Id) && !topic.RemovedFrom.Contains(host.Id)))
+            {
+                host.Broker.DeleteTopic(topic.HomeId!.Value);
+                if (world.Control.HasLeader && world.IsConnected(host.Address, world.Control.Leader) && world.Control.Image.Leaving.GetValueOrDefault(topic.ClusterName)?.HomeId == topic.HomeId)
+                {
+                    world.Control.Execute(world.Hosts[world.Control.Leader], new FederationCommand.NoteRemoved(HomeSimulation.Tenant, topic.Name, host.Id.Name), static _ => { });
+                }
+            }
+        }
+
+        if (world.Control is { HasLeader: true, Image: { Topics.IsEmpty: true, Leaving.IsEmpty: true } } && world.Brokers[..2].All(static broker => broker.IsRunning))
+        {
+            Array.ForEach(world.Brokers[..2], world.RemoveDeletedTopics);
+            world.CreateTopics();
         }
     }
 
     /// <summary>Often until the end, so that the next incident finds the region still away.</summary>
     private int Lasting() => (int)Math.Max(1, Math.Min(_endMs - world.NowMs, world.Random.Chance(0.4) ? int.MaxValue : world.ChooseMs(20_000)));
 
-    private string? AnyMirror() => world.Control.Topic.Mirrors is var mirrors && world.Random.Chance(0.7) ? mirrors[world.Random.Next(mirrors.Length)].Name : null;
+    private string? AnyMirror(SimulatedTopic topic) => topic.Image.Mirrors is var mirrors && world.Random.Chance(0.7) ? mirrors[world.Random.Next(mirrors.Length)].Name : null;
 
     private void Stop(int region, int downMs)
     {
@@ -132,18 +210,18 @@ internal sealed class Incidents(HomeSimulation world)
     }
 
     /// <summary>An operator uses a region that runs, if possible not the home.</summary>
-    private void Operate(Func<RegionHost, Task> command)
+    private void Operate(SimulatedTopic topic, Func<RegionHost, Task> command)
     {
-        var running = world.Hosts.Where(static host => host.IsRunning).OrderBy(host => host.Region == Home).ThenBy(host => world.DisturbedUntilMs[host.Region]);
+        var running = world.Hosts.Where(static host => host.IsRunning).OrderBy(host => host.Region == topic.Home).ThenBy(host => world.DisturbedUntilMs[host.Region]);
         if (running.FirstOrDefault() is { } chosen)
         {
             world.Watch(command(chosen));
         }
     }
 
-    private void FailOver(int home)
+    private void FailOver(SimulatedTopic topic, int home)
     {
-        // One mirror misses the last records, and the other one may have started again since.
+        // One mirror misses the last records. The other one may have started again since, or its broker stays down.
         var (lagging, lagMs) = ((home + 1 + world.Random.Next(2)) % world.Hosts.Length, world.Random.Chance(0.6) ? 1 + world.Random.Next(1_500) : 0);
         if (lagMs > 0)
         {
@@ -161,21 +239,26 @@ internal sealed class Incidents(HomeSimulation world)
                 world.Isolate(home, Lasting());
             }
 
+            var ahead = Enumerable.Range(0, world.Hosts.Length).First(other => other != home && other != lagging);
             if (world.Random.Chance(0.3))
             {
-                Stop(Enumerable.Range(0, world.Hosts.Length).First(other => other != home && other != lagging), 1 + world.Random.Next(300));
+                Stop(ahead, 1 + world.Random.Next(300));
+            }
+            else if (world.Random.Chance(0.25))
+            {
+                world.Restart(world.Brokers[ahead], isPowerCut: false, Lasting());
             }
 
             world.After(
                 world.Random.Next(2_000),
-                () => Operate(host => host.MoveAsync(new() { From = HomeSimulation.Regions[home].Name, To = AnyMirror(), Failover = true, AcceptLoss = true })));
+                () => Operate(topic, host => host.MoveAsync(new() { From = HomeSimulation.Regions[home].Name, To = AnyMirror(topic), Failover = true, AcceptLoss = true })));
         });
     }
 
     private void Replace(RegionBroker broker, RegionBroker.Backup disk)
     {
         // If no region has the topic any more, only an operator can create it again.
-        if (!world.Brokers.Any(other => other != broker && other.Replica is not null && world.Control.Topic.IsIn(other.Id) && other.Id != HomeSimulation.Regions[^1]))
+        if (!world.Topics.All(topic => world.Brokers[..2].Any(other => other != broker && topic.ReplicaIn(other) is not null)))
         {
             return;
         }
@@ -183,22 +266,24 @@ internal sealed class Incidents(HomeSimulation world)
         Stop(broker.Region, Math.Min(Lasting(), 8_000));
         broker.Replace(disk);
         world.Hosts[broker.Region].Version = disk.Version;
-        world.Checks.DiskReplaced(broker);
+        Array.ForEach(world.Topics, topic => topic.Checks.DiskReplaced(broker));
     }
 
-    private void Expire(RegionBroker home)
+    private void Expire(SimulatedTopic topic)
     {
-        if (home is { IsRunning: true, Replica: { Mirror: null, Partitions: var logs } })
+        // A log of schemas has no retention.
+        var (home, first) = (world.Brokers[topic.Home], world.HasSchemas ? 1 : 0);
+        if (home.IsRunning && topic.ReplicaIn(home) is { Mirror: null, Partitions: var logs } && logs.Count > first)
         {
-            var log = logs[world.Random.Next(logs.Count)];
+            var log = logs[first + world.Random.Next(logs.Count - first)];
             var offset = world.Random.Chance(0.6) ? log.HighWatermark : world.Random.Next((int)log.HighWatermark + 1);
             log.DeleteRecordsBefore(offset);
-            world.Checks.Expired(log.Index, offset);
+            topic.Checks.Expired(log.Index, offset);
             world.Note($"{home} deletes the records of partition {log.Index} before offset {offset}");
             if (world.Random.Chance(0.5))
             {
                 // An empty log stays empty only while its producers pause.
-                world.PauseProducers(log.Index);
+                Array.ForEach(topic.Producers, producer => producer.Pause(log.Index));
             }
         }
     }

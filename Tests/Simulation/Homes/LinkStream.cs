@@ -23,7 +23,7 @@ internal sealed class LinkStream
     private bool _isBroken;
 
     // The fetch session: for each partition, where to read next, and the offsets that the session has reported.
-    private readonly SortedDictionary<int, SessionPartition> _session = [];
+    private readonly SortedDictionary<(Guid TopicId, int Partition), SessionPartition> _session = [];
     private int _fetch;
 
     public LinkStream(RegionHost source, RegionHost destination, int number, Action<MirrorInput> post)
@@ -126,12 +126,13 @@ internal sealed class LinkStream
 
         foreach (var gone in fetch.Forget)
         {
-            _session.Remove(gone.Partition);
+            _session.Remove((gone.TopicId, gone.Partition));
         }
 
         foreach (var position in fetch.Set)
         {
-            _session[position.Partition] = _session.TryGetValue(position.Partition, out var known) ? known with { Position = position } : new(position, -1, -1);
+            var key = (position.TopicId, position.Partition);
+            _session[key] = _session.TryGetValue(key, out var known) ? known with { Position = position } : new(position, -1, -1);
         }
 
         SessionPartition[] asked = [.. _session.Values];
@@ -141,7 +142,8 @@ internal sealed class LinkStream
             var found = await _source.CallAsync<ImmutableArray<FetchedPartition>>(broker.Address, respond => broker.Fetch(asked, respond), FetchLimitMs);
             foreach (var partition in _fetch == fetch.Attempt ? found : [])
             {
-                _session[partition.Partition] = _session[partition.Partition] with { KnownStart = partition.LogStart, KnownEnd = partition.HighWatermark };
+                var key = (partition.TopicId, partition.Partition);
+                _session[key] = _session[key] with { KnownStart = partition.LogStart, KnownEnd = partition.HighWatermark };
             }
 
             answer = new SourceInput.Fetched(fetch.Broker, fetch.Attempt, TimeSpan.Zero, IsSessionKept: true, found);

@@ -33,11 +33,13 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     private ImmutableList<ClusterRecord> _records = [];
     private CrashingDisk _disk = new();
     private PartitionFollower _follower = null!;
+    private RegionMetadata _store = null!;
+    private ProducerIds _producerIds = null!;
 
     public PartitionTable Partitions { get; private set; } = null!;
 
-    /// <summary>The region's replica of the topic; null before the link has created it.</summary>
-    public Topic? Replica => Partitions.FindTopic(HomeSimulation.Topic);
+    /// <summary>How often the broker's disk was replaced.</summary>
+    public int Disks { get; private set; }
 
     /// <summary>When the broker has last started.</summary>
     public long StartedMs { get; private set; }
@@ -47,10 +49,10 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
     public override string ToString() => $"the broker of {Id}";
 
-    public string Describe()
+    public string Describe(SimulatedTopic topic)
     {
         var state = IsRunning ? "" : IsUp ? " (frozen)" : " (down)";
-        return Replica is not { Image: var image, Partitions: var logs } ? $"{this}{state}: no topic"
+        return topic.ReplicaIn(this) is not { Image: var image, Partitions: var logs } ? $"{this}{state}: no topic"
             : $"{this}{state}: {(image.Mirror is { } mirror ? $"mirror of {mirror.Region}" : "home")}, fencing epoch {image.FencingEpoch}, "
                 + $"{(logs[0].IsWritable ? "" : "not ")}writable, {string.Join(", ", logs.Select(static log => $"[{log.LogStartOffset}, {log.HighWatermark}, {log.LogEndOffset})"))}";
     }
@@ -64,8 +66,13 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         Partitions = new PartitionTable(
             new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk) { FlusherThreads = 0, HoldsWrites = check.HoldsWrites });
         _follower = new PartitionFollower(Partitions, StaticBrokerConfigs.Default, Guid.Empty, World.Errors);
+        _store = new RegionMetadata(_metadata.Image, Execute);
+        _producerIds = new ProducerIds(_store, Region);
         Execute(new ClusterCommand.StartBroker($"{Id}"));
     }
+
+    /// <summary>See <see cref="InitProducerIdApi"/>.</summary>
+    public long NextProducerId() => AtOnce(_producerIds.NextAsync().AsTask());
 
     /// <summary>Gives the stopped broker another disk.</summary>
     public void Replace(Backup backup)
@@ -73,6 +80,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         _disk = backup.Logs is null ? new() : new CrashPoint(backup.Logs, backup.Operations).After(World.Random);
         (_records, _metadata, Version) = (backup.Metadata, new(), backup.Version);
         _records.ForEach(_metadata.Apply);
+        Disks++;
 
         // Open the logs, so that the checks see them.
         Start();
@@ -86,28 +94,31 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     }
 
     /// <summary>Creates the topic in its first home. Returns its id.</summary>
-    public Guid CreateTopic(int partitions)
+    public Guid CreateTopic(FederatedTopic wanted)
     {
-        var topic = new NewTopic(HomeSimulation.Topic, partitions, -1, [], [.. World.Configs.Select(static config => new KeyValuePair<string, string?>(config.Key, config.Value))]);
+        var topic = new NewTopic(wanted.ClusterName, wanted.Partitions, -1, [], [.. wanted.Configs.Select(static config => new KeyValuePair<string, string?>(config.Key, config.Value))]);
         return ((ClusterReply.Topics)Execute(new ClusterCommand.CreateTopics([topic], ValidateOnly: false, World.Random.NextBits()))).Results[0].Id;
     }
 
     /// <summary>Adds partitions, if the broker is the topic's home and lacks some.</summary>
-    public void AddPartitions(int count)
+    public void AddPartitions(Guid topicId, int count)
     {
-        if (Replica is { Mirror: null } topic && topic.Partitions.Count < count)
+        if (Partitions.FindTopic(topicId) is { Mirror: null } topic && topic.Partitions.Count < count)
         {
-            Execute(new ClusterCommand.CreatePartitions([new(HomeSimulation.Topic, count, null)], ValidateOnly: false));
+            Execute(new ClusterCommand.CreatePartitions([new(topic.Name, count, null)], ValidateOnly: false));
         }
     }
+
+    /// <summary>Deletes a topic, if the broker has it.</summary>
+    public void DeleteTopic(Guid topicId) => Execute(new ClusterCommand.DeleteTopics([new(null, topicId)]));
 
     /// <summary>See <see cref="DescribeHomesApi"/>.</summary>
     public IReadOnlyList<ReplicaState> Describe(IReadOnlyList<Guid> topics) => ReplicaReader.Join([DescribeHomesApi.Describe(_metadata.Image, Partitions, topics)]);
 
     /// <summary>Committed batches from an offset on, as <see cref="TopicReader"/> returns them; null if the broker lacks the partition.</summary>
-    public (byte[] Records, long From)? Read(int partition, long offset, int maxBytes)
+    public (byte[] Records, long From)? Read(string topic, int partition, long offset, int maxBytes)
     {
-        if (Replica?.Find(partition) is not { } log)
+        if (Partitions.FindTopic(topic)?.Find(partition) is not { } log)
         {
             return null;
         }
@@ -133,7 +144,10 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         var logs = Partitions.FindTopic(topicId)!.Partitions;
         foreach (var cut in cuts)
         {
-            if (logs[cut.Partition].CutMirror(cut.From, task.FencingEpoch) is { } refused)
+            var log = logs[cut.Partition];
+            var refusal = World.HostBug == HostBug.CutWithoutEpoch ? log.CutMirror(cut.From, task.FencingEpoch)
+                : AtOnce(new MirrorCuts(_store, Partitions).RemoveAsync(log, cut.From, task.FencingEpoch));
+            if (refusal is { } refused)
             {
                 respond(new(refused.Error, refused.ErrorMessage, []));
                 return;
@@ -171,22 +185,27 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
         foreach (var range in fork.Ranges)
         {
-            var (copy, log) = (Partitions.Find(id, range.Partition)!, Replica?.Find(range.Partition));
+            var (copy, log) = (Partitions.Find(id, range.Partition)!, Partitions.Find(topic.HomeId!.Value, range.Partition));
             var start = Math.Max(range.From, log?.LogStartOffset ?? 0);
             var next = Math.Max(start, copy.HighWatermark);
-            if (next >= range.To)
+            var isAllDeleted = start >= range.To && copy.HighWatermark <= range.From;
+            if (next >= range.To && !isAllDeleted)
             {
                 continue;
             }
 
-            if (log is null || next >= log.HighWatermark)
+            if (log is null || (next >= log.HighWatermark && !isAllDeleted))
             {
                 respond((false, $"partition {range.Partition} has no records from offset {next} on"));
                 return;
             }
 
             var outcome = copy.AppendMirrored(
-                Committed(log, next, MaxKeptBytes), ForkEpoch, start, new CommitCall(_ => respond((false, null))), completeFrom: copy.HighWatermark);
+                isAllDeleted ? ReadOnlyMemory<byte>.Empty : Committed(log, next, MaxKeptBytes),
+                ForkEpoch,
+                Math.Min(start, range.To),
+                new CommitCall(_ => respond((false, null))),
+                completeFrom: copy.HighWatermark);
             if (outcome.Error != ErrorCode.None)
             {
                 respond((false, outcome.ErrorMessage ?? $"{outcome.Error}"));
@@ -206,7 +225,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>Appends a fork's batches to the topic.</summary>
     public void AppendFork(FederatedTopic topic, int partition, byte[] records, Action<ErrorCode> respond)
     {
-        if (Replica?.Find(partition) is not { } log)
+        if (Partitions.Find(topic.HomeId!.Value, partition) is not { } log)
         {
             respond(ErrorCode.UnknownTopicOrPartition);
             return;
@@ -314,9 +333,9 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
     /// <summary>Appends a producer's batch. Like <see cref="Broker.Node.Producing.ProduceOperation"/>, it checks the lease again before it acknowledges the batch.</summary>
     /// <param name="respond">Gets the error, the batch's offset (-1 with an error) and, with NOT_LEADER_OR_FOLLOWER, the leader epoch (KIP-951; else -1).</param>
-    public void Produce(int partition, byte[] batch, Action<ErrorCode, long, int> respond)
+    public void Produce(SimulatedTopic topic, int partition, byte[] batch, Action<ErrorCode, long, int> respond)
     {
-        if (Replica?.Find(partition) is not { } log)
+        if (Partitions.Find(topic.Id, partition) is not { } log)
         {
             respond(ErrorCode.UnknownTopicOrPartition, -1, -1);
             return;
@@ -342,7 +361,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         if (offset >= end)
         {
             // The batch is new to the log. A batch that the producer sent again would have its old offset.
-            World.Checks.Accept(this, log, epoch, offset);
+            topic.Checks.Accept(this, log, epoch, offset);
         }
 
         FlushSoon(log);
@@ -363,7 +382,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
             var result = error == ErrorCode.None && !log.IsWritable ? ErrorCode.RequestTimedOut : error;
             if (result == ErrorCode.None)
             {
-                World.Checks.Acknowledge(Region, epoch, partition, offset, ClusterChecks.ValueOf(batch));
+                topic.Checks.Acknowledge(Region, epoch, partition, offset, ClusterChecks.ValueOf(batch));
             }
 
             Respond(result);
@@ -371,6 +390,9 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
         void Respond(ErrorCode error) => respond(error, error == ErrorCode.None ? offset : -1, error == ErrorCode.NotLeaderOrFollower ? log.LeaderEpoch : -1);
     }
+
+    /// <summary>The result of production code that has waited only for the metadata.</summary>
+    private static T AtOnce<T>(Task<T> work) => work.IsCompleted ? work.GetAwaiter().GetResult() : throw new InvalidOperationException("the broker waits for its own metadata");
 
     /// <summary>At least one committed batch.</summary>
     private static byte[] Committed(Partition log, long offset, int maxBytes)
@@ -408,7 +430,8 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     private ClusterReply Execute(ClusterCommand command)
     {
         var before = _metadata.Image;
-        var (records, reply) = _metadata.Decide(command, Clock.Now);
+        var now = command is ClusterCommand.AllocateProducerIds && World.HostBug == HostBug.ProducerIdsFromZero ? default : Clock.Now;
+        var (records, reply) = _metadata.Decide(command, now);
         foreach (var record in records)
         {
             _metadata.Apply(record);
@@ -418,6 +441,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         {
             _records = _records.AddRange(records);
             _follower.Apply(before, _metadata.Image, records);
+            _store.Take(_metadata.Image, records);
         }
 
         return reply;

@@ -23,14 +23,17 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
         process.CallAsync<IReadOnlyList<ReplicaState>?>(_broker.Address, respond => respond(_broker.Describe(topics)));
 
     /// <summary>Reads committed batches.</summary>
-    public async Task<(byte[] Records, long From)> ReadAsync(int partition, long offset, int maxBytes) =>
-        await process.CallAsync<(byte[] Records, long From)?>(_broker.Address, respond => respond(_broker.Read(partition, offset, maxBytes)))
+    public async Task<(byte[] Records, long From)> ReadAsync(string topic, int partition, long offset, int maxBytes) =>
+        await process.CallAsync<(byte[] Records, long From)?>(_broker.Address, respond => respond(_broker.Read(topic, partition, offset, maxBytes)))
         ?? throw new IOException($"partition {partition} has no leader in {process.Id}");
 
     public async Task<ReplicaCut> CompareAsync(FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel)
     {
         var offsets = await Task.WhenAll(ends.Select((end, partition) => ForkPoint.FindAsync(
-            offset => ReadAsync(partition, offset, maxBytes: 1), offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel), end, cut.At(partition))));
+            offset => ReadAsync(topic.ClusterName, partition, offset, maxBytes: 1),
+            offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel),
+            end,
+            cut.At(partition))));
         return cut with { Offsets = [.. offsets] };
     }
 

@@ -10,7 +10,7 @@ namespace Tests.Simulation.Homes;
 /// <summary>A region's process with its control node, its links, its gateway and operators' commands. Region control and the links' machines are production code.</summary>
 internal sealed class RegionHost(HomeSimulation world, int region, int address) : RegionProcess(world, region, address)
 {
-    private const int AddPartitionsEveryMs = 500;
+    private const int AddPartitionsEveryMs = 1_000;
 
     private readonly Dictionary<RegionHost, LinkStream> _streams = [];
     private RegionLink[] _links = [];
@@ -81,15 +81,15 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
     }
 
     /// <summary>The partition's leader epoch in the gateway's metadata; null if the gateway does not answer, or the region does not have the partition.</summary>
-    public int? AnnouncedEpoch(int partition) => IsRunning && Broker.IsRunning ? Broker.Replica?.Find(partition)?.AnnouncedEpoch : null;
+    public int? AnnouncedEpoch(SimulatedTopic topic, int partition) => IsRunning && Broker.IsRunning ? topic.ReplicaIn(Broker)?.Find(partition)?.AnnouncedEpoch : null;
 
     /// <summary>Forwards a write to the topic's home, as a gateway does.</summary>
-    public void Produce(int partition, byte[] batch, Action<ErrorCode, int> respond)
+    public void Produce(SimulatedTopic topic, int partition, byte[] batch, Action<ErrorCode, int> respond)
     {
-        var forwarded = _homes.Find(HomeSimulation.Topic, Guid.Empty);
+        var forwarded = _homes.Find(topic.Image.ClusterName, Guid.Empty);
         var broker = World.Brokers[Array.IndexOf(HomeSimulation.Regions, forwarded?.Home ?? Id)];
         var life = Life;
-        World.Send(Address, broker.Address, () => broker.Produce(partition, batch, (error, offset, leaderEpoch) => World.Send(
+        World.Send(Address, broker.Address, () => broker.Produce(topic, partition, batch, (error, offset, leaderEpoch) => World.Send(
             broker.Address, Address, () => World.Run(this, life, () => Answered(error, offset, leaderEpoch)))));
 
         void Answered(ErrorCode error, long offset, int leaderEpoch)
@@ -127,12 +127,15 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
         }
     }
 
-    /// <summary>The region's TopicReconciler is not simulated, because it speaks the Kafka protocol. Of its work, the topic needs only this.</summary>
+    /// <summary>The region's TopicReconciler is not simulated, because it speaks the Kafka protocol. Of its work, running topics need only this.</summary>
     private void AddPartitions()
     {
-        if (Ledger.Image.Topics[HomeSimulation.Topic] is var topic && topic.Home == Id && Broker.Replica?.Partitions.Count < topic.Partitions)
+        foreach (var topic in Ledger.Image.Topics.Values)
         {
-            World.Send(Address, Broker.Address, () => Broker.AddPartitions(topic.Partitions));
+            if (topic is { HomeId: { } id } && topic.Home == Id && Broker.Partitions.FindTopic(id)?.Partitions.Count < topic.Partitions)
+            {
+                World.Send(Address, Broker.Address, () => Broker.AddPartitions(id, topic.Partitions));
+            }
         }
 
         After(AddPartitionsEveryMs, AddPartitions);

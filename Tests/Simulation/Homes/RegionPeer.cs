@@ -39,7 +39,7 @@ internal sealed class RegionPeer(RegionProcess caller, RegionHost host) : IRegio
         AskAsync(cluster => cluster.ReadReplicasAsync(topics, cancel));
 
     public Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel) =>
-        AskAsync(cluster => cluster.ReadAsync(partition, offset, host.Ledger.Image.Topics[fork].Home == Region ? 1 : MaxReadBytes));
+        AskAsync(cluster => cluster.ReadAsync(fork, partition, offset, host.Ledger.Image.Topics.GetValueOrDefault(fork)?.Home == Region ? 1 : MaxReadBytes));
 
     public Task<byte[]> ShareQuotasAsync(byte[] request, CancellationToken cancel) => throw new NotSupportedException();
 

@@ -7,15 +7,16 @@ namespace Tests.Simulation.Homes;
 /// An idempotent producer. It writes to one partition, sends one batch after the other to a gateway, and retries each until it is acknowledged. If a gateway does not answer or has an error, it may
 /// use another region's.
 /// </summary>
-internal sealed class RegionProducer(HomeSimulation world, int id)
+internal sealed class RegionProducer(HomeSimulation world, SimulatedTopic topic, int id)
 {
     private const int TimeoutMs = 1_000;
-    private const int MaxRetryPauseMs = 50;
+    private const long NoId = -1;
+    private const double RestartChance = 0.03;
 
-    private long _producerId = world.NextProducerId();
+    private long _producerId = NoId;
     private int _gateway = id % 2;
     private int _partition;
-    private byte[] _batch = [];
+    private byte[]? _batch;
     private long _value;
     private bool _isPaused;
     private int _attempts;
@@ -45,19 +46,23 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
         }
         else if (!world.IsEnding)
         {
-            if (id % world.Control.Topic.Partitions is var partition && partition != _partition)
+            if (id % topic.Image.Partitions is var partition && partition != _partition)
             {
-                (_partition, _producerId, _sequence, _leaderEpoch) = (partition, world.NextProducerId(), 0, -1);
+                (_partition, _producerId, _sequence, _leaderEpoch) = (partition, NoId, 0, -1);
+            }
+            else if (world.Random.Chance(RestartChance))
+            {
+                (_producerId, _sequence) = (NoId, 0);
             }
 
             _count = 1 + world.Random.Next(3);
             _value = world.NextValue();
-            Build();
+            _batch = null;
             Send();
         }
     }
 
-    private void Build()
+    private byte[] Build()
     {
         var builder = new RecordBatchBuilder { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence };
         for (var i = 0; i < _count; i++)
@@ -65,16 +70,25 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
             builder.Append(world.Clock.GetUtcNow().ToUnixTimeMilliseconds(), NullableBytes.Null, BitConverter.GetBytes(_value));
         }
 
-        _batch = builder.Build();
+        return builder.Build();
     }
 
     private void Send()
     {
-        var attempt = ++_attempts;
-        var (batch, partition, gateway) = (_batch, _partition, world.Hosts[_gateway]);
-        world.Send(HomeSimulation.Clients, gateway.Address, () => gateway.Produce(
-            partition, batch, (error, leaderEpoch) => world.Send(gateway.Address, HomeSimulation.Clients, () => Answered(attempt, error, leaderEpoch))));
+        if (topic.IsDeleted)
+        {
+            return;
+        }
+
+        var (attempt, partition, gateway) = (++_attempts, _partition, world.Hosts[_gateway]);
         world.After(TimeoutMs, () => Answered(attempt, ErrorCode.RequestTimedOut, leaderEpoch: -1));
+        _producerId = _producerId == NoId && gateway.Broker.IsRunning ? world.NextProducerId(gateway.Broker) : _producerId;
+        if (_producerId != NoId)
+        {
+            var batch = _batch ??= Build();
+            world.Send(HomeSimulation.Clients, gateway.Address, () => gateway.Produce(
+                topic, partition, batch, (error, leaderEpoch) => world.Send(gateway.Address, HomeSimulation.Clients, () => Answered(attempt, error, leaderEpoch))));
+        }
     }
 
     private void Answered(int attempt, ErrorCode error, int leaderEpoch)
@@ -94,7 +108,7 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
         }
 
         // A ledger from a backup may lack the partition, so that it is never created.
-        _partition = error == ErrorCode.UnknownTopicOrPartition && _sequence == 0 ? id % world.Control.Topic.Partitions : _partition;
+        _partition = error == ErrorCode.UnknownTopicOrPartition && _sequence == 0 ? id % topic.Image.Partitions : _partition;
         _lastError = error;
         _leaderEpoch = Math.Max(_leaderEpoch, leaderEpoch);
         RefreshMetadata();
@@ -102,11 +116,10 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
         {
             Failures++;
             world.Note($"producer {_producerId} fails at sequence {_sequence}: {error}");
-            (_producerId, _sequence) = (world.NextProducerId(), 0);
-            Build();
+            (_producerId, _sequence, _batch) = (NoId, 0, null);
         }
 
-        world.After(1 + world.Random.Next(MaxRetryPauseMs), Send);
+        world.After(1 + world.Random.Next(world.MaxRetryPauseMs), Send);
     }
 
     /// <summary>
@@ -116,6 +129,12 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
     /// </summary>
     private void RefreshMetadata()
     {
+        if (!topic.Image.IsIn(HomeSimulation.Regions[_gateway]))
+        {
+            // A ledger from a backup has forgotten this region's mirror. The application starts again in the home.
+            (_gateway, _leaderEpoch) = (topic.Home, -1);
+        }
+
         Ask(_gateway);
         if (world.Random.Chance(0.3))
         {
@@ -125,7 +144,7 @@ internal sealed class RegionProducer(HomeSimulation world, int id)
 
     private void Ask(int gateway)
     {
-        if (world.Hosts[gateway].AnnouncedEpoch(_partition) is { } epoch && epoch >= _leaderEpoch)
+        if (world.Hosts[gateway].AnnouncedEpoch(topic, _partition) is { } epoch && epoch >= _leaderEpoch)
         {
             (_gateway, _leaderEpoch) = (gateway, epoch);
         }

@@ -68,10 +68,13 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// <summary>
     /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because forks
     /// remain when their topic is deleted, and another topic can get its name. It ends with the region, because one failover can leave forks in several regions.
+    /// A ledger from a backup may have forgotten a fork of an earlier epoch, so the name then has the reserved epoch.
     /// </summary>
     public static string NameOf(FederatedTopic topic, RegionId region, long fencingEpoch) =>
         topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == fencingEpoch)?.Topic
-        ?? Named(topic, $".fork-{fencingEpoch}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + (topic.Bug == PlantedBug.ForksShareName ? "" : $"-{region}"));
+        ?? Named(
+            topic,
+            $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + (topic.Bug == PlantedBug.ForksShareName ? "" : $"-{region}"));
 
     /// <summary>The name that older versions gave to a fork. Their records in the ledger do not contain it.</summary>
     internal static string OldNameOf(FederatedTopic topic, long fencingEpoch) => Named(topic, $".fork-{fencingEpoch}");

@@ -116,6 +116,17 @@ public sealed class RepairRulesTests
     }
 
     [Fact]
+    public void A_restored_ledger_does_not_repeat_the_name_of_a_fork_that_it_has_forgotten()
+    {
+        var ledger = new OrdersLedger();
+        ledger.FailOver(Us, [10, 10]);
+        var backup = ledger.Image;
+        var forgotten = ledger.Return(Eu, new(0, 10, 20));
+        ledger.Image = RepairRules.AfterRestore(backup);
+        Assert.NotEqual(forgotten, ledger.Return(Eu, new(0, 15, 30)));
+    }
+
+    [Fact]
     public void A_restored_ledger_does_not_give_out_the_next_epochs_again()
     {
         _ledger.Image = RepairRules.AfterRestore(_ledger.Image);

@@ -1,5 +1,3 @@
-using System.Net;
-using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Regions;
 using Hosting;
@@ -13,6 +11,9 @@ namespace Federation.Control.Groups;
 /// <param name="peerOf">Returns a region to send requests to; null if no process of it is known.</param>
 public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
 {
+    /// <summary>Longer than the limits of a region's own requests, which say more exactly what did not answer.</summary>
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
     /// <summary>Queries all regions in parallel. If one does not answer in time, the result names it and has the groups of the others.</summary>
     /// <param name="tenant">The tenant whose groups to list; null for all tenants.</param>
     /// <param name="name">The tenant's name for one group; null for all groups.</param>
@@ -35,29 +36,12 @@ public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Fun
     {
         try
         {
-            return await ReadAsync(region, tenant, name, cancel).ConfigureAwait(false);
+            var peer = peerOf(region.Region) ?? throw new IOException("no process of the region is known");
+            return await peer.ReadGroupsAsync(tenant, name, cancel).WaitAsync(Limit, clock.Provider, cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
             return new([], [$"the groups of {region.Region} cannot be read: {e.Message}"]);
-        }
-    }
-
-    private async Task<GroupList> ReadAsync(RegionAddresses region, string? tenant, string? name, CancellationToken cancel)
-    {
-        var peer = peerOf(region.Region) ?? throw new IOException("no process of the region is known");
-        try
-        {
-            return await peer.ReadGroupsAsync(tenant, name, cancel).ConfigureAwait(false);
-        }
-        catch (NotSupportedException) when (Uri.TryCreate($"kafka://{region.Broker}", UriKind.Absolute, out var broker) && broker.Port > 0)
-        {
-            // The region has an older version, so ask its brokers.
-            var calls = new ClusterCalls(new DnsEndPoint(broker.IdnHost, broker.Port), clock);
-            await using (calls.ConfigureAwait(false))
-            {
-                return await ClusterGroups.ReadAsync(calls, region.Region.Name, tenant, name, cancel).ConfigureAwait(false);
-            }
         }
     }
 }

@@ -250,10 +250,6 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
                 call.ResponseStream.Current.Json.WriteTo(json);
             }
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            throw new NotSupportedException($"region {region} has an older version", e);
-        }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();

@@ -35,6 +35,11 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
         init => Findings = Finding.FromSentences(value);
     }
 
+    /// <summary>Like the constructor whose problems are sentences.</summary>
+    [OverloadResolutionPriority(-1)]
+    public void Deconstruct(out IReadOnlyList<PartitionMirrorStatus> Mirrors, out IReadOnlyDictionary<string, string?> Unready, out IReadOnlyList<string> Troubles) =>
+        (Mirrors, Unready, Troubles) = (this.Mirrors, this.Unready, this.Troubles);
+
     /// <summary>Since when the region has not answered, in milliseconds since the Unix epoch; null when it does.</summary>
     public long? SilentSinceMs { get; init; }
 
@@ -110,8 +115,7 @@ public interface IRegionPeer
     Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
 
     /// <summary>
-    /// Reads consumer groups from the region's cluster, with this region alone. Throws <see cref="IOException"/> when the region or its cluster does not answer, and
-    /// <see cref="NotSupportedException"/> when the region has an older version.
+    /// Reads consumer groups from the region's cluster, with this region alone. Throws <see cref="IOException"/> when the region or its cluster does not answer.
     /// </summary>
     /// <param name="tenant">The tenant whose groups to read; null for all tenants.</param>
     /// <param name="name">The tenant's name for one group; null for all groups.</param>

@@ -13,6 +13,7 @@ using Federation.Core.Routing;
 using Federation.Core.Verification;
 using Hosting;
 using Kernel.Ids;
+using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Control;
 using Protocol.Contracts.Quotas;
 using Protocol.Transport;
@@ -63,6 +64,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private readonly IRegionLink _link;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly ReportedEnds _ends = new(Clock.System);
+    private readonly IAsyncDisposable[] _owned = [];
     private volatile TopicReconciler? _reconciler;
     private ProcessReports _processes = new(Clock.System.Monotonic);
 
@@ -74,6 +76,15 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         _versions = new(region, link.Node, ledger, Clock.System);
         _cluster = cluster;
         _link = link;
+    }
+
+    /// <summary>A region with only one control node, which is always active and so runs the reconcilers itself.</summary>
+    /// <param name="cluster">The region's cluster; disposed with this.</param>
+    public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link, ILogger logger)
+        : this(region, ledger, cluster, link)
+    {
+        _reconciler = new TopicReconciler(region, ledger, cluster, logger);
+        _owned = [_reconciler, new HomeSettings(region, ledger, cluster, logger)];
     }
 
     public RegionId Region { get; }
@@ -200,7 +211,15 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task WaitUntilMirroredAsync(FederatedTopic topic, CancellationToken cancel) => _link.WaitUntilMirroredAsync(topic.ClusterName, cancel);
 
-    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var part in _owned)
+        {
+            await part.DisposeAsync().ConfigureAwait(false);
+        }
+
+        await _cluster.DisposeAsync().ConfigureAwait(false);
+    }
 
     private void NoteProcess(string node, IReadOnlyList<Finding>? findings)
     {

@@ -61,27 +61,20 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
     private async Task OffsetsAsync(RegionId region, Dictionary<int, long> ends, CancellationToken cancel)
     {
         Missing = $"the committed offsets of {topic.Home} and {region} cannot be compared";
-        try
+        var wanted = (await ReadAsync(topic.Home, cancel).ConfigureAwait(false))
+            .SelectMany(group => PositionsOf(group.Value).Select(at => (Group: group.Key, at.Partition, Offset: Math.Min(at.Offset, ends.GetValueOrDefault(at.Partition))))).ToList();
+        while (wanted.Count > 0)
         {
-            var wanted = (await ReadAsync(topic.Home, cancel).ConfigureAwait(false))
-                .SelectMany(group => PositionsOf(group.Value).Select(at => (Group: group.Key, at.Partition, Offset: Math.Min(at.Offset, ends.GetValueOrDefault(at.Partition))))).ToList();
-            while (wanted.Count > 0)
-            {
-                var here = await ReadAsync(region, cancel).ConfigureAwait(false);
+            var here = await ReadAsync(region, cancel).ConfigureAwait(false);
 
-                // A group with members in the region keeps its own offsets there.
-                wanted.RemoveAll(commit => here.TryGetValue(commit.Group, out var group)
-                    && (group.Members > 0 || PositionsOf(group).Any(at => at.Partition == commit.Partition && at.Offset >= commit.Offset)));
-                if (wanted is [var first, ..])
-                {
-                    Missing = $"{region} does not have the committed offsets of group {first.Group} yet";
-                    await Task.Delay(LookAgainAfter, clock.Provider, cancel).ConfigureAwait(false);
-                }
+            // A group with members in the region keeps its own offsets there.
+            wanted.RemoveAll(commit => here.TryGetValue(commit.Group, out var group)
+                && (group.Members > 0 || PositionsOf(group).Any(at => at.Partition == commit.Partition && at.Offset >= commit.Offset)));
+            if (wanted is [var first, ..])
+            {
+                Missing = $"{region} does not have the committed offsets of group {first.Group} yet";
+                await Task.Delay(LookAgainAfter, clock.Provider, cancel).ConfigureAwait(false);
             }
-        }
-        catch (NotSupportedException)
-        {
-            // An older region does not show its groups.
         }
     }
 

@@ -269,6 +269,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         var catchUp = hasRecords ? new MirrorCatchUp(topic, options.PeerOf, options.Clock) : null;
         var isReady = await IsReadyInTimeAsync(topic, catchUp, cancel).ConfigureAwait(false);
         var description = await DescribeAsync(topic, cancel).ConfigureAwait(false);
+
+        // A region's report can be older than its confirmation.
+        description = isReady && description.State == "creating" ? description with { State = "ready", Reason = null } : description;
         return new(
             FederationError.None, null, description.State == "ready" && catchUp?.Missing is { } missing ? description with { State = TopicStates.CatchingUp, Reason = missing } : description,
             isReady);

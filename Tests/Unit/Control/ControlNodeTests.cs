@@ -29,6 +29,20 @@ public sealed class ControlNodeTests
     }
 
     [Fact]
+    public async Task A_topic_that_all_regions_have_confirmed_is_ready_although_their_reports_are_older()
+    {
+        var store = new MemoryLedger(Clock.System);
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        var home = new FakeRegion("eu") { OnTry = topic => store.Changed += () => Note(store, topic) };
+        var peers = new Dictionary<RegionId, IRegionPeer> { [new("eu")] = home, [new("us")] = new FakeRegion("us") };
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = peers.GetValueOrDefault, Clock = Clock.System }, store);
+        var create = new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>());
+        var outcome = await node.CreateTopicAsync(create, adopt: false, CancellationToken.None);
+        Assert.Equal((true, "ready", null), (outcome.IsComplete, outcome.Topic?.State, outcome.Topic?.Reason));
+    }
+
+    [Fact]
     public async Task A_topic_is_refused_if_a_region_cannot_have_its_mirror()
     {
         var store = new MemoryLedger(Clock.System);

@@ -28,7 +28,12 @@ public class ClusterCallsTests
         var time = new FakeTimeProvider();
         var elected = new TaskCompletionSource<IWireMessage?>();
         await using var broker = new FakeBroker { Topics = [new() { Name = "t", Partitions = [new()] }] };
-        broker.Answer = received => received.Message is MetadataRequest ? new(broker.DefaultMetadata()) : new(elected.Task);
+        broker.Answer = received => received.Message switch
+        {
+            MetadataRequest => new(broker.DefaultMetadata()),
+            DescribeClusterRequest => new(new DescribeClusterResponse { ControllerId = 1 }),
+            _ => new(elected.Task),
+        };
         var mover = new ReplicaMover(new ClusterInspector([new("127.0.0.1", broker.EndPoint.Port)], new Clock(time)));
         var electing = mover.ElectAsync(null, CancellationToken.None);
         await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.ElectLeaders).Any());

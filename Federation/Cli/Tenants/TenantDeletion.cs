@@ -53,7 +53,15 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
         }
 
         output.WriteLine($"Refusing writes. Clients can still read. If this command is interrupted, `fed tenant resume {tenant.Name}` accepts writes again.");
-        await client.PostAsync($"{_path}/refuse-writes", TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+        try
+        {
+            await client.PostAsync($"{_path}/refuse-writes", TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+        }
+        catch (CliException e) when (e.ExitCode is ExitCode.NotFound or ExitCode.Unreachable)
+        {
+            // Some nodes may have an older version, which can only delete the tenant.
+            output.WriteLine($"Writes cannot be refused now, so clients can write until the tenant is deleted: {e.Message}");
+        }
     }
 
     private async Task ShowUseAsync(CancellationToken cancel)

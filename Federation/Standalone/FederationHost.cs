@@ -168,7 +168,7 @@ public sealed class FederationHost : IAsyncDisposable
         var contexts = new List<RegionContext>();
         foreach (var region in _options.Regions)
         {
-            contexts.Add(new(region, await JoinAsync(ledger.Ledger, region.Region, cancel).ConfigureAwait(false), context));
+            contexts.Add(new(region, await RegionJoin.SlotAsync(ledger.Ledger, region.Region, clock, cancel).ConfigureAwait(false), context));
         }
 
         ledger.Region = () => peers.Find(_options.Regions[0].Region);
@@ -287,18 +287,6 @@ public sealed class FederationHost : IAsyncDisposable
         {
             _parts.Add(new Disposing(part));
         }
-    }
-
-    /// <summary>The region's slot. If the region has joined before, the slot is read from the ledger, so that the region can start while the ledger is not writable.</summary>
-    private static async Task<int> JoinAsync(IControlLedger ledger, RegionId region, CancellationToken cancel)
-    {
-        if (ledger.Image.Regions.TryGetValue(region.Name, out var slot))
-        {
-            return slot;
-        }
-
-        var reply = await ledger.ExecuteAsync(new FederationCommand.JoinRegion(region), cancel).ConfigureAwait(false);
-        return reply.Error == FederationError.None ? reply.Slot : throw new FederationStartException(reply.Message!);
     }
 
     private sealed class Disposing(IDisposable part) : IAsyncDisposable

@@ -17,8 +17,8 @@ public sealed class SignInTests(TwoRegions world, ITestOutputHelper output)
     [Fact]
     public async Task Tenants_with_equal_names_see_nothing_of_each_other()
     {
-        var acme = await NewTenantAsync("acme");
-        var globex = await NewTenantAsync("globex");
+        var acme = await NewTenantAsync("equal-a");
+        var globex = await NewTenantAsync("equal-b");
         foreach (var (tenant, count) in new[] { (acme, 3), (globex, 5) })
         {
             using var admin = new AdminClientBuilder(tenant.Client("eu")).Build();

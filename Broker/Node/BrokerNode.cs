@@ -56,6 +56,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             },
             OnIsrChange = Replication.OnIsrChange,
             HoldsWrites = options.HoldsWrites,
+            ExpectedEnd = options.ExpectedEnd,
             ReplicaMaxLag = Settings.Milliseconds("replica.lag.time.max.ms"),
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),
         });
@@ -151,6 +152,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         }
 
         troubles.AddRange(RpoTroubles());
+        troubles.AddRange(DivergedReplicas());
         return troubles;
     }
 
@@ -280,6 +282,12 @@ public sealed partial class BrokerNode : IAsyncDisposable
     private IEnumerable<BrokerProblem> RpoTroubles() => Partitions.Topics.Where(static topic => topic.Settings.Rpo is not null)
         .Select(static topic => (topic.Name, Why: topic.Partitions.Select(static partition => partition.RpoTrouble).FirstOrDefault(static why => why is not null)))
         .Where(static topic => topic.Why is not null).Select(static topic => new BrokerProblem(BrokerProblemKind.Rpo, $"producers to {topic.Name} wait: {topic.Why}", topic.Name));
+
+    /// <summary>One problem for each topic, with the names of the partitions' folders.</summary>
+    private IEnumerable<BrokerProblem> DivergedReplicas() => Partitions.Topics.SelectMany(static topic => topic.Partitions).Where(static partition => partition.HasDiverged)
+        .GroupBy(static partition => partition.Topic.Name, static partition => partition.Name)
+        .Select(static topic => new BrokerProblem(
+            BrokerProblemKind.Diverged, $"the replicas of {string.Join(", ", topic)} have committed records that their leaders lack, and do not follow", topic.Key));
 
     private static string LogDirectoryOf(BrokerOptions options) => Path.Combine(options.DataDirectory, "logs");
 

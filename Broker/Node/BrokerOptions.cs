@@ -67,6 +67,12 @@ public sealed record BrokerOptions
     /// </summary>
     public Func<Guid, bool>? HoldsWrites { get; init; }
 
+    /// <summary>
+    /// Returns the offset up to which a partition, given by topic id and index, still gets records from other regions; -1 for none, and long.MaxValue while that is unknown.
+    /// The broker's disk may be old, so consumers may have read that far already. They wait there instead of getting OFFSET_OUT_OF_RANGE.
+    /// </summary>
+    public Func<Guid, int, long>? ExpectedEnd { get; init; }
+
     /// <summary>The listeners. The line that the broker prints when it is ready has the first one.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }
 

@@ -14,6 +14,9 @@ public enum BrokerProblemKind
 
     /// <summary>Producers wait for other regions, because of a topic's rpo.max.</summary>
     Rpo,
+
+    /// <summary>Its replicas of a topic have committed records that their leaders lack, so they do not follow.</summary>
+    Diverged,
 }
 
 /// <summary>A current problem of a broker.</summary>

@@ -96,14 +96,14 @@ public sealed class LogComparison(int nodeId, IReplicaLogs logs, TimeSpan silenc
             {
                 reports.RemoveAll(other => other.Broker != partition.Leader || logs.Contains(reference, other.Report.Committed));
             }
-            else if (OthersOf(partition).Any(id => IsAwaited(id, hasWitness: reports.Exists(static other => other.IsComplete), now)))
+            else if (OthersOf(partition).Any(id => IsAwaited(id, now)))
             {
                 waits = true;
                 continue;
             }
             else
             {
-                reports.RemoveAll(other => !HasMore(other.Report, other.IsComplete, end, topic));
+                reports.RemoveAll(other => !HasMore(other.Report, other.IsComplete, end));
             }
 
             if (reports.Count > 0)
@@ -119,19 +119,22 @@ public sealed class LogComparison(int nodeId, IReplicaLogs logs, TimeSpan silenc
 
     private IEnumerable<int> OthersOf(PartitionImage partition) => partition.Replicas.Where(id => id != nodeId);
 
-    /// <param name="hasWitness">A replica has answered that has all committed records, unless its disk is old too. Then only brokers that are known to run are awaited.</param>
-    private bool IsAwaited(int broker, bool hasWitness, Instant now) => !_answers.ContainsKey(broker) && now - start < limit
-        && (_heardAt.TryGetValue(broker, out var at) ? now - at < silence : !hasWitness && now - start < silence);
+    /// <summary>Every replica is awaited, because those that have answered may have old disks too.</summary>
+    private bool IsAwaited(int broker, Instant now) =>
+        !_answers.ContainsKey(broker) && now - start < limit && now - _heardAt.GetValueOrDefault(broker, start) < silence;
 
     /// <summary>
     /// Whether another replica is the safer choice. One that the metadata does not call complete must show that this loses nothing, or that this log lacks committed
-    /// records. A later epoch alone does not show it: leaders also commit the records of earlier epochs. In a mirror, such a replica may have records that were removed.
+    /// records. A later epoch alone does not show it: leaders also commit the records of earlier epochs.
+    /// <para>
+    /// This also holds for mirrors and forks. If the longer log is an old one with records that the mirror has removed since, these return, and are found to differ from the home's.
+    /// </para>
     /// </summary>
-    private bool HasMore(ReplicaReport other, bool isComplete, LogPosition end, TopicImage topic)
+    private bool HasMore(ReplicaReport other, bool isComplete, LogPosition end)
     {
         var lacksCommitted = !logs.Contains(other.Partition, other.Committed);
         return isComplete
             ? lacksCommitted || other.End.IsAfter(end)
-            : topic.Mirror is null && other.End.IsAfter(end) && (other.HasAllOfAsker || lacksCommitted);
+            : other.End.IsAfter(end) && (other.HasAllOfAsker || lacksCommitted);
     }
 }

@@ -38,7 +38,7 @@ public sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<Off
             return new() { Partition = asked.Partition, ErrorCode = (short)error };
         }
 
-        if (partition.AreConsumersPaused)
+        if (partition.AreConsumersPaused || partition.IsEndExpectedOf(asked.LeaderEpoch))
         {
             return new() { Partition = asked.Partition, ErrorCode = (short)ErrorCode.OffsetNotAvailable };
         }

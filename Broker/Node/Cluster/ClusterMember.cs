@@ -7,6 +7,7 @@ using Broker.Node.Partitions;
 using Hosting;
 using Hosting.Durability;
 using Hosting.Ledgers;
+using Kernel;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -158,6 +159,13 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             throw new BrokerStartException(
                 $"No quorum for the cluster's metadata after {StartTimeout.TotalSeconds:0} s: a majority of the controllers {string.Join(", ", _options.Controllers)} has to run. "
                 + _peers.Refusals);
+        }
+        catch (InvariantBrokenException e)
+        {
+            throw new BrokerStartException(
+                $"This broker's replica of the cluster's metadata cannot follow the other controllers: {e.Message}. That happens if most of them have returned with old disks. "
+                + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics.",
+                e);
         }
     }
 

@@ -241,7 +241,8 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
     }
 
     /// <summary>
-    /// Nothing reports a changed log start, or that this leader has lost the position of a follower. So each fetch checks a few of the partitions at rest.
+    /// Nothing reports a changed log start, that this leader has lost the position of a follower, or that an offset is no longer expected. So each fetch checks a few of the
+    /// partitions at rest.
     /// </summary>
     private void LookAtSomeResting()
     {
@@ -251,7 +252,7 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
             partition.IsIgnored = partition is { IsFollower: true, CurrentLeaderEpoch: >= 0, Found: { } leader }
                 && leader.Lacks(_request.ReplicaId, partition.FetchOffset);
             if (partition.IsIgnored || partition.Found is not { IsDeleted: false } found || found.LogStartOffset != partition.SentLogStartOffset ||
-                    (partition.IsFollower && found.HighWatermark != partition.SentHighWatermark))
+                    (partition.IsFollower ? found.HighWatermark != partition.SentHighWatermark : partition.FetchOffset > found.LogEndOffset))
             {
                 _session.MarkDue(partition);
             }

@@ -55,7 +55,7 @@ internal static class PartitionFetch
         // Above the high watermark, there are only records that are not committed yet: the client waits for them.
         if (offset >= end)
         {
-            return offset > found.LogEndOffset || (found.IsIsolated && !partition.IsFollower) ? -1 : 0;
+            return (!IsExpected(partition, found) && offset > found.LogEndOffset) || (found.IsIsolated && !partition.IsFollower) ? -1 : 0;
         }
 
         if (partition.IsHeldBack || (!partition.IsFollower && !found.IsCaughtUp))
@@ -159,6 +159,12 @@ internal static class PartitionFetch
             }
         }
 
+        // An error would do for other clients, but kafkajs then drops the records of all partitions in the response.
+        if (IsExpected(partition, found))
+        {
+            return AnswerWithoutRecords(partition, found);
+        }
+
         var limit = budget.LimitFor(partition.MaxBytes);
         if (limit < 0 && partition.FetchOffset < found.HighWatermark && partition.FetchOffset >= found.LogStartOffset)
         {
@@ -194,6 +200,8 @@ internal static class PartitionFetch
         partition.LogStartOffset = found.LogStartOffset;
         return found.IsDeleted ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None;
     }
+
+    private static bool IsExpected(WatchedPartition partition, Partition found) => !partition.IsFollower && found.IsLeader && found.IsExpected(partition.FetchOffset);
 
     private static bool IsServedHere(WatchedPartition partition, Partition found) =>
         found.IsLeader || (partition.HasRack && found.Role == ReplicaRole.Follower);

@@ -9,6 +9,12 @@ namespace Broker.Node.Partitions;
 /// <summary>The follower's part: copies the leader's log. The fetcher for that leader calls this, one call at a time for each partition.</summary>
 public sealed partial class Partition
 {
+    // The leader epoch in which this replica has refused to remove committed records; -1 if it has followed since.
+    private volatile int _divergedInEpoch = -1;
+
+    /// <summary>Whether this replica does not follow, because the leader lacks some of its committed records. It may have their only copy.</summary>
+    internal bool HasDiverged => _role == ReplicaRole.Follower && _divergedInEpoch == _leaderEpoch;
+
     /// <summary>The next offset to fetch; null if this broker does not follow, or if its log failed.</summary>
     internal FetchPosition? NextFetch()
     {
@@ -93,6 +99,7 @@ public sealed partial class Partition
 
             var refusal = StoreMirrored(log, batches.Span, fetchOffset, out var stored);
             replica.Machine.Heard(leaderEpoch, leaderHighWatermark);
+            _divergedInEpoch = -1;
             var waiting = refusal is null ? waiter : null;
             after = stored ? Appended(log, waiting, tag, acksAll: false) : Await(log.NextOffset, waiting, tag, acksAll: false) with { Settled = Settle() };
             RaiseLogStart(Math.Min(leaderLogStart, _committed!.Offset));
@@ -122,13 +129,21 @@ public sealed partial class Partition
                 var cut = replica.Machine.CutFor(divergingEpoch, divergingEnd, log.Epochs);
                 if (cut < 0)
                 {
-                    _services.Options.Logger.LogError(
-                        "{Partition}: the leader of epoch {Epoch} lacks records that were committed up to offset {HighWatermark}; its log agrees with this one up to " +
-                        "{EndOffset}. This replica keeps them and does not follow. To take the leader's log, set unclean.leader.election.enable=true on the topic",
-                        Name,
-                        leaderEpoch,
-                        replica.Machine.HighWatermark,
-                        divergingEnd);
+                    // The fetcher tries again and again.
+                    if (_divergedInEpoch != leaderEpoch)
+                    {
+                        _divergedInEpoch = leaderEpoch;
+                        _services.Options.Logger.LogError(
+                            "{Partition}: the leader of epoch {Epoch} lacks records that were committed up to offset {HighWatermark}; its log agrees with this one up to " +
+                            "{EndOffset}. This replica keeps them and does not follow: {Folder} may be their only copy. To take the leader's log, stop this broker, " +
+                            "move that folder out of its data directory, and start it again",
+                            Name,
+                            leaderEpoch,
+                            replica.Machine.HighWatermark,
+                            divergingEnd,
+                            log.Folder);
+                    }
+
                     return ErrorCode.OffsetOutOfRange;
                 }
 

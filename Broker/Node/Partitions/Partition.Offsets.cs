@@ -9,6 +9,9 @@ namespace Broker.Node.Partitions;
 /// <summary>Finds offsets, timestamps and leader epochs, and raises the log start.</summary>
 public sealed partial class Partition
 {
+    /// <summary>How long after a start consumers wait for the end of the log's last epoch. Then those that are within the log must read, even if the region is cut off.</summary>
+    private static readonly TimeSpan EpochEndLimit = TimeSpan.FromSeconds(10);
+
     /// <summary>
     /// The first record at or after a timestamp, exact within compressed batches, below the high watermark; null when there is none. Throws
     /// <see cref="IOException"/>.
@@ -105,6 +108,16 @@ public sealed partial class Partition
         // A truncation may have removed all records of the consumer's epoch. Without an answer, it would reset its position and skip records.
         return log.Epochs.EndOf(epoch > latest && epoch < LeaderEpoch ? latest : epoch, -1, end);
     }
+
+    /// <summary>Whether an offset is beyond the log's end, but may be valid in the topic. See <see cref="BrokerOptions.ExpectedEnd"/>.</summary>
+    internal bool IsExpected(long offset) => offset > LogEndOffset && offset <= _services.Options.ExpectedEnd?.Invoke(Topic.Id, Index);
+
+    /// <summary>
+    /// Whether a consumer must wait for a better result of <see cref="EndOfEpoch"/>, because the log may lack records that it has read. Without an end offset, it would reset
+    /// its position and skip records. With one that is too low, it only reads records again.
+    /// </summary>
+    internal bool IsEndExpectedOf(int epoch) => epoch >= 0 && LogEndOffset is var end && IsExpected(end + 1) && EndOfEpoch(epoch).EndOffset is var endOffset
+        && (endOffset < 0 || (endOffset >= end && _services.Options.Clock.Monotonic - _createdAt < EpochEndLimit));
 
     /// <summary>Where the records on disk and the committed records end, and whether the former include a position; null if the log cannot be read.</summary>
     internal (LogPosition End, LogPosition Committed, bool Contains)? Compare(LogPosition position)

@@ -2,6 +2,7 @@ using Broker.Core.Append;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
 using Kernel.Ids;
+using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 
@@ -20,6 +21,7 @@ public sealed partial class Partition
     private readonly PartitionServices _services;
     private readonly CommitWaiters _commitWaiters = new();
     private readonly ReadWaiters _readWaiters;
+    private readonly Instant _createdAt;
     private volatile SegmentedLog? _log;
     private volatile LogEnd? _committed;
     private volatile bool _isDeleted;
@@ -33,7 +35,7 @@ public sealed partial class Partition
     internal Partition(Topic topic, int index, PartitionServices services, in ReplicaAssignment assignment)
     {
         (Topic, Index, _services, _leaderEpoch) = (topic, index, services, assignment.LeaderEpoch);
-        _leader = assignment.Leader;
+        (_leader, _createdAt) = (assignment.Leader, services.Options.Clock.Monotonic);
         if (!IsOnlyHere(assignment))
         {
             (_assignment, _role) = (assignment, RoleIn(assignment, services.Options.NodeId));

@@ -34,6 +34,9 @@ public sealed record PartitionTableOptions(
     /// <inheritdoc cref="BrokerOptions.HoldsWrites"/>
     public Func<Guid, bool>? HoldsWrites { get; init; }
 
+    /// <inheritdoc cref="BrokerOptions.ExpectedEnd"/>
+    public Func<Guid, int, long>? ExpectedEnd { get; init; }
+
     /// <summary>Time between two searches for segments that retention takes (log.retention.check.interval.ms).</summary>
     public TimeSpan RetentionCheckInterval { get; init; } = TimeSpan.FromMinutes(5);
 

@@ -9,11 +9,12 @@ namespace Federation.Control.Moves;
 
 /// <summary>
 /// Runs <see cref="ReplicaChecks"/> once for the brokers of a process that starts. Their disks may be older than the mirrors of their topics. If they accepted writes at once,
-/// these would get offsets that the mirrors have for other records. Create it before the brokers start.
+/// these would get offsets that the mirrors have for other records. It also runs <see cref="ExpectedEnds"/> for their consumers. Create it before the brokers start.
 /// </summary>
 public sealed class StartCheck : IAsyncDisposable
 {
     private readonly ReplicaChecks _checks;
+    private readonly ExpectedEnds _ends;
     private readonly RegionDriver _driver;
 
     /// <param name="cluster">The region's cluster.</param>
@@ -22,11 +23,15 @@ public sealed class StartCheck : IAsyncDisposable
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _checks = new(machine, ledger.Image);
+        _ends = new(machine, ledger.Image, _checks.IsHeld);
         _driver = new(machine, new(ledger, clock) { Cluster = cluster, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
     }
 
     /// <summary>Whether producers must wait for the topic with this id.</summary>
     public bool HoldsWrites(Guid topicId) => _checks.IsHeld(topicId);
+
+    /// <inheritdoc cref="ExpectedEnds.Of"/>
+    public long ExpectedEnd(Guid topicId, int partition) => _ends.Of(topicId, partition);
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

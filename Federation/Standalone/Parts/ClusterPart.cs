@@ -33,7 +33,8 @@ internal sealed class ClusterPart : IRegionPart
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
         var cluster = new KafkaHomeCluster(context.Options.Cluster, context.Clock);
         var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock, context.Logger("homes"));
-        var starting = roles.Select(role => BrokerNode.StartAsync(OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites }, cancel)).ToList();
+        var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, ExpectedEnd = check.ExpectedEnd })
+            .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
@@ -85,6 +86,7 @@ internal sealed class ClusterPart : IRegionPart
         BrokerProblemKind.Stopped => FindingKind.BrokerStopped.About(FindingSubject.Broker(broker), problem.Text),
         BrokerProblemKind.Rpo => FindingKind.RpoWaiting.About(FindingSubject.Topic(problem.Topic!), problem.Text),
         BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
+        BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
         _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
     };
 

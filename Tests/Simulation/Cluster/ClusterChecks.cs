@@ -96,6 +96,8 @@ internal sealed class ClusterChecks(ClusterSimulation world)
                     Invariant.Require("P4", log.AsSpan().SequenceEqual(ReadAll(replica)), $"{replica.Name} differs between brokers {id} and {state.Leader}");
                 }
 
+                Invariant.Require(
+                    "P3", topic.Mirror is null || leader.LogEndOffset >= world.Link.End, $"the mirror ends at {leader.LogEndOffset}, and has acknowledged up to {world.Link.End}");
                 if (topic.Name == ClusterSimulation.Records)
                 {
                     CheckRecords(index, log);

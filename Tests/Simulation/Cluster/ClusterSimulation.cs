@@ -21,6 +21,9 @@ internal sealed class ClusterSimulation : SimulatedWorld
     public const string Records = "records";
     public const int Partitions = 2;
 
+    /// <summary>The mirror of another region's topic, with one partition. Forks are mirrors too.</summary>
+    public const string Mirror = "mirror";
+
     public const int FaultCountsForMs = 2_000;
     private const int SettleMs = 5_000;
 
@@ -35,8 +38,8 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private readonly bool _movesReplicas;
     private long _values;
 
-    // The broker that has returned with an old disk, until it has compared its logs.
-    private SimulatedBroker? _restored;
+    // The brokers that have returned with an old disk, until all of them have compared their logs.
+    private List<SimulatedBroker> _restored = [];
 
     /// <param name="bug">A bug that all brokers have.</param>
     /// <param name="losesControllers">For <see cref="RunWithKilledControllers"/>: three brokers, which are also the controllers, and a network without faults.</param>
@@ -65,6 +68,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
         Brokers = [.. Enumerable.Range(0, brokers).Select(id => new SimulatedBroker(this, id))];
         Producers = [.. Enumerable.Range(0, 2 + Random.Next(2)).Select(id => new ModelProducer(this, id, acksAll: id < 2 || Random.Chance(0.5)))];
         Consumers = [.. Enumerable.Range(0, Partitions).Select(id => new ModelConsumer(this, id))];
+        Link = new ModelLink(this);
     }
 
     public StorageBug Bug { get; }
@@ -92,6 +96,8 @@ internal sealed class ClusterSimulation : SimulatedWorld
     public IReadOnlyList<ModelProducer> Producers { get; }
 
     public IReadOnlyList<ModelConsumer> Consumers { get; }
+
+    public ModelLink Link { get; }
 
     public Now Now => new(new Instant(NowMs * TimeSpan.TicksPerMillisecond), Clock.GetUtcNow().ToUnixTimeMilliseconds());
 
@@ -233,6 +239,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
 
         Controller.Tick();
         CheckErrors();
+        Link.Next();
         foreach (var producer in Producers)
         {
             producer.Next();
@@ -275,26 +282,26 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     /// <summary>
-    /// Whether other brokers have every committed record of this one. The next disk may be lost when the controller knows of the last loss, and no
+    /// Whether other brokers have every committed record of these. The next disk may be lost when the controller knows of the last loss, and no
     /// broker is about to yield to this one. While a partition moves, the
     /// move could end with this broker as the only replica in sync.
     /// </summary>
-    private bool MayLoseDisk(SimulatedBroker broker) =>
+    private bool MayLoseDisks(params List<SimulatedBroker> brokers) =>
         KnowsDisks && Brokers.All(static each => each.CanServe) && Controller.Image.Topics.Values.SelectMany(static topic => topic.Partitions).All(partition =>
             !partition.IsReassigning
-            && (!partition.Replicas.Contains(broker.Id) || partition.InSync.Concat(partition.Eligible).Any(id => id != broker.Id)));
+            && (!brokers.Exists(broker => partition.Replicas.Contains(broker.Id)) || partition.InSync.Concat(partition.Eligible).Any(id => !brokers.Contains(Brokers[id]))));
 
     private void MakeFault()
     {
         var fault = (Fault)(1 + Random.Next(_faults.Length - 1));
-        _restored = _restored is { IsUp: true, CanServe: true } ? null : _restored;
-        if (!_faults[(int)fault] || RecordsId is null || _restored is not null)
+        _restored = _restored.TrueForAll(static broker => broker is { IsUp: true, CanServe: true }) ? [] : _restored;
+        if (!_faults[(int)fault] || RecordsId is null || _restored.Count > 0)
         {
             return;
         }
 
         var broker = Random.Chance(0.5) && LeaderOf(Records, 0).Leader is >= 0 and var leader ? Brokers[leader] : Brokers[Random.Next(Brokers.Count)];
-        if (fault == Fault.LostDisk && !MayLoseDisk(broker))
+        if (fault == Fault.LostDisk && !MayLoseDisks(broker))
         {
             return;
         }
@@ -361,22 +368,22 @@ internal sealed class ClusterSimulation : SimulatedWorld
     }
 
     /// <summary>
-    /// A broker returns with an older copy of its disk, usually after all brokers were killed. Only other replicas can show that, so no other fault begins until it has
-    /// asked them, and none may keep it from reaching them.
+    /// One broker or two return with older copies of their disks, usually after all brokers were killed. Only other replicas can show that, so no other fault begins until
+    /// these were asked, and none may keep them from answering.
     /// </summary>
     private void RestoreOldDisk()
     {
-        var broker = Brokers[Random.Next(Brokers.Count)];
-        if (broker.HasBackup && MayLoseDisk(broker) && Cuts.Count == 0 && Brokers.All(each => each.IsUp && each.PausedUntilMs <= NowMs))
+        var old = Brokers.Where(static broker => broker.HasBackup).OrderBy(_ => Random.NextBits()).Take(1 + Random.Next(2)).ToList();
+        if (old.Count > 0 && MayLoseDisks(old) && Cuts.Count == 0 && Brokers.All(each => each.IsUp && each.PausedUntilMs <= NowMs))
         {
-            foreach (var victim in Random.Chance(0.8) ? Brokers : [broker])
+            foreach (var victim in old.Count > 1 || Random.Chance(0.8) ? Brokers : old)
             {
                 victim.Suffer(Fault.OldDisk);
                 Restart(victim, isPowerCut: Random.Chance(0.5));
             }
 
-            broker.RestoreBackup();
-            _restored = broker;
+            old.ForEach(static broker => broker.RestoreBackup());
+            _restored = old;
         }
     }
 
@@ -384,7 +391,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private void MoveReplicas()
     {
         var (topic, partition) = Random.Chance(0.3) ? (TopicNames.ConsumerOffsets, 0) : (Records, Random.Next(Partitions));
-        if (RecordsId is not null && KnowsDisks && _restored is null && Controller.MoveReplicas(topic, partition) && LeaderOf(topic, partition).Leader is >= 0 and var leader)
+        if (RecordsId is not null && KnowsDisks && _restored.Count == 0 && Controller.MoveReplicas(topic, partition) && LeaderOf(topic, partition).Leader is >= 0 and var leader)
         {
             Brokers[leader].Cover("reassign replicas", "leader");
         }
@@ -428,7 +435,9 @@ internal sealed class ClusterSimulation : SimulatedWorld
     private void CheckProgress()
     {
         int[] before = [.. Producers.Select(static producer => producer.Done), .. Consumers.Select(static consumer => consumer.Done)];
+        var mirrored = Link.End;
         RunUntil(NowMs + SettleMs);
+        Invariant.Require("A1", Link.End > mirrored, "the mirror takes no records although all faults are over");
         int[] after = [.. Producers.Select(static producer => producer.Done), .. Consumers.Select(static consumer => consumer.Done)];
         for (var i = 0; i < before.Length; i++)
         {

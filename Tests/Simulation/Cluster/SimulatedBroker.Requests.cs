@@ -68,6 +68,25 @@ internal sealed partial class SimulatedBroker
             MessageBytes.ProduceVersion));
     }
 
+    /// <summary>Appends a link's batch to the mirror. Responds with no bytes once it is committed, and not at all after an error.</summary>
+    public void AppendMirrored(byte[] batch, Action<byte[]> respond)
+    {
+        if (Partitions.Find(ClusterSimulation.Mirror, 0) is { } partition)
+        {
+            partition.AppendMirrored(batch, ModelLink.FencingEpoch, sourceLogStartOffset: 0, new CommitCall(Committed));
+            FlushSoon(partition);
+        }
+
+        void Committed(ErrorCode error)
+        {
+            if (error == ErrorCode.None)
+            {
+                Cover("append to a mirror", "leader");
+                respond([]);
+            }
+        }
+    }
+
     /// <summary>Serves followers and consumers, without waiting for records.</summary>
     public byte[] Fetch(byte[] bytes)
     {

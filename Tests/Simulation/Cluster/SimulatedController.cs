@@ -126,6 +126,7 @@ internal class SimulatedController(ClusterSimulation world)
             [
                 new NewTopic(ClusterSimulation.Records, -1, -1, [.. Enumerable.Range(0, ClusterSimulation.Partitions).Select(Place)], configs),
                 new NewTopic(TopicNames.ConsumerOffsets, -1, -1, [Place(0)], configs),
+                new NewTopic(ClusterSimulation.Mirror, -1, -1, [Place(0)], configs, new MirrorOrigin("home", ModelLink.FencingEpoch)),
             ],
             ValidateOnly: false,
             world.Random.NextBits()));

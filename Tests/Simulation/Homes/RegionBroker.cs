@@ -64,7 +64,10 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         StartedMs = World.NowMs;
         var check = new StartCheck(Id, Ledger, new RegionCluster(this), PeerOf, Clock, World.Notes);
         Partitions = new PartitionTable(
-            new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk) { FlusherThreads = 0, HoldsWrites = check.HoldsWrites });
+            new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk)
+            {
+                FlusherThreads = 0, HoldsWrites = check.HoldsWrites, ExpectedEnd = check.ExpectedEnd,
+            });
         _follower = new PartitionFollower(Partitions, StaticBrokerConfigs.Default, Guid.Empty, World.Errors);
         _store = new RegionMetadata(_metadata.Image, Execute);
         _producerIds = new ProducerIds(_store, Region);

@@ -1,4 +1,5 @@
 using Broker.Core.Metadata;
+using Broker.Node;
 using Tests.Unit.Metadata;
 
 namespace Tests.Unit.Cluster;
@@ -37,6 +38,44 @@ public class OldDiskTests
         await cluster.StartAsync(3, 1, 2);
         await UntilInSyncAsync(cluster);
         Assert.All(cluster.Nodes.Values, node => Assert.Equal(4, node.Partitions.Find("t", 0)!.LogEndOffset));
+    }
+
+    /// <summary>The steps of the finding replica-diverged.</summary>
+    [Fact]
+    public async Task A_replica_with_records_that_the_leader_lacks_says_so_and_follows_once_its_folder_is_moved_away()
+    {
+        await using var cluster = new BrokerCluster(3);
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics([Ledgers.Topic("t", 1, ("retention.ms", "-1")) with { ReplicationFactor = 3 }], false, 7));
+        await using var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 5);
+        await producer.SendAsync(TimeSpan.FromSeconds(30));
+        await Wait.UntilAsync(() => cluster.Nodes.Values.All(node => node.Partitions.Find("t", 0)?.HighWatermark == 1), "a replica does not know that the record is committed");
+
+        // All brokers lose the record and elect a leader. Then broker 3 gets its earlier disk back.
+        await cluster.StopAsync(3);
+        await cluster.StopAsync(2);
+        await cluster.StopAsync(1);
+        var (logs, saved) = (Path.Combine(cluster.FolderOf(3), "logs"), Path.Combine(cluster.FolderOf(3), "saved"));
+        Copy(logs, saved);
+        for (var id = 1; id <= 3; id++)
+        {
+            Directory.Delete(Path.Combine(cluster.FolderOf(id), "logs", "t-0"), recursive: true);
+        }
+
+        await cluster.StartAsync(1, 2, 3);
+        await UntilInSyncAsync(cluster);
+        await cluster.StopAsync(3);
+        Directory.Delete(logs, recursive: true);
+        Directory.Move(saved, logs);
+        await cluster.StartAsync(3);
+        await Wait.UntilAsync(() => cluster.Nodes[3].Problems().Any(problem => problem is { Kind: BrokerProblemKind.Diverged, Topic: "t" }), "the broker reports no problem");
+        Assert.Equal(1, cluster.Nodes[3].Partitions.Find("t", 0)!.LogEndOffset);
+
+        await cluster.StopAsync(3);
+        Directory.Move(Path.Combine(logs, "t-0"), saved);
+        await cluster.StartAsync(3);
+        await Wait.UntilAsync(() => cluster.Nodes[3].IsReady, "the broker does not become ready");
+        Assert.DoesNotContain(cluster.Nodes[3].Problems(), problem => problem.Kind == BrokerProblemKind.Diverged);
     }
 
     private static Task UntilInSyncAsync(BrokerCluster cluster) => Wait.UntilAsync(

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -18,6 +19,7 @@ public sealed class RegionMachineTests
     private readonly Dictionary<RegionId, long[]> _ends = new() { [Us] = [10, 7], [Ap] = [30, 5] };
     private readonly List<RegionCall> _calls = [];
     private OrdersLedger _ledger = new();
+    private PartitionMirrorStatus[] _link = [];
     private Instant _now;
     private long _epoch = 2;
     private long _highWatermark = long.MaxValue;
@@ -102,6 +104,42 @@ public sealed class RegionMachineTests
         Assert.True(_machine.IsIdle);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_mirror_that_starts_expects_records_until_it_has_reached_an_end_that_its_link_has_heard(bool isInOldLedger)
+    {
+        var ends = new ExpectedEnds(_machine, isInOldLedger ? _ledger.Image : FederationImage.Empty, static _ => false);
+        Run(seconds: 60);
+        Assert.Equal(long.MaxValue, ends.Of(OrdersId, 0));
+        Hear(30, -1);
+        Assert.Equal((30, long.MaxValue), (ends.Of(OrdersId, 0), ends.Of(OrdersId, 1)));
+        _ends[Us] = [30, 7];
+        Hear(50, 7);
+        Assert.Equal((-1, null), (ends.Of(OrdersId, 0), _machine.Deadline));
+
+        void Hear(params long[] homeEnds)
+        {
+            _link = [.. homeEnds.Select((end, i) => new PartitionMirrorStatus("demo.orders", i, "eu", "us", MirrorState.Following, end, end, 0, null))];
+            Run(seconds: 3);
+        }
+    }
+
+    [Fact]
+    public void A_home_that_starts_expects_records_until_it_has_copied_them_back()
+    {
+        MakeUsTheHome();
+        var ends = new ExpectedEnds(_machine, _ledger.Image, new ReplicaChecks(_machine, _ledger.Image).IsHeld);
+        Assert.Equal(long.MaxValue, ends.Of(OrdersId, 0));
+        Run(seconds: 1);
+        Assert.True(_ledger.Orders.Move!.IsRestore);
+        Assert.Equal(long.MaxValue, ends.Of(OrdersId, 0));
+        _epoch = _ledger.Orders.FencingEpoch;
+        _ = new HomeTasks(_machine, compares: true);
+        Run(seconds: 1);
+        Assert.Equal((30, -1), (_ends[Us][0], ends.Of(OrdersId, 0)));
+    }
+
     [Fact]
     public void A_broker_that_has_ended_a_failover_holds_writes_until_its_ledger_knows_that()
     {
@@ -174,7 +212,7 @@ public sealed class RegionMachineTests
         RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us]) },
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
-        RegionCall.ReadReports => new MirrorReports([]),
+        RegionCall.ReadReports => new MirrorReports(_link.Length == 0 ? [] : [(Us, _link, null)]),
         RegionCall.HasTopic => true,
         _ => null,
     };

@@ -66,11 +66,23 @@ public sealed class LogComparisonTests : IReplicaLogs
     }
 
     [Fact]
-    public void A_stopped_broker_is_not_awaited_if_an_eligible_one_has_answered()
+    public void The_broker_also_waits_if_an_eligible_replica_has_answered_whose_disk_may_be_as_old()
     {
         _comparison.Begin(_ledger.Image);
         _comparison.Heard(2, [new(Partition, Own, Own, HasAllOfAsker: true, IsLeading: false)], default);
-        Assert.True(_comparison.End(default, out _));
+        Assert.False(_comparison.End(default, out _));
+        Assert.True(_comparison.End(default(Instant) + Silence, out _));
+    }
+
+    [Fact]
+    public void The_replica_of_a_mirror_yields_to_a_longer_one_that_is_not_eligible()
+    {
+        _ledger.Run(new ClusterCommand.AlterHome(Partition.TopicId, "us", 2, []));
+        _comparison.Begin(_ledger.Image);
+        _comparison.Heard(1, [new(Partition, new(4, 40), Own, HasAllOfAsker: true, IsLeading: false)], default);
+        _comparison.Heard(2, [new(Partition, Own, Own, HasAllOfAsker: true, IsLeading: false)], default);
+        Assert.False(_comparison.End(default, out var yields));
+        Assert.Equal(1, Assert.Single(yields).Successor.NodeId);
     }
 
     [Theory]

@@ -109,7 +109,8 @@ internal static class MoveCommands
                 Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
                 Output.SayIfEmpty(parsed, moves.Moves, "No home is moving, and no topic got its home by a failover.");
                 Explain(moves);
-                foreach (var fork in (moves.Forks ?? []).Where(fork => !Array.Exists(moves.Moves, move => (move.Tenant, move.Fork) == (fork.Tenant, fork.Fork))))
+                foreach (var fork in (moves.Forks ?? []).Where(fork => fork.State != "lost" && !Array.Exists(moves.Moves, move =>
+                    (move.Tenant, move.Fork) == (fork.Tenant, fork.Fork) && move.Loss is "kept" or "reconciled")))
                 {
                     Output.Say($"{fork.Topic}: {fork.Region} still keeps {fork.Records} records of an earlier failover as topic {fork.Fork}"
                         + (fork.State == "kept" ? "" : $" ({fork.State})"));
@@ -147,6 +148,11 @@ internal static class MoveCommands
         foreach (var m in moves.Moves.Where(m => m is { Cause: not null, State: not "altering" }))
         {
             Output.Say($"{m.Topic}: {m.To} {(m.From == m.To ? "copies back the records that its mirrors have" : "became the home by itself")}, because {m.Cause}.");
+        }
+
+        foreach (var region in moves.Moves.Where(static m => m is { Loss: "none", Evidence: "return" }).Select(static m => m.From).Distinct())
+        {
+            Output.Say($"none found: {region} has returned, and its disks have no further records. If they are from a backup, records that it acknowledged later may be missing.");
         }
 
         foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
@@ -188,7 +194,7 @@ internal static class MoveCommands
     private static string[] Row(MoveResource m) =>
     [
         m.Tenant, m.Topic, m.From, m.To, m.Reason is null ? m.State : $"{m.State}: {m.Reason}", m.TookMs is { } took ? Duration(took) : "-",
-        m.Loss switch { null => "-", "kept" => $"{m.AtRisk!.Sum(r => r.To - r.From)}, kept in {m.From}", var loss => loss },
+        m.Loss switch { null => "-", "none" when m.Evidence == "return" => "none found", "kept" => $"{m.AtRisk!.Sum(r => r.To - r.From)}, kept in {m.From}", var loss => loss },
     ];
 
     private static string Duration(long ms) => ms < 0 ? "never" : ms < 10_000 ? $"{ms} ms" : $"{ms / 1000} s";

@@ -169,7 +169,38 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         CreateTopicAsync(command, adopt, mustExist: false, cancel);
 
     /// <summary>Takes over a topic that exists on the home's cluster, and waits until its mirrors have its records and its groups' offsets.</summary>
-    public Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel) => CreateTopicAsync(command, adopt: true, mustExist: true, cancel);
+    /// <remarks>It replaces a topic with this name that only the ledger has, because the ledger is from a backup.</remarks>
+    public async Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel)
+    {
+        if (ledger.Image.Topics.GetValueOrDefault($"{command.Tenant}.{command.Name}") is { HomeId: { } id } known)
+        {
+            var regions = known.Mirrors.Add(known.Home);
+            var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
+            if (Array.TrueForAll(answers, static has => has == false))
+            {
+                command = command with { Replaces = id };
+            }
+            else if (!answers.Contains(true) && Preview(command) is { Error: FederationError.Conflict } exists)
+            {
+                return new(exists.Error, $"{exists.Message}. {regions[Array.IndexOf(answers, null)]} does not say whether it still has that topic", null, true);
+            }
+        }
+
+        return await CreateTopicAsync(command, adopt: true, mustExist: true, cancel).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether a region's cluster has the topic with this id; null if it does not answer, or cannot tell.</summary>
+    private async Task<bool?> HasTopicAsync(RegionId region, Guid id, CancellationToken cancel)
+    {
+        try
+        {
+            return options.PeerOf(region) is { } peer && await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { } replicas ? replicas.Count > 0 : null;
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return null;
+        }
+    }
 
     private async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, CancellationToken cancel)
     {

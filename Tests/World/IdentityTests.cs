@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Confluent.Kafka;
 using Tests.World.Harness;
 using Xunit;
@@ -59,6 +60,16 @@ public sealed class IdentityTests
         await Wait.UntilAsync(async () => (subjects = await inEu.GetAsync("/subjects")) == """200 ["kept","new"]""", () => $"{subjects}\n{regions.Output}");
         await WriteAsync(regions, "us", ["last"]);
         Assert.Equal(Values("new", 10).Append("last"), Read(consumer, until: "last"));
+
+        // What `fed status` advises for the fork of the schemas brings the lost id back.
+        var status = "";
+        await Wait.UntilAsync(async () => (status = await regions.FedAsync("us", "status")).Contains("`fed moves discard _schemas", StringComparison.Ordinal), () => status);
+        var fork = status.Split("`fed moves discard ")[1].Split('`')[0];
+        var kept = Replicas.ReadAll(regions.Gateway("eu"), fork, 1, atLeast: 1).Select(static record => JsonElement.Parse(record.Value ?? "{}"))
+            .First(static value => value.TryGetProperty("schema", out _));
+        await inUs.OkAsync("PUT", "/mode/restored", new { mode = "IMPORT" });
+        await inUs.RegisterAsync("restored", new { schema = kept.GetProperty("schema").GetString(), id = kept.GetProperty("id").GetInt32(), version = 1 });
+        Assert.Contains("long", (await inUs.OkAsync("GET", $"/schemas/ids/{lost}"))!.Value.GetProperty("schema").GetString(), StringComparison.Ordinal);
     }
 
     private static IEnumerable<string> Values(string name, int count) => Enumerable.Range(0, count).Select(i => $"{name} {i}");

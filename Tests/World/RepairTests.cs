@@ -61,7 +61,7 @@ public sealed class RepairTests
     }
 
     [Fact]
-    public async Task A_ledger_from_a_backup_follows_a_move_that_it_does_not_know()
+    public async Task A_ledger_from_a_backup_follows_a_move_and_adopts_a_topic_that_was_created_again()
     {
         await using var regions = TestFederation.OfSingleMachines("us", "eu");
         var (keeper, follower) = (regions["us"][1], regions["eu"][1]);
@@ -69,7 +69,11 @@ public sealed class RepairTests
         await regions.StartAsync();
         await regions.FedAsync("us", "topic", "create", Topic, "--home", "us", "--mirror", "eu");
         await WriteAsync(regions, "us", count: 10, mirror: "eu");
+        await regions.FedAsync("us", "topic", "create", "again", "--home", "us", "--mirror", "eu");
         await ControlAsync(keeper, "backup", "--out", backup);
+        await regions.FedAsync("us", "topic", "delete", "again", "--yes");
+        await regions.FedAsync("us", "topic", "create", "again", "--home", "eu", "--mirror", "us");
+        await ProduceAsync(regions, "us", "again", ["before"]);
         await regions.FedAsync("us", "topic", "move", Topic, "--to", "eu");
         await WriteAsync(regions, "eu", count: 10, mirror: "us");
 
@@ -80,28 +84,41 @@ public sealed class RepairTests
         await WriteAsync(regions, "us", count: 1, mirror: "eu");
         await Replicas.FollowAsync(regions.Gateway("eu"), regions.Gateway("us"), Topic, partitions: 1, () => regions.Output);
         AssertComplete(regions, "eu", "us");
+
+        var status = "";
+        await Wait.UntilAsync(
+            async () => (status = await regions.FedAsync("us", "status")).Contains("`fed topic create again --adopt`", StringComparison.Ordinal), () => $"{status}\n{regions.Output}");
+        await regions.FedAsync("us", "topic", "create", "again", "--adopt", "--home", "eu", "--mirror", "us");
+        await ProduceAsync(regions, "us", "again", ["after"]);
+        Assert.Equal(["before", "after"], Replicas.ReadAll(regions.Gateway("us"), "again", partitions: 1, atLeast: 2).Select(static record => record.Value));
     }
 
     private static Task<string> ControlAsync(Machine machine, params string[] arguments) =>
         Run.AsyncOk("dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "control", .. arguments, "--config", machine.ConfigFile]);
 
-    /// <summary>Writes records through a region's gateway, and waits until another region has what that region has.</summary>
-    private async Task WriteAsync(TestFederation regions, string region, int count, string mirror)
+    private static async Task ProduceAsync(TestFederation regions, string region, string topic, string[] values)
     {
         var config = new ProducerConfig { BootstrapServers = regions.Gateway(region), EnableIdempotence = true, MessageTimeoutMs = 120_000 };
         using var producer = new ProducerBuilder<Null, string>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
         try
         {
-            for (var i = 0; i < count; i++)
+            foreach (var value in values)
             {
-                _acknowledged.Add((await producer.ProduceAsync(Topic, new() { Value = $"{_acknowledged.Count}" }, TestContext.Current.CancellationToken)).Value);
+                await producer.ProduceAsync(topic, new() { Value = value }, TestContext.Current.CancellationToken);
             }
         }
         catch (KafkaException e)
         {
-            Assert.Fail($"{region} does not accept record {_acknowledged.Count}: {e.Message}\n{regions.Output}");
+            Assert.Fail($"{region} does not accept a record of {topic}: {e.Message}\n{regions.Output}");
         }
+    }
 
+    /// <summary>Writes records through a region's gateway, and waits until another region has what that region has.</summary>
+    private async Task WriteAsync(TestFederation regions, string region, int count, string mirror)
+    {
+        string[] values = [.. Enumerable.Range(_acknowledged.Count, count).Select(static i => $"{i}")];
+        await ProduceAsync(regions, region, Topic, values);
+        _acknowledged.AddRange(values);
         await Replicas.FollowAsync(regions.Gateway(region), regions.Gateway(mirror), Topic, partitions: 1, () => regions.Output);
     }
 

@@ -39,6 +39,7 @@ internal static class ControlEntry
         ("leaseRenewed", typeof(FederationRecord.LeaseRenewed)),
         ("tenantsUsed", typeof(FederationRecord.TenantsUsed)),
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
+        ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
     ];
 
     private static ReadOnlySpan<byte> ImageStart => """{"image":"""u8;
@@ -148,4 +149,5 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.LeaseRenewed))]
 [JsonSerializable(typeof(FederationRecord.TenantsUsed))]
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
+[JsonSerializable(typeof(FederationRecord.ClusterLostData))]
 internal sealed partial class ControlEntryJson : JsonSerializerContext;

@@ -1,6 +1,4 @@
 using System.Net;
-using System.Security.Cryptography;
-using System.Text;
 using Federation.Control.Clusters;
 using Federation.Core.Homes;
 using Hosting;
@@ -25,16 +23,7 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
 
     private string Name { get; } = fork.ClusterNameOf(topic.Tenant);
 
-    private Guid Id { get; } = IdOf(topic, fork);
-
-    /// <summary>
-    /// The id of the fork's topic on the cluster. Older versions left the region out of the name. A copy that they have begun has another id than the one that replaces it.
-    /// </summary>
-    public static Guid IdOf(FederatedTopic topic, TopicFork fork)
-    {
-        var name = fork.Topic.EndsWith($"-{fork.Region}", StringComparison.Ordinal) ? $"/{fork.Topic}" : "";
-        return new(SHA256.HashData(Encoding.UTF8.GetBytes($"{topic.HomeId}/{fork.Region}/{fork.FencingEpoch}{name}")).AsSpan(0, 16));
-    }
+    private Guid Id { get; } = fork.IdOf(topic);
 
     /// <summary>Returns null when the copy is complete, else the reason why the cluster refuses it.</summary>
     public async Task<string?> RunAsync(CancellationToken cancel)

@@ -48,9 +48,11 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
             // The answer shows how far it has come.
         }
 
-        return Find(ledger.Image, tenant, fork) is { } now
-            ? (FederationError.None, null, Describe(now.Topic, now.Fork))
-            : (FederationError.NotFound, $"topic {name} was deleted", null);
+        return Find(ledger.Image, tenant, fork) is not { } now ? (FederationError.NotFound, $"topic {name} was deleted", null)
+            : !discard && now.Fork is { State: not ForkState.Reconciling, Missing: { Count: > 0 } missing }
+                ? (FederationError.Conflict, $"{now.Fork.Reconciled.Sum(static range => range.Appended)} records of {fork} are appended, but {now.Fork.Region} has lost "
+                    + $"{missing.Sum(static range => range.To - range.From)}; `fed moves` shows which", null)
+            : (FederationError.None, null, Describe(now.Topic, now.Fork));
     }
 
     private static (FederatedTopic Topic, TopicFork Fork)? Find(FederationImage image, string tenant, string fork)
@@ -71,7 +73,7 @@ public sealed class ForkDecisions(IControlLedger ledger, Clock clock)
         topic.Name,
         ForkRules.KeyOf(topic, fork),
         fork.Region.Name,
-        fork.State.ToString().ToLowerInvariant(),
+        fork.State == ForkState.Kept && fork.Waiting().Count == 0 ? "lost" : fork.State.ToString().ToLowerInvariant(),
         fork.Ranges.Sum(static range => range.To - range.From),
         fork.Reconciled.Sum(static range => range.Appended),
         fork.Reconciled.Sum(static range => range.Present),

@@ -150,7 +150,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             To = topic.Home.Name,
             State = "done",
             Loss = report.Loss.ToString().ToLowerInvariant(),
-            Evidence = report is { Loss: Loss.Possible, Evidence: LossEvidence.Fence or LossEvidence.Return } ? report.Evidence.ToString().ToLowerInvariant() : null,
+            Evidence = report is { Loss: Loss.Possible, Evidence: LossEvidence.Fence or LossEvidence.Return } or { Loss: Loss.None, Evidence: LossEvidence.Return, Home.AtRisk.IsFenced: false }
+                ? report.Evidence.ToString().ToLowerInvariant() : null,
             AtRisk = report.Home is null ? null : report.Ranges.Select(range => new AtRiskResource(range.Partition, range.From, range.To)
             {
                 Evidence = !mayHaveHadMore || range.To == range.From ? null
@@ -164,10 +165,11 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         };
     }
 
-    /// <summary>The open loss reports, without the one that the description of the last move has.</summary>
+    /// <summary>The open loss reports, without the one that the description of the last move has. Those that say the same about a region are joined.</summary>
     private static IEnumerable<MoveResource> DescribeEarlier(FederatedTopic topic) => LossRules.Open(topic)
-        .Where(report => topic.Move is not null || LossReport.Of(topic) is var last && (report.Home?.Region, report.FencingEpoch) != (last.Home?.Region, last.FencingEpoch))
-        .Select(report => Describe(topic, report));
+        .Where(report => topic.Move is not null || LossReport.Of(topic) is not { IsOpen: true } last
+            || (report.Home?.Region, report.FencingEpoch) != (last.Home?.Region, last.FencingEpoch))
+        .GroupBy(static report => (report.Home!.Region, report.Loss, report.Evidence)).Select(same => Describe(topic, LossReport.Join(same)));
 
     /// <summary>The gateways that could not be asked what the old home had acknowledged; null if all answered.</summary>
     private static string[]? Unheard(GatewayEvidence? evidence) => evidence switch

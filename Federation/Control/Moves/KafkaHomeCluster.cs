@@ -144,7 +144,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
         var calls = new ClusterCalls(broker, clock);
         await using (calls.ConfigureAwait(false))
         {
-            var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = ForkCopy.IdOf(topic, fork) }] };
+            var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = fork.IdOf(topic) }] };
             var result = (await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false)).Responses[0];
             return (ErrorCode)result.ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId ? null : result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
         }

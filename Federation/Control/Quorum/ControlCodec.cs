@@ -25,6 +25,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     public int LevelOf(FederationRecord record) => record switch
     {
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
+        FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
         FederationRecord.RolesClaimed => Standbys,
 
         // Version 0.2.0 has level 6, and reads all other records.

@@ -63,7 +63,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         var image = _ledger.Image;
         string? unreachable = null;
         var isDone = true;
-        foreach (var topic in image.Topics.Values.Where(t => t.Home == _region && !HomeOf(t).IsThere))
+        foreach (var topic in image.Topics.Values.Where(t => t.Home == _region && (t.HomeId is null || !HomeOf(t).IsThere)))
         {
             var reason = unreachable;
             if (reason is null)
@@ -126,7 +126,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         return present is not null
                 ? WhyNotHome(topic, present) ?? await NoteAsync(topic, present.Id, cancel).ConfigureAwait(false)
             : trouble == ErrorCode.UnknownTopicOrPartition && topic.HomeId is not null
-                ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic, "deletes it in all regions")}"
+                ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic)}"
             : $"{topic.Home} cannot tell whether it has the topic: {trouble}";
     }
 
@@ -140,8 +140,9 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         // Mirrors have the records of the lost topic. They could never match another topic of the same name.
         if (topic.HomeId is { } made && made != present.Id)
         {
-            return $"{topic.Home} lost the topic, with its records, and has another one of that name: id {present.Id}, not {made}. " +
-                WayOut(topic, "deletes both", "Delete that one on the cluster. Then ");
+            return $"{topic.Home} has another topic with this name than the control ledger: id {present.Id}, not {made}. It may be in use. {RepairRules.HowToAdopt(topic)}"
+                + (topic.Mirrors.IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
+                    + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
         }
 
         // More partitions are fine: operators may add them on the cluster, and the links copy them.
@@ -150,15 +151,14 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     }
 
     /// <summary>Tells operators what to do about a home that lost its topic. While mirrors may have the only copy of its records, this must not be a deletion.</summary>
-    /// <param name="what">What a deletion would do.</param>
-    /// <param name="first">What has to happen before the home can copy the records back.</param>
-    private static string WayOut(FederatedTopic topic, string what, string first = "") =>
+    private static string WayOut(FederatedTopic topic) =>
         !topic.Mirrors.IsEmpty
-            ? $"{first}{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them. "
-                + $"If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home"
+            ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home"
                 + (topic.IsSchemaLog ? "" : ". Delete the topic only if no mirror has its records")
-        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` {what}"
+        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
+
+    private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them";
 
     /// <summary>Returns null, or the reason why the ledger could not be written. That is not fatal: the next round tries again.</summary>
     private async Task<string?> TryWriteAsync(FederationCommand command, CancellationToken cancel)
@@ -175,7 +175,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes this region's copy of a deleted topic. Returns null when that is done, else the problem. Mirrors have the same topic id as the home. A topic
+    /// Removes this region's copy of a deleted topic, and its forks. Returns null when that is done, else the problem. Mirrors have the same topic id as the home. A topic
     /// with the same name but another id is a different topic, and may be the reason for the deletion. The home writes its topic's id to the ledger before it
     /// removes the topic, so that the other regions can always find their mirrors.
     /// </summary>
@@ -190,8 +190,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
                 return $"{_region} cannot tell whether it has the topic: {error}";
             }
 
-            // If the home lost its topic and another one was created with the same name, remove both, as WayOut announces. A topic that never was the home
-            // stays.
+            // If the home lost its topic and another one was created with the same name, remove both. A topic that never was the home stays.
             if (present is not null && !ids.Contains(present.Id) && (topic.HomeId is not null || WhyNotHome(topic, present) is null))
             {
                 if (await TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, present.Id), cancel).ConfigureAwait(false) is { } reason)
@@ -203,7 +202,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
             }
         }
 
-        foreach (var id in ids)
+        foreach (var id in ids.Concat(ForkRules.RemovedWith(topic, _region)))
         {
             var (error, message) = await _cluster.DeleteAsync(id, cancel).ConfigureAwait(false);
             if (error is not (ErrorCode.None or ErrorCode.UnknownTopicId))

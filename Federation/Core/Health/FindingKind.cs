@@ -60,7 +60,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "rpo-waiting", Severity.Critical, "Repair the topic's mirrors. To accept writes without them, raise or remove the topic's rpo.max: a failover can then lose records.");
 
     // Homes, moves and failovers.
-    public static readonly FindingKind TopicUnavailable = new("topic-unavailable", Severity.Critical, "Repair the home's cluster. Do not delete the topic: its mirrors may have the only copy.");
+    public static readonly FindingKind TopicUnavailable = new(
+        "topic-unavailable", Severity.Critical, "Take the steps that the finding names, or repair the home's cluster. Do not use `fed topic delete`: a mirror may have the only copy.");
     public static readonly FindingKind TopicMissing = TopicUnavailable with { Code = "topic-missing" };
     public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
     public static readonly FindingKind HomeChangeStuck = new(
@@ -75,10 +76,7 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "loss-open", Severity.Warning, "Start the lost region with its disks. If the records cannot come back, accept that with `fed moves close`.");
     public static readonly FindingKind ForkWaiting = new("fork-waiting", Severity.Warning, "Append the records to the topic with `fed moves reconcile`.");
     public static readonly FindingKind ForkStuck = new(
-        "fork-stuck",
-        Severity.Warning,
-        "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself. "
-        + "Only if that region has lost the fork with its disks, give it up with `fed moves discard`.");
+        "fork-stuck", Severity.Warning, "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself.");
 
     // Quotas.
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");

@@ -50,7 +50,10 @@ public static class MirrorChecks
             MirrorFault.Diverged => FindingKind.MirrorDiverged.About(
                 subject, evidence, $"Wait a minute: the regions usually repair this by themselves. Otherwise repair it by hand. {Rebuild(first.Topic, first.Region, topic)}"),
             MirrorFault.NameTaken => FindingKind.MirrorNameTaken.About(
-                subject, evidence, $"No other region has the records of {first.Topic} in {first.Region}. First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
+                subject,
+                evidence,
+                $"{(topic is null ? "" : $"{RepairRules.HowToAdopt(topic)} Otherwise: ")}{first.Region} may have the only copy of the records in its topic {first.Topic}. "
+                    + $"First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
 
             // Such a region can be among a topic's mirrors if it did not answer when the topic was created. With another mirror, nothing is at risk.
             MirrorFault.Unsupported when topic is { Mirrors.Length: > 1 } =>

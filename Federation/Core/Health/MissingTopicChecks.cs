@@ -24,9 +24,9 @@ public static class MissingTopicChecks
                 yield return FindingKind.TopicMissing.About(
                     FindingSubject.Topic(name),
                     $"{region} is the home of {name}, and its cluster lacks the topic",
-                    topic.Mirrors.IsEmpty
+                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Mirrors.IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup."
-                        : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do.");
+                        : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."));
             }
             else if (topic.Mirrors.Contains(region) && open.Contains(name))
             {

@@ -16,6 +16,12 @@ public sealed record ProcessReports(Instant Started)
     /// <summary>A process is silent after it has missed three reports.</summary>
     public static readonly TimeSpan MaxSilence = 3 * Interval;
 
+    /// <summary>A process with findings is silent after this time already.</summary>
+    public static readonly TimeSpan MaxFindingsAge = Interval;
+
+    /// <summary>How often a process reports while it has findings. Those of its start end soon, and must not outlast it.</summary>
+    public static readonly TimeSpan IntervalWithFindings = TimeSpan.FromSeconds(1);
+
     private ImmutableDictionary<string, (Instant At, IReadOnlyList<Finding> Findings)> Last { get; init; } = ImmutableDictionary<string, (Instant, IReadOnlyList<Finding>)>.Empty;
 
     /// <summary>Adds a sign of life.</summary>
@@ -32,7 +38,9 @@ public sealed record ProcessReports(Instant Started)
         {
             var isKnown = Last.TryGetValue(node, out var last);
             var silence = now - (isKnown ? last.At : Started);
-            if (silence <= MaxSilence)
+
+            // The findings of a process that has stopped reporting may be over. Only its silence is certain.
+            if (silence <= (last.Findings is { Count: > 0 } ? MaxFindingsAge : MaxSilence))
             {
                 foreach (var finding in last.Findings ?? [])
                 {

@@ -15,7 +15,7 @@ public static class TopicChecks
     public static IEnumerable<Finding> Of(FederationImage image, long nowMs) =>
     [
         .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs).Select(topic => MoveStuck(topic, topic.Move!, nowMs)),
-        .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork is { State: ForkState.Kept, Ranges.Count: > 0 }).Select(fork => ForkWaiting(topic, fork))),
+        .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0).Select(fork => ForkWaiting(topic, fork))),
         .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
         .. AutomaticFailovers(image),
     ];
@@ -62,8 +62,11 @@ public static class TopicChecks
 
     private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
-        $"a failover left {Count(fork.Ranges.Sum(static range => range.To - range.From), "record")} out of {topic.ClusterName}, and only the fork {fork.Topic} in {fork.Region} has them",
-        $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.") with { Partitions = fork.Ranges.Count };
+        $"a failover left {Records(fork.Waiting())} out of {topic.ClusterName}, and the fork {fork.Topic} in {fork.Region} has them",
+        topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork) : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.")
+        with { Partitions = fork.Waiting().Count };
+
+    private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");
 
     private static Finding LossOpen(FederatedTopic topic, LossReport report)
     {
@@ -71,9 +74,10 @@ public static class TopicChecks
         var close = $"`fed moves close {Arguments(topic)} --region {region}`";
         return FindingKind.LossOpen.About(
             FindingSubject.Topic(topic.ClusterName),
-            $"{topic.ClusterName} may lack records that {region} has acknowledged, because {region} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
+            report.Fork is { HasLostRecords: true } fork ? $"a failover left {Records(fork.Missing)} out of {topic.ClusterName}, and the fork {fork.Topic} in {region} has lost them"
+                : $"{topic.ClusterName} may lack records that {region} has acknowledged, because {region} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
             hasReturned ? $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
-                : $"Start {region} with its disks. If they are lost, accept that with {close}.");
+                : $"Start all brokers of {region} with their disks. If they are lost, accept that with {close}.");
     }
 
     /// <summary>Automatic failovers from regions that have not returned yet.</summary>
@@ -83,5 +87,5 @@ public static class TopicChecks
         .Select(static moved => FindingKind.AutomaticFailover.About(
             FindingSubject.Region(moved.Key.From.Name),
             $"{Count(moved.Count(), "topic")} got another home automatically, because {moved.Key.Cause}",
-            $"Start {moved.Key.From} with its disks. Until it returns, `fed moves` shows which records may be missing."));
+            $"Start all brokers of {moved.Key.From} with their disks. Until then, `fed moves` shows which records may be missing."));
 }

@@ -97,6 +97,11 @@ internal static class ActiveActiveRules
         }
 
         var parts = topic.RegionalNames.Where(name => image.Topics.ContainsKey($"{part.Tenant}.{name}")).ToList();
+        if (parts.Select(name => ForkRules.WhyKept(image.Topics[$"{part.Tenant}.{name}"])).FirstOrDefault(static why => why is not null) is { } forked)
+        {
+            return Refuse(FederationError.Conflict, forked);
+        }
+
         return new(
             [new FederationRecord.RegionsParted(part.Tenant, part.Name), .. parts.Select(name => new FederationRecord.TopicLeaving(part.Tenant, name))],
             new FederationReply(FederationError.None, Topic: parts.Count == 0 ? null : image.Topics[$"{part.Tenant}.{parts[0]}"]));

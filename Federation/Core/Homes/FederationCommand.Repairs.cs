@@ -21,6 +21,15 @@ public abstract partial record FederationCommand
     public sealed record NoteDiverged(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Region, int Partitions, IReadOnlyList<OffsetRange> Ranges)
         : OfMove(Tenant, Name);
 
+    /// <summary>A lost home has returned, and may lack records that it is known to have had. Ignored if it lacks none.</summary>
+    /// <param name="FencingEpoch">That of the region's <see cref="ReplicaCut"/>. A command about an earlier one is ignored.</param>
+    /// <param name="Ends">For each partition, up to which offset it has the topic's records; -1 if that is not known.</param>
+    public sealed record NoteReturned(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Region, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
+
+    /// <summary>The region that keeps a fork has other parts of it than the ledger says.</summary>
+    /// <param name="Ends">The end offset of each partition of the fork's topic; -1 if it is not known. Empty if the cluster lacks the topic.</param>
+    public sealed record NoteForkEnds(string Tenant, string Name, string Fork, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
+
     /// <summary>An operator accepts that the records in a topic's open loss reports about a region are lost. If the region returns with them, it still keeps them as a fork.</summary>
     public sealed record CloseLoss(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
 }

@@ -25,6 +25,12 @@ public abstract partial record FederationCommand
     {
         /// <summary>Who decides that the home is lost.</summary>
         public FailoverMode Failover { get; init; }
+
+        /// <summary>
+        /// The id of a topic with this name that the ledger has, and no cluster: it was deleted after the backup from which the ledger is. The new topic takes its place, and the
+        /// clusters remove nothing. Null for none.
+        /// </summary>
+        public Guid? Replaces { get; init; }
     }
 
     /// <summary>Gives a topic more partitions, in all regions.</summary>

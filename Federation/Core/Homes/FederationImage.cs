@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
 
 namespace Federation.Core.Homes;
 
@@ -15,6 +16,9 @@ public sealed record FederationImage
 
     /// <summary>The regions that take part, with their slots. A slot is never given twice: it is the high part of a region's producer ids.</summary>
     public ImmutableSortedDictionary<string, int> Regions { get; init; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
+
+    /// <summary>The clusters that are not in their first incarnation, by name. See <see cref="ClusterOf"/>.</summary>
+    public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
 
     /// <summary>The tenants with their credentials.</summary>
     public TenantDirectory Tenants { get; init; } = TenantDirectory.Initial;
@@ -58,6 +62,9 @@ public sealed record FederationImage
 
     /// <summary>All topics, by the name that they have on the clusters.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Topics { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
+
+    /// <summary>A region's cluster.</summary>
+    public FederatedCluster ClusterOf(RegionId region) => Clusters.GetValueOrDefault(region.Name) ?? new(region.Name, region, Incarnation: 0);
 
     /// <summary>The error message for a name that no region has.</summary>
     public string UnknownRegion(string? name) => $"'{name}' is not a region here; there are {string.Join(", ", Regions.Keys)}";

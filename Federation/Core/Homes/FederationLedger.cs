@@ -104,6 +104,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         Image = record switch
         {
             FederationRecord.RegionJoined joined => image with { Regions = image.Regions.SetItem(joined.Region, joined.Slot) },
+            FederationRecord.ClusterLostData lost => image with { Clusters = image.Clusters.SetItem(lost.Cluster, new(lost.Cluster, new(lost.Region), lost.Incarnation)) },
             FederationRecord.TopicCreated created => With(image, created),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving => Without(image, ClusterName(leaving.Tenant, leaving.Name)),
@@ -179,12 +180,14 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Invalid, why);
         }
 
-        if (ActiveActiveRules.WhyTaken(Image, create.Tenant, create.Name) is { } taken)
+        var existing = Image.Topics.GetValueOrDefault(ClusterName(create.Tenant, create.Name));
+        var replaced = create.Replaces is { } id && existing?.HomeId == id ? existing : null;
+        if ((replaced is null ? ActiveActiveRules.WhyTaken(Image, create.Tenant, create.Name) : ForkRules.WhyKept(replaced)) is { } taken)
         {
             return Refuse(FederationError.Conflict, taken);
         }
 
-        if (Image.Topics.TryGetValue(ClusterName(create.Tenant, create.Name), out var existing))
+        if (existing is not null && replaced is null)
         {
             return Refuse(FederationError.Conflict, $"topic {create.Name} exists: {existing.Partitions} partitions, home {existing.Home}");
         }
@@ -229,9 +232,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private Decision<FederationRecord, FederationReply> Delete(FederationCommand.DeleteTopic delete) =>
         ActiveActiveRules.WhyKept(Image, delete.Tenant, delete.Name) is { } kept ? Refuse(FederationError.Conflict, $"{kept}; delete that")
-        : Image.Topics.TryGetValue(ClusterName(delete.Tenant, delete.Name), out var topic)
-            ? new([new FederationRecord.TopicLeaving(delete.Tenant, delete.Name)], new FederationReply(FederationError.None, Topic: topic))
-            : Refuse(FederationError.NotFound, $"tenant {delete.Tenant} has no federated topic {delete.Name}");
+        : !Image.Topics.TryGetValue(ClusterName(delete.Tenant, delete.Name), out var topic)
+            ? Refuse(FederationError.NotFound, $"tenant {delete.Tenant} has no federated topic {delete.Name}")
+        : ForkRules.WhyKept(topic) is { } forked ? Refuse(FederationError.Conflict, forked)
+        : new([new FederationRecord.TopicLeaving(delete.Tenant, delete.Name)], new FederationReply(FederationError.None, Topic: topic));
 
     private Decision<FederationRecord, FederationReply> Forget(FederationCommand.ForgetTopic forget) =>
         Image.Leaving.TryGetValue(ClusterName(forget.Tenant, forget.Name), out var topic)

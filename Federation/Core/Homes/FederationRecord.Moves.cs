@@ -18,6 +18,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(ForkReconciled), "reconciled")]
     [JsonDerivedType(typeof(EpochRaised), "raised")]
     [JsonDerivedType(typeof(LossClosed), "closed")]
+    [JsonDerivedType(typeof(ForkMissing), "missing")]
     public abstract record OfMove(string Tenant, string Name) : FederationRecord;
 
     /// <summary>A topic's home is being moved to another region.</summary>
@@ -58,7 +59,14 @@ public abstract partial record FederationRecord
     /// <summary>A region returned after a failover. It had these records, which the home lacks, and keeps them in a separate topic.</summary>
     /// <param name="Topic">The tenant's name for the separate topic; null in records of older versions.</param>
     public sealed record ForkKept(string Tenant, string Name, string Region, long FencingEpoch, IReadOnlyList<OffsetRange> Ranges, string? Topic = null)
-        : OfMove(Tenant, Name);
+        : OfMove(Tenant, Name)
+    {
+        /// <inheritdoc cref="TopicFork.Incarnation"/>
+        public int Incarnation { get; init; }
+    }
+
+    /// <summary>The region that keeps a fork lacks these records of it. Replaces what earlier records say.</summary>
+    public sealed record ForkMissing(string Tenant, string Name, string Fork, IReadOnlyList<OffsetRange> Ranges) : OfMove(Tenant, Name);
 
     /// <summary>What happens to a fork's records has changed.</summary>
     /// <param name="Fork">The name of the fork's topic.</param>
@@ -74,5 +82,9 @@ public abstract partial record FederationRecord
 
     /// <summary>The region's replica matches the home's log again, and replicates from it.</summary>
     /// <param name="IsEmpty">The region returned without a replica, so records that only it had are lost.</param>
-    public sealed record ReplicaRejoined(string Tenant, string Name, string Region, long FencingEpoch, bool IsEmpty = false) : OfMove(Tenant, Name);
+    public sealed record ReplicaRejoined(string Tenant, string Name, string Region, long FencingEpoch, bool IsEmpty = false) : OfMove(Tenant, Name)
+    {
+        /// <inheritdoc cref="TopicFork.Incarnation"/>
+        public int Incarnation { get; init; }
+    }
 }

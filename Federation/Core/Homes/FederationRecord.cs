@@ -13,7 +13,10 @@ public abstract partial record FederationRecord
     /// <summary>A region has its slot: the high bits of its producer ids.</summary>
     public sealed record RegionJoined(string Region, int Slot) : FederationRecord;
 
-    /// <summary>A federated topic exists.</summary>
+    /// <summary>A cluster lacks records that it has had, and continues in another incarnation.</summary>
+    public sealed record ClusterLostData(string Cluster, string Region, int Incarnation) : FederationRecord;
+
+    /// <summary>A federated topic exists. It replaces a topic with the same name.</summary>
     public sealed record TopicCreated(
         string Tenant, string Name, int Partitions, string Home, IReadOnlyList<string> Mirrors, long FencingEpoch, IReadOnlyDictionary<string, string> Configs) : FederationRecord;
 

@@ -32,6 +32,44 @@ public static class ForkRules
     public static string KeyOf(FederatedTopic topic, TopicFork fork) =>
         Find(topic, fork.Topic) is { } first && first.Region != fork.Region ? $"{fork.Topic}@{fork.Region}" : fork.Topic;
 
+    /// <summary>The topic ids of the forks that a region removes together with a deleted topic. If an older version has deleted the topic, a fork may still wait: that one stays.</summary>
+    public static IEnumerable<Guid> RemovedWith(FederatedTopic topic, RegionId region) =>
+        topic.Forks.Where(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded } && !IsWaiting(topic, fork)).Select(fork => fork.IdOf(topic));
+
+    /// <summary>Why a topic cannot be deleted yet; null if it can.</summary>
+    internal static string? WhyKept(FederatedTopic topic) => topic.Forks.FirstOrDefault(fork => IsWaiting(topic, fork)) is not { } waiting ? null
+        : $"{waiting.Region} keeps records that topic {topic.Name} lacks, as topic {waiting.Topic}. Save them with a consumer there if you need them, "
+            + $"delete them with `fed moves discard {KeyOf(topic, waiting)}`, and then try again";
+
+    /// <summary>Whether the fork's region has to check that it still has the records.</summary>
+    internal static bool IsChecked(FederatedTopic topic, TopicFork fork) =>
+        fork is { Ranges.Count: > 0, State: ForkState.Kept or ForkState.Reconciling } && !IsBeingCopied(topic, fork) && topic.Bug != PlantedBug.LostForkNotNoticed;
+
+    /// <summary>
+    /// What a fork lacks if its topic has these end offsets. Records can come back with the right disk. But a reconciliation that runs may have left them out already, so then
+    /// they still count as lost.
+    /// </summary>
+    internal static IReadOnlyList<OffsetRange> MissingOf(TopicFork fork, IReadOnlyList<long> ends) =>
+    [
+        .. fork.Ranges.Select(range =>
+        {
+            var (known, end) = (fork.Remaining(range).To, ends.ElementAtOrDefault(range.Partition));
+            var from = end < 0 || !fork.Unreconciled.Contains(range) ? known : fork.State == ForkState.Reconciling ? Math.Min(known, end) : end;
+            return range with { From = Math.Max(range.From, from) };
+        }).Where(static range => range.To > range.From),
+    ];
+
+    internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.NoteForkEnds note)
+    {
+        if (Find(topic, note.Fork) is not { } fork || !IsChecked(topic, fork) || (MissingOf(fork, note.Ends) is var missing && missing.SequenceEqual(fork.Missing)))
+        {
+            return Unchanged(topic);
+        }
+
+        var decision = Decided(topic, new FederationRecord.ForkMissing(topic.Tenant.Name, topic.Name, note.Fork, missing));
+        return fork.Missing.Count == 0 ? image.ClusterOf(fork.Region).HasLostData(decision) : decision;
+    }
+
     internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.OfMove command) => command switch
     {
         FederationCommand.SettleFork settle => Settle(topic, settle),
@@ -51,6 +89,10 @@ public static class ForkRules
             Reconciled = [.. fork.Reconciled, reconciled.Range],
             State = fork.Reconciled.Count + 1 < fork.Ranges.Count ? fork.State : ForkState.Reconciled,
         }),
+
+        // If nothing is left to append, a reconciliation ends.
+        FederationRecord.ForkMissing missing => With(topic, missing.Fork, fork =>
+            (fork with { Missing = missing.Ranges, IsLossClosed = false }) is var after && after.Waiting().Count > 0 ? after : after with { State = ForkState.Kept }),
         _ => topic,
     };
 
@@ -61,7 +103,7 @@ public static class ForkRules
             return Refuse(FederationError.NotFound, $"topic {topic.Name} has no fork {settle.Fork}");
         }
 
-        if (topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch))
+        if (IsBeingCopied(topic, fork))
         {
             return Refuse(FederationError.Conflict, $"{fork.Region} is still moving records to {fork.Topic}; try again later");
         }
@@ -69,14 +111,27 @@ public static class ForkRules
         var (tenant, name) = (topic.Tenant.Name, topic.Name);
         return (fork.State, settle.Discard) switch
         {
-            (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
+            (ForkState.Kept, false) when fork.Waiting().Count == 0 =>
+                Refuse(FederationError.Conflict, $"{fork.Region} has lost the records of {fork.Topic}; `fed status` says what to do"),
 
-            // If the region has lost the fork with its disk, the reconciliation never ends.
+            // A registry ignores a record that is not at the offset for which it was written.
+            (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
+            (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
             (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)),
             (ForkState.Discarding or ForkState.Discarded, false) => Refuse(FederationError.Conflict, $"the records of {fork.Topic} are deleted"),
             _ => Unchanged(topic),
         };
     }
+
+    /// <summary>What an operator does with a fork of a schema registry's log.</summary>
+    internal static string HowToRestoreSchemas(FederatedTopic topic, TopicFork fork) =>
+        $"Read {fork.Topic} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
+        + $"can be read. Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
+
+    private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) => topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
+
+    /// <summary>A fork that is still being copied does not count: its region may never return, and until then it cannot be discarded.</summary>
+    private static bool IsWaiting(FederatedTopic topic, TopicFork fork) => fork.Waiting().Count > 0 && !IsBeingCopied(topic, fork);
 
     private static FederatedTopic With(FederatedTopic topic, string name, Func<TopicFork, TopicFork> change) =>
         Find(topic, name) is { } fork ? topic with { Forks = topic.Forks.Replace(fork, change(fork)) } : topic;

@@ -3,7 +3,7 @@ namespace Federation.Core.Homes;
 /// <summary>What has become of records that only a lost home had.</summary>
 public enum Loss
 {
-    /// <summary>No acknowledged record is missing.</summary>
+    /// <summary>No acknowledged record is missing. With <see cref="LossEvidence.Return"/>: none that the old home's disks have, and nothing shows that these are old.</summary>
     None,
 
     /// <summary>Acknowledged records may be missing.</summary>
@@ -73,7 +73,10 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
 
     /// <summary>The report on the last move of a topic whose home is not moving at the moment. <see cref="LossRules.Open"/> has the earlier ones, too.</summary>
     public static LossReport Of(FederatedTopic topic) =>
-        LossRules.OfLastMove(topic).Select(facts => Of(facts, topic.Bug)).DefaultIfEmpty(Nothing).Aggregate(static (report, other) => report.With(other));
+        Join(LossRules.OfLastMove(topic).Select(facts => Of(facts, topic.Bug)));
+
+    /// <summary>One report for several. It is about the home of which least is known.</summary>
+    public static LossReport Join(IEnumerable<LossReport> reports) => reports.DefaultIfEmpty(Nothing).Aggregate(static (report, other) => report.With(other));
 
     /// <summary>The report on one lost home.</summary>
     internal static LossReport Of(LossFacts facts, PlantedBug bug = PlantedBug.None)
@@ -88,7 +91,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
         var known = KnownRanges(facts.Start, lost.AtRisk);
         if (facts.Fork is { } fork)
         {
-            return Returned(known, fork);
+            return Returned(known, fork, hasOldDisk: fork.Incarnation > lost.AtRisk?.Incarnation);
         }
 
         if (facts.HasReturned)
@@ -129,7 +132,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
         var (first, second) = (other.Loss, other.Evidence).CompareTo((Loss, Evidence)) < 0 ? (other, this) : (this, other);
         return first with
         {
-            Ranges = [.. first.Ranges, .. second.Ranges],
+            Ranges = [.. first.Ranges.Union(second.Ranges)],
             Acknowledged = [.. first.Acknowledged, .. second.Acknowledged],
             Skipped = [.. first.Skipped, .. second.Skipped],
             Fork = first.Fork ?? second.Fork,
@@ -137,12 +140,20 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     }
 
     /// <summary>The old home has returned with this fork. If the fork is shorter than what the home is known to have had, the rest is lost.</summary>
-    private static LossReport Returned(IReadOnlyList<OffsetRange> known, TopicFork fork)
+    /// <param name="hasOldDisk">Its cluster has lost data since the failover. So it may have acknowledged more records than it has now, or has reported at a fence.</param>
+    private static LossReport Returned(IReadOnlyList<OffsetRange> known, TopicFork fork, bool hasOldDisk)
     {
         // A fork may end before the new home's start offset, if the old home had lost records and written others in their place.
         long EndOf(OffsetRange range) => Math.Max(range.From, fork.Ranges.FirstOrDefault(own => own.Partition == range.Partition)?.To ?? range.From);
         var kept = fork.Ranges.Count > 0 ? fork : null;
-        var lost = known.Where(range => range.To > EndOf(range)).Select(range => range with { From = EndOf(range) }).ToList();
+        var lost = known.Where(range => range.To > EndOf(range)).Select(range => range with { From = EndOf(range) }).Concat(fork.HasLostRecords ? fork.Missing : []).ToList();
+        if (hasOldDisk)
+        {
+            var unknown = known.Where(range => range.To <= EndOf(range) && !lost.Exists(other => other.Partition == range.Partition))
+                .Select(range => new OffsetRange(range.Partition, EndOf(range), EndOf(range)));
+            return new(lost.Count > 0 ? Loss.Lost : Loss.Possible, LossEvidence.Return, [.. lost.Concat(unknown).OrderBy(static range => range.Partition)], kept);
+        }
+
         return lost.Count > 0 ? new LossReport(Loss.Lost, LossEvidence.Return, lost, kept) : new LossReport(
             kept?.State switch
             {

@@ -32,8 +32,25 @@ public static class LossRules
     private const int MaxClosed = 16;
 
     /// <summary>The open reports of a topic, oldest first.</summary>
-    public static IReadOnlyList<LossReport> Open(FederatedTopic topic) => topic is { LastFailover: 0, EarlierLosses.IsEmpty: true, LastMove: null } ? []
+    public static IReadOnlyList<LossReport> Open(FederatedTopic topic) => topic is { LastFailover: 0, EarlierLosses.IsEmpty: true, LastMove: null, Forks.IsEmpty: true } ? []
         : [.. All(topic).Select(facts => LossReport.Of(facts, topic.Bug)).Where(static report => report.IsOpen)];
+
+    /// <summary>Whether a report waits for the region, and its cluster is not known to have lost data since.</summary>
+    internal static bool IsAwaited(FederationImage image, FederatedTopic topic, RegionId region) => Awaited(image, topic, region).Any();
+
+    /// <summary>
+    /// Whether a lost home has returned without records that it had: those before the offsets at which the next home began. Then its disk is old, and does not show what else it
+    /// has acknowledged.
+    /// </summary>
+    internal static bool ShowsLostData(FederationImage image, FederatedTopic topic, FederationCommand.NoteReturned returned) =>
+        returned.TopicId == topic.HomeId && topic.CutOf(returned.Region)?.FencingEpoch == returned.FencingEpoch && Awaited(image, topic, returned.Region).Any(facts =>
+        {
+            // The region may have moved some of them to a fork already.
+            var moved = topic.Forks.Where(fork => fork.Region == returned.Region && fork.FencingEpoch >= facts.FencingEpoch).SelectMany(static fork => fork.Ranges).ToList();
+            var had = facts.Home.AtRisk!.IsOfUnfinishedHome ? facts.Home.AtRisk.Ranges.Select(static range => range.From) : facts.Start;
+            return had.Where((offset, i) => returned.Ends.ElementAtOrDefault(i) is >= 0 and var end && end < offset && !moved.Exists(range => range.Partition == i && range.To >= offset))
+                .Any();
+        });
 
     /// <summary>The facts about the homes that the last move gave up; empty if it was no failover.</summary>
     internal static IEnumerable<LossFacts> OfLastMove(FederatedTopic topic)
@@ -62,8 +79,8 @@ public static class LossRules
             return [];
         }
 
-        // A fork is complete only when its region has removed the records.
-        var kept = With(topic.EarlierLosses, Current(topic).Select(static facts => facts.HasReturned ? facts : facts with { Fork = null }));
+        // A fork is complete only when its region has removed the records. Those that it has lost since have a report of their own.
+        var kept = With(topic.EarlierLosses, Current(topic).Select(static facts => facts with { Fork = facts is { HasReturned: true, Fork: { } fork } ? fork with { Missing = [] } : null }));
         return topic.Move is { IsRestore: true } restore ? With(kept, [new(new(topic.Home, null), topic.FencingEpoch, restore.FencedEnds) { HasReturned = true }]) : kept;
     }
 
@@ -97,13 +114,22 @@ public static class LossRules
         var earlier = topic.EarlierLosses.Concat(Unlisted(topic).Where(facts => facts.Home.Region == region));
         return topic with
         {
+            Forks = [.. topic.Forks.Select(fork => fork.Region == region && fork.HasLostRecords ? fork with { IsLossClosed = true } : fork)],
             EarlierLosses = With([], earlier.Select(facts => facts.Home.Region == region ? facts with { IsClosed = true } : facts)),
             LastMove = Current(topic).Any(facts => facts.Home.Region == region && LossReport.Of(facts).IsOpen)
                 ? topic.LastMove! with { Closed = topic.LastMove.Closed.Add(region) } : topic.LastMove,
         };
     }
 
-    private static IEnumerable<LossFacts> All(FederatedTopic topic) => topic.EarlierLosses.Concat(Unlisted(topic)).Concat(Current(topic));
+    private static IEnumerable<LossFacts> All(FederatedTopic topic) => topic.EarlierLosses.Concat(Unlisted(topic)).Concat(Current(topic)).Concat(OfLostForks(topic));
+
+    private static IEnumerable<LossFacts> Awaited(FederationImage image, FederatedTopic topic, RegionId region) =>
+        topic.CutOf(region) is null || topic.Bug == PlantedBug.OldDiskClosesReport ? []
+        : topic.EarlierLosses.Concat(Current(topic))
+            .Where(facts => facts.Home.Region == region && !facts.HasReturned && facts.Home.AtRisk?.Incarnation == image.ClusterOf(region).Incarnation);
+
+    private static IEnumerable<LossFacts> OfLostForks(FederatedTopic topic) => topic.Forks.Where(static fork => fork.HasLostRecords)
+        .Select(static fork => new LossFacts(new(fork.Region, null), fork.FencingEpoch, []) { HasReturned = true, Fork = fork, IsClosed = fork.IsLossClosed });
 
     /// <summary>Those of the last move, unless the home has changed since: then they are among the earlier ones.</summary>
     private static IEnumerable<LossFacts> Current(FederatedTopic topic) => topic.IsPromoting ? [] : OfLastMove(topic);

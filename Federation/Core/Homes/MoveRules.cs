@@ -31,13 +31,22 @@ internal static class MoveRules
                 FederationCommand.NoteFork fork => !IsCut(topic, fork.Region, fork.FencingEpoch)
                     ? Refuse(FederationError.Conflict, $"{fork.Region} is not to remove records of topic {topic.Name} under fencing epoch {fork.FencingEpoch} any more")
                     : IsKnown(topic, fork) || topic.Bug == PlantedBug.ForkNotRecorded ? Unchanged(topic)
-                    : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)),
+                    : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)
+                    {
+                        Incarnation = image.ClusterOf(fork.Region).Incarnation,
+                    }),
+                FederationCommand.NoteForkEnds ends => ForkRules.Decide(image, topic, ends),
+                FederationCommand.NoteReturned returned => LossRules.ShowsLostData(image, topic, returned)
+                    ? image.ClusterOf(returned.Region).HasLostData(Unchanged(topic)) : Unchanged(topic),
                 FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command),
                 FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.CloseLoss close => LossRules.Decide(topic, close),
                 FederationCommand.NoteSkipped skipped => SkippedRules.Decide(topic, skipped),
-                FederationCommand.NoteRejoined back => IsCut(topic, back.Region, back.FencingEpoch)
-                    ? Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)) : Unchanged(topic),
+                FederationCommand.NoteRejoined back => !IsCut(topic, back.Region, back.FencingEpoch) ? Unchanged(topic)
+                    : Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)
+                    {
+                        Incarnation = image.ClusterOf(back.Region).Incarnation,
+                    }),
                 _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
             };
 
@@ -84,7 +93,7 @@ internal static class MoveRules
             Cuts = topic.Move.IsFailover && topic.Bug != PlantedBug.NoCutAfterFailover ? CutsAfter(topic, StartOf(topic, ended)) : topic.Cuts,
         },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
-        FederationRecord.ForkSettled or FederationRecord.ForkReconciled => ForkRules.Apply(topic, record),
+        FederationRecord.ForkSettled or FederationRecord.ForkReconciled or FederationRecord.ForkMissing => ForkRules.Apply(topic, record),
         FederationRecord.ReplicaRejoined back => Rejoined(topic, back),
         _ => topic,
     };
@@ -94,7 +103,7 @@ internal static class MoveRules
         // If the region had no diverged records, remember that too, as a fork without ranges. A region without a replica may have lost some.
         var forks = back.IsEmpty || topic.Forks.Any(fork => fork.Region.Name == back.Region && fork.FencingEpoch == back.FencingEpoch)
             ? topic.Forks
-            : With(topic.Forks, ForkOf(topic, new(topic.Tenant.Name, topic.Name, back.Region, back.FencingEpoch, [])));
+            : With(topic.Forks, ForkOf(topic, new(topic.Tenant.Name, topic.Name, back.Region, back.FencingEpoch, []) { Incarnation = back.Incarnation }));
         return topic with
         {
             Cuts = topic.Cuts.RemoveAll(cut => cut.Region.Name == back.Region && cut.FencingEpoch == back.FencingEpoch),
@@ -122,12 +131,13 @@ internal static class MoveRules
     {
         var earlier = forks.FirstOrDefault(fork => fork.Region == added.Region && fork.FencingEpoch == added.FencingEpoch);
         var ranges = (earlier?.Ranges ?? []).Where(range => added.Ranges.All(other => other.Partition != range.Partition)).Concat(added.Ranges);
-        var forgotten = forks.Where(fork => fork != earlier && (fork.Ranges.Count == 0 || fork.State is ForkState.Reconciled or ForkState.Discarded)).SkipLast(MaxForks - 1);
+        var forgotten = forks.Where(fork => fork != earlier && (fork.Ranges.Count == 0 || fork is { State: ForkState.Reconciled or ForkState.Discarded, HasLostRecords: false }))
+            .SkipLast(MaxForks - 1);
         return [.. forks.Except(forgotten).Where(fork => fork != earlier), added with { Ranges = [.. ranges.OrderBy(range => range.Partition)] }];
     }
 
     private static TopicFork ForkOf(FederatedTopic topic, FederationRecord.ForkKept kept) =>
-        new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges);
+        new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges) { Incarnation = kept.Incarnation };
 
     private static ImmutableArray<long> StartOf(FederatedTopic topic, FederationRecord.MoveEnded ended) =>
         topic.Move is { FencedEnds: { IsEmpty: false } ends } ? ends : [.. ended.HomeStart];
@@ -163,6 +173,7 @@ internal static class MoveRules
                 AtRisk = start.IsEmpty ? unfinished?.AtRisk ?? moved.AtRisk : new([.. start.Select(static (offset, i) => new OffsetRange(i, offset, offset))], SilentMs: -1)
                 {
                     IsOfUnfinishedHome = true,
+                    Incarnation = moved.AtRisk?.Incarnation,
                     Gateways = moved.AtRisk?.Gateways,
                 },
                 LostBefore = lost.RemoveAll(before => before.Region == home || before.Region == (unfinished?.From ?? topic.Home)),
@@ -223,14 +234,14 @@ internal static class MoveRules
         return WhyNotTarget(image, topic, failover.To) is { } why
             ? Refuse(FederationError.Invalid, why)
             : Decided(topic, new FederationRecord.HomeMoved(
-                topic.Tenant.Name, topic.Name, failover.To, topic.NextFencingEpoch, now.WallMs, IsFailover: true, Checked(topic, failover.AtRisk), failover.Cause));
+                topic.Tenant.Name, topic.Name, failover.To, topic.NextFencingEpoch, now.WallMs, IsFailover: true, Checked(image, topic, failover.AtRisk), failover.Cause));
     }
 
     /// <summary>
     /// The evidence of a fenced home is complete. But the move may have been cancelled since the evidence was collected. Then the home has accepted writes again, and may have
     /// more records. If the topic has even got another home since, what the gateways know is about the earlier one.
     /// </summary>
-    private static FailoverEvidence? Checked(FederatedTopic topic, FailoverEvidence? evidence)
+    private static FailoverEvidence? Checked(FederationImage image, FederatedTopic topic, FailoverEvidence? evidence)
     {
         bool IsFencedAt(OffsetRange range) =>
             topic.Move is { Phase: MovePhase.Draining, FencedEnds: var ends } && range.Partition < ends.Length && range.To >= ends[range.Partition];
@@ -238,6 +249,7 @@ internal static class MoveRules
         return evidence is null ? null : evidence with
         {
             IsFenced = evidence.IsFenced && evidence.Ranges.All(IsFencedAt),
+            Incarnation = topic.IsStartUnknown ? null : image.ClusterOf(topic.Home).Incarnation,
             Gateways = evidence.Gateways?.HomeSince == topic.HomeSince ? evidence.Gateways : null,
         };
     }

@@ -64,4 +64,10 @@ internal enum PlantedBug
 
     /// <summary>A new mirror of a partition whose records were all deleted stays at offset 0.</summary>
     EmptyLogNotFollowed,
+
+    /// <summary>The return of a lost home ends its loss report, although its disk is older than the offsets at which the next home began.</summary>
+    OldDiskClosesReport,
+
+    /// <summary>The ledger says that a region keeps a fork that it has lost with its disk.</summary>
+    LostForkNotNoticed,
 }

@@ -39,6 +39,11 @@ public static class RepairRules
             ? new FederationCommand.RestoreHome(tenant, topic.Name, id, topic.FencingEpoch, topic.IsHandingOver, cause) : null;
     }
 
+    /// <summary>Advice for a topic whose name another topic has on a cluster. It is safe in any case: the command is refused while a region has the ledger's topic.</summary>
+    public static string HowToAdopt(FederatedTopic topic) =>
+        "If the topic was created again after the backup from which the control ledger is, take the new one over with "
+        + $"`fed topic create {Health.Phrases.Arguments(topic)} --adopt` and the --home, --mirror and --failover that it had last. That deletes nothing.";
+
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.OfMove command, Now now)
     {
         var (tenant, name) = (topic.Tenant.Name, topic.Name);
@@ -46,8 +51,8 @@ public static class RepairRules
         {
             case FederationCommand.RestoreHome restore
                 when (restore.TopicId, restore.FencingEpoch, restore.IsHandingOver) == (topic.HomeId, topic.FencingEpoch, topic.IsHandingOver) && !topic.IsStartUnknown:
-                return Decided(topic, new FederationRecord.HomeMoved(
-                    tenant, name, topic.Home.Name, topic.NextFencingEpoch + UnknownEpochs, now.WallMs, IsFailover: true, Cause: restore.Cause));
+                return image.ClusterOf(topic.Home).HasLostData(Decided(topic, new FederationRecord.HomeMoved(
+                    tenant, name, topic.Home.Name, topic.NextFencingEpoch + UnknownEpochs, now.WallMs, IsFailover: true, Cause: restore.Cause)));
 
             case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch:
                 return image.Regions.ContainsKey(newer.Home.Name) ? Follow(topic, newer, now) : Refuse(FederationError.Invalid, image.UnknownRegion(newer.Home.Name));

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
 using Kernel;
 using Kernel.Ids;
 
@@ -62,12 +64,42 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// <summary>The partitions whose records are reconciled.</summary>
     public IReadOnlyList<ReconciledRange> Reconciled { get; init; } = [];
 
+    /// <summary>The <see cref="FederatedCluster.Incarnation"/> with which the region's cluster has returned.</summary>
+    public int Incarnation { get; init; }
+
+    /// <summary>The ends of <see cref="Ranges"/> that the region has lost since, before they were reconciled.</summary>
+    public IReadOnlyList<OffsetRange> Missing { get; init; } = [];
+
+    /// <summary>An operator has accepted the loss of <see cref="Missing"/>.</summary>
+    public bool IsLossClosed { get; init; }
+
+    /// <summary>The records that are neither reconciled, nor discarded, nor lost.</summary>
+    public IReadOnlyList<OffsetRange> Waiting() =>
+        State is ForkState.Kept or ForkState.Reconciling ? [.. Unreconciled.Select(Remaining).Where(static range => range.To > range.From)] : [];
+
+    /// <summary>Whether records are lost, and no operator has discarded the fork.</summary>
+    internal bool HasLostRecords => Missing.Count > 0 && State is not (ForkState.Discarding or ForkState.Discarded);
+
+    internal IEnumerable<OffsetRange> Unreconciled => Ranges.Where(range => Reconciled.All(done => done.Partition != range.Partition));
+
+    /// <summary>The part of one of the ranges that is not lost.</summary>
+    internal OffsetRange Remaining(OffsetRange range) => range with { To = Missing.FirstOrDefault(lost => lost.Partition == range.Partition)?.From ?? range.To };
+
+    /// <summary>
+    /// The id of the fork's topic on the cluster. Older versions left the region out of the name. A copy that they have begun has another id than the one that replaces it.
+    /// </summary>
+    public Guid IdOf(FederatedTopic topic)
+    {
+        var name = Topic.EndsWith($"-{Region}", StringComparison.Ordinal) ? $"/{Topic}" : "";
+        return new(SHA256.HashData(Encoding.UTF8.GetBytes($"{topic.HomeId}/{Region}/{FencingEpoch}{name}")).AsSpan(0, 16));
+    }
+
     /// <summary>The name of the fork's topic on its cluster.</summary>
     public string ClusterNameOf(TenantId tenant) => $"{tenant.Name}.{Topic}";
 
     /// <summary>
-    /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because forks
-    /// remain when their topic is deleted, and another topic can get its name. It ends with the region, because one failover can leave forks in several regions.
+    /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because older versions
+    /// left forks behind when their topic was deleted, and another topic can get its name. It ends with the region, because one failover can leave forks in several regions.
     /// A ledger from a backup may have forgotten a fork of an earlier epoch, so the name then has the reserved epoch.
     /// </summary>
     public static string NameOf(FederatedTopic topic, RegionId region, long fencingEpoch) =>

@@ -97,6 +97,11 @@ public sealed record FailoverEvidence(IReadOnlyList<OffsetRange> Ranges, long Si
     /// </summary>
     public bool IsOfUnfinishedHome { get; init; }
 
+    /// <summary>
+    /// The <see cref="FederatedCluster.Incarnation"/> of the old home's cluster at the failover. Null if it had not begun to accept writes, or an older version recorded the failover.
+    /// </summary>
+    public int? Incarnation { get; init; }
+
     /// <summary>What the gateways of other regions knew about the old home; null if they were not asked, for example by an older version.</summary>
     public GatewayEvidence? Gateways { get; init; }
 }

@@ -32,11 +32,16 @@ public sealed class ForkSettlement
 
     private static IEnumerable<RegionCall> Reconcile(FederatedTopic topic, TopicFork fork)
     {
-        foreach (var range in fork.Ranges.Where(range => fork.Reconciled.All(done => done.Partition != range.Partition)))
+        foreach (var range in fork.Unreconciled.Select(fork.Remaining))
         {
-            var reconcile = new ReconcileFork(topic, fork, range);
-            yield return reconcile;
-            var done = reconcile.Result;
+            var done = new ReconciledRange(range.Partition, Appended: 0, Present: 0);
+            if (range.To > range.From)
+            {
+                var reconcile = new ReconcileFork(topic, fork, range);
+                yield return reconcile;
+                done = reconcile.Result;
+            }
+
             yield return new Log($"{topic.ClusterName} partition {done.Partition}: appended {done.Appended} records of {fork.Topic}; the topic already had {done.Present}");
             yield return All.One(Note(new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done)));
         }

@@ -21,6 +21,7 @@ public sealed class HomeTasks
 
     private readonly RegionMachine _machine;
     private readonly bool _compares;
+    private readonly ReturnCheck _return;
     private readonly HashSet<string> _running = new(StringComparer.Ordinal);
 
     // The last task of each topic that has no report. A topic that was deleted and created again has the same name, and often the same task, but another id.
@@ -30,7 +31,7 @@ public sealed class HomeTasks
     /// <param name="compares">Whether other regions can be asked for their records.</param>
     public HomeTasks(RegionMachine machine, bool compares)
     {
-        (_machine, _compares) = (machine, compares);
+        (_machine, _compares, _return) = (machine, compares, new(machine));
         machine.Repeat(Watch, RetryAfter);
     }
 
@@ -133,6 +134,11 @@ public sealed class HomeTasks
         else if (isMissing && (task.Cut is not null || task.Step == HomeStep.None))
         {
             // The region has no replica, for example on a new machine, so there is nothing to remove. The mirror link creates the replica.
+            if (task.Cut is not null)
+            {
+                yield return All.One(_return.Run(topic, []));
+            }
+
             yield return All.One(Report(topic, task, []));
             yield break;
         }
@@ -140,6 +146,13 @@ public sealed class HomeTasks
         if (alter.Result.Error != ErrorCode.None)
         {
             yield return Refused(alter.Result);
+        }
+
+        if (task.WaitFor.Where((end, i) => alter.Result.Ends.ElementAtOrDefault(i) > end).Any())
+        {
+            // The old home has reported the end offsets of an old disk. If the move ended, nothing would show that it has lost records.
+            var cause = $"{topic.Home} had fewer records than its mirror in {region}";
+            yield return new Execute(new FederationCommand.RestoreHome(topic.Tenant.Name, topic.Name, id, topic.FencingEpoch, IsHandingOver: true, cause));
         }
 
         if (task.Cut is not null)
@@ -170,6 +183,9 @@ public sealed class HomeTasks
 
             cut = compare.Failure is null ? compare.Result : cut;
         }
+
+        // If the logs differ earlier than the ledger expects, the region has lost the records from there on, and written others.
+        yield return All.One(_return.Run(topic, [.. ends.Select((end, i) => cut.At(i) < task.Cut!.At(i) ? Math.Min(end, cut.At(i)) : end)]));
 
         // A fork's topic cannot grow at its start. So an earlier attempt that the ledger knows has decided where its ranges begin.
         var known = topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == cut.FencingEpoch);

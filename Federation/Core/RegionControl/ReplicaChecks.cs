@@ -74,6 +74,7 @@ public sealed class ReplicaChecks
         if (round.Own is { Failure: null, Result: not null })
         {
             yield return All.One(FindDiverged(round));
+            yield return All.One(CheckForks()) with { MayFail = true };
         }
 
         yield return new Pause(round.Own is { Failure: null, Result: null } ? UnknownPause : Interval);
@@ -153,6 +154,33 @@ public sealed class ReplicaChecks
     }
 
     private bool IsCurrent(FederatedTopic topic) => ReferenceEquals(_machine.Image.Topics.GetValueOrDefault(topic.ClusterName), topic);
+
+    /// <summary>No other region has a copy of a fork, so the ledger can only report what the cluster lacks.</summary>
+    private IEnumerable<RegionCall> CheckForks()
+    {
+        var forks = TopicsOf(_machine.Image)
+            .SelectMany(topic => topic.Forks.Where(fork => fork.Region == _machine.Region && ForkRules.IsChecked(topic, fork)).Select(fork => (Topic: topic, Fork: fork))).ToList();
+        if (forks.Count == 0)
+        {
+            yield break;
+        }
+
+        var read = new ReadReplicas(null, [.. forks.Select(static kept => kept.Fork.IdOf(kept.Topic))]);
+        yield return read;
+        if (read.Result?.ToDictionary(static replica => replica.TopicId) is not { } replicas)
+        {
+            yield break;
+        }
+
+        foreach (var (topic, fork) in forks)
+        {
+            var ends = replicas.GetValueOrDefault(fork.IdOf(topic))?.Ends ?? [];
+            if (!ForkRules.MissingOf(fork, ends).SequenceEqual(fork.Missing))
+            {
+                yield return new Execute(new FederationCommand.NoteForkEnds(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), ends));
+            }
+        }
+    }
 
     /// <summary>The link stops a mirror whose last batch differs from the home's. It also stops for other reasons, so the logs are compared.</summary>
     private IEnumerable<RegionCall> FindDiverged(Round round)

@@ -35,12 +35,15 @@ internal sealed class GatewayReporter : IRegionPart
     {
         while (!_stop.IsCancellationRequested)
         {
+            var pause = ProcessReports.Interval;
             try
             {
                 if (!_context.IsActive && _context.Federation.Peers.Find(_context.Region) is { } control)
                 {
                     await control.NoteGatewaysAsync(_node, _host.Clients(), _host.Acknowledged(), _stop.Token).ConfigureAwait(false);
-                    await control.NoteFindingsAsync(_node, _host.Findings(), _stop.Token).ConfigureAwait(false);
+                    var findings = _host.Findings();
+                    pause = findings.Count > 0 ? ProcessReports.IntervalWithFindings : pause;
+                    await control.NoteFindingsAsync(_node, findings, _stop.Token).ConfigureAwait(false);
                 }
             }
             catch (Exception)
@@ -48,7 +51,7 @@ internal sealed class GatewayReporter : IRegionPart
                 // The control node is down, or has an older version. The next report replaces this one.
             }
 
-            await Task.Delay(ProcessReports.Interval, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, _context.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

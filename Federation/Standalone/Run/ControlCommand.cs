@@ -182,14 +182,17 @@ internal static class ControlCommand
 
     private static string NodeOf(FederationOptions options) => options.ControlName;
 
+    /// <summary>A proxy accepts connections also while the node behind it is down, and then closes them. A node waits for the request, also if it is frozen.</summary>
+    internal static bool StaysOpen(Socket connection, TimeSpan time) => !connection.Poll(time, SelectMode.SelectRead) || connection.Available > 0;
+
     private static bool Answers(Uri address)
     {
         using var client = new TcpClient();
         try
         {
-            return client.ConnectAsync(address.Host, address.Port).Wait(TimeSpan.FromSeconds(2)) && client.Connected;
+            return client.ConnectAsync(address.Host, address.Port).Wait(TimeSpan.FromSeconds(2)) && StaysOpen(client.Client, TimeSpan.FromSeconds(1));
         }
-        catch (AggregateException)
+        catch (Exception e) when (e is AggregateException or SocketException)
         {
             return false;
         }

@@ -62,7 +62,8 @@ public sealed record MoveResource
 
     /// <summary>
     /// How <see cref="AtRisk"/> is known, if records are possibly missing and there is no <see cref="SilentMs"/>. "fence": the old home had stopped accepting writes,
-    /// and reported its end offsets. "return": it has returned with an empty disk. Else absent, because older versions of `fed` refuse answers with this member.
+    /// and reported its end offsets. "return": it has returned with an empty or an old disk. With the loss "none", "return" says that only its disks
+    /// show this: if they are from a backup, they lack what it acknowledged later. Else absent, because older versions of `fed` refuse answers with this member.
     /// </summary>
     public string? Evidence { get; init; }
 
@@ -130,7 +131,7 @@ public sealed record PlannedClients(string Tenant, string Software, string Versi
 /// <summary>Records that a failover left out of a topic, and that the old home's region keeps.</summary>
 /// <param name="Fork">The read-only topic that keeps them.</param>
 /// <param name="Region">The region that has this topic.</param>
-/// <param name="State">kept; reconciling, reconciled: they are appended to the topic; discarding, discarded: the read-only topic is deleted.</param>
+/// <param name="State">kept; reconciling, reconciled: they are appended to the topic; discarding, discarded: the read-only topic is deleted; lost: the region no longer has them.</param>
 /// <param name="Records">How many there are.</param>
 /// <param name="Appended">How many were appended to the topic.</param>
 /// <param name="Present">How many the topic already had, because their producers had sent them again.</param>

@@ -21,6 +21,9 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     // Batches of which no disk had a copy after one was replaced.
     private readonly HashSet<long> _destroyed = [];
     private readonly List<RegionId> _replaced = [];
+
+    // Batches that the last replaced disk lacks, although its region has acknowledged them and another region has them. They show that the disk is old.
+    private List<Acknowledged> _lacked = [];
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
     private bool _hadOldHome;
@@ -55,6 +58,8 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         subject.Consumers[broker.Region].Restart();
         var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
         _destroyed.UnionWith(_acknowledged.Select(static batch => batch.Value).Where(value => !stored.Contains(value)));
+        var own = ValuesOf(broker.Partitions.Topics).ToHashSet();
+        _lacked = _acknowledged.FindAll(batch => batch.Region == broker.Id && stored.Contains(batch.Value) && !own.Contains(batch.Value));
     }
 
     /// <summary>The control ledger has changed the topic.</summary>
@@ -67,6 +72,11 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         {
             world.Events.Add($"repair with {record.GetType().Name}");
             Invariant.Require("N3", !IsHistoryIntact, $"no data were lost, but the topic is repaired because {topic.Move!.Cause}");
+        }
+
+        if (record is FederationRecord.ForkMissing)
+        {
+            world.Events.Add("fork lost");
         }
 
         if (record is FederationRecord.HomeMoved moved)
@@ -164,7 +174,13 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             Invariant.Require("N3", home.Partitions.All(log => IsSame(log, mirror?.Find(log.Index))), $"the log of {region} is not that of {topic.Home}");
         }
 
-        CheckOpenReports(topic);
+        foreach (var fork in topic.Forks)
+        {
+            Invariant.Require(
+                "N2", fork.Waiting().All(range => world.BrokerOf(fork.Region).ReadFork(fork.IdOf(topic), range) is not null), $"{fork.Region} has lost {fork.Topic}, and no report says so");
+        }
+
+        CheckOpenReports(topic, present);
 
         // An old disk also has old leader epochs. If the home has continued with them, consumers cannot tell its records from those that they replace.
         if (!_hasOldHomeDiverged)
@@ -173,7 +189,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
     }
 
-    /// <summary>An operator has reconciled all forks, and discarded those that were lost with a disk.</summary>
+    /// <summary>An operator has reconciled all forks that were not lost with a disk.</summary>
     public void AdviceFollowed()
     {
         var topic = subject.Image;
@@ -181,7 +197,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         foreach (var fork in topic.Forks.Where(static fork => fork.Ranges.Count > 0))
         {
             Invariant.Require(
-                "N6", fork.State == ForkState.Reconciled || (fork.State == ForkState.Discarded && _replaced.Contains(fork.Region)), $"{fork.Topic} is {fork.State} after the advice");
+                "N6", fork.State == ForkState.Reconciled || (fork.Missing.Count > 0 && _replaced.Contains(fork.Region)), $"{fork.Topic} is {fork.State} after the advice");
         }
 
         foreach (var batch in _acknowledged.Where(batch => IsHistoryIntact && !IsExpired(batch)))
@@ -289,11 +305,22 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     }
 
     /// <summary>All regions have returned. So a report is open only if data were lost.</summary>
-    private void CheckOpenReports(FederatedTopic topic)
+    /// <param name="present">The batches in the home's log.</param>
+    private void CheckOpenReports(FederatedTopic topic, HashSet<long> present)
     {
         var open = LossRules.Open(topic).Select(static report => report.Home!.Region).Distinct().ToList();
         Invariant.Require("N2", !IsHistoryIntact || open.Count == 0, $"all regions have returned, but the reports about {string.Join(", ", open)} are open");
         Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
+
+        // Batches may be destroyed without a report only if nothing shows that the disk is old. A second old disk, or an old ledger, can take that evidence away.
+        var proof = _lacked.Find(batch => present.Contains(batch.Value) && !IsExpired(batch)
+            && (Successor(batch.Region, batch.Epoch) is not { } next || batch.Offset < next.Start?.ElementAtOrDefault(batch.Partition)));
+        if (proof is not null && _replaced.Count == 1 && !_isLedgerRestored
+            && _acknowledged.Find(batch => batch.Region == proof.Region && _destroyed.Contains(batch.Value) && !present.Contains(batch.Value) && !IsExpired(batch)) is { } lost)
+        {
+            world.Events.Add("batches destroyed with a visibly old disk");
+            Invariant.Require("N2", open.Count > 0, $"{lost} is lost, and no report says so, although the disk visibly lacked {proof}");
+        }
     }
 
     /// <summary>The next home after an epoch; null if there is none.</summary>

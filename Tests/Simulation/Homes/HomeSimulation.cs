@@ -345,11 +345,9 @@ internal sealed class HomeSimulation : SimulatedWorld
     {
         foreach (var (topic, words) in Advice(FindingKind.ForkWaiting, "reconcile"))
         {
-            if (!Decide(topic, words[0], discard: false))
-            {
-                Invariant.Require("N6", Hosts.Any(static host => host.IsForkStuck), $"{words[0]} is not reconciled, and no region says why");
-                Decide(topic, words[0], discard: true);
-            }
+            Events.Add("fork reconciled");
+            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, topic.Image.Name, words[0], Discard: false)));
+            Invariant.Require("N6", RunUntil(() => ForkRules.Find(topic.Image, words[0])!.State == ForkState.Reconciled), $"{words[0]} is not reconciled");
         }
 
         foreach (var (_, words) in Advice(FindingKind.LossOpen, "close"))
@@ -366,13 +364,6 @@ internal sealed class HomeSimulation : SimulatedWorld
         // The arguments of `fed moves VERB` in the remedies.
         IEnumerable<(SimulatedTopic Topic, string[] Words)> Advice(FindingKind kind, string verb) => Findings().Where(finding => finding.Code == kind.Code).Select(finding => (
             Topics.Single(topic => finding.Subject == FindingSubject.Topic(topic.Image.ClusterName)), finding.Remedy.Split($"`fed moves {verb} ")[1].Split('`')[0].Split(' ')));
-
-        bool Decide(SimulatedTopic topic, string fork, bool discard)
-        {
-            Events.Add(discard ? "lost fork discarded" : "fork reconciled");
-            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, topic.Image.Name, fork, discard)));
-            return RunUntil(() => ForkRules.Find(topic.Image, fork)!.State == (discard ? ForkState.Discarded : ForkState.Reconciled));
-        }
     }
 
     private void MakeFault()

@@ -23,9 +23,11 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         [nameof(PlantedBug.GuessPresentedAsFact)] = 9,
         [nameof(PlantedBug.HomeWithoutLease)] = 9,
         [nameof(PlantedBug.LeaseGivenUpTooEarly)] = 2,
+        [nameof(PlantedBug.LostForkNotNoticed)] = 3915,
         [nameof(PlantedBug.MirrorsNotGathered)] = 80,
-        [nameof(PlantedBug.ModeNotConfirmed)] = 51,
+        [nameof(PlantedBug.ModeNotConfirmed)] = 56,
         [nameof(PlantedBug.NoCutAfterFailover)] = 4,
+        [nameof(PlantedBug.OldDiskClosesReport)] = 72,
         [nameof(PlantedBug.OldHomeNotFenced)] = 1,
         [nameof(PlantedBug.OldHomeTrusted)] = 3,
         [nameof(PlantedBug.OldLedgerTrusted)] = 15,
@@ -101,7 +103,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var (from, count) = SeedRuns.Wanted(100);
         var gate = new Lock();
         var (written, moves, failovers, automatic, forked, producers) = (0L, 0, 0, 0, 0, 0);
-        var events = new SortedDictionary<string, int>(StringComparer.Ordinal);
+        var events = new SortedDictionary<string, List<ulong>>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
             var run = new HomeSimulation(seed, hasIncidents);
@@ -125,7 +127,8 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
 
                 foreach (var name in run.Events)
                 {
-                    events[name] = events.GetValueOrDefault(name) + 1;
+                    events.TryAdd(name, []);
+                    events[name].Add(seed);
                 }
             }
 
@@ -134,7 +137,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var homes = $"{moves} planned moves, {failovers} failovers by operators, {automatic} automatic ones";
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture, $"{result}: {written:N0} batches acknowledged, {forked:N0} of them only in forks; {homes}; {producers} producers failed"));
-        output.WriteLine($"number of runs with: {string.Join(", ", events.Select(static happened => $"{happened.Key} {happened.Value}"))}");
+        output.WriteLine($"number of runs with: {string.Join(", ", events.Select(static happened => $"{happened.Key} {happened.Value.Count} (seed {happened.Value.Min()})"))}");
         Assert.True(result.Failure is null, result.Failure);
         Assert.True(written > 0, "producers got answers");
     }

@@ -178,7 +178,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>Copies a part of a fork's records to their own topic.</summary>
     public void Keep(FederatedTopic topic, TopicFork fork, Action<(bool IsComplete, string? Refusal)> respond)
     {
-        var (id, partitions) = (ForkCopy.IdOf(topic, fork), Math.Max(topic.Partitions, fork.Ranges.Max(static range => range.Partition) + 1));
+        var (id, partitions) = (fork.IdOf(topic), Math.Max(topic.Partitions, fork.Ranges.Max(static range => range.Partition) + 1));
         var opened = (ClusterReply.MirrorOpened)Execute(new ClusterCommand.OpenMirror(id, fork.ClusterNameOf(topic.Tenant), partitions, fork.Region.Name, ForkEpoch, []));
         if (opened.Topic is null)
         {

@@ -70,7 +70,7 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
     public async Task<ReconciledRange> ReconcileAsync(FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel)
     {
         var other = Array.Find(process.World.Brokers, broker => broker.Id == fork.Region)!;
-        var records = await process.CallAsync<byte[]?>(other.Address, respond => respond(other.ReadFork(ForkCopy.IdOf(topic, fork), range)))
+        var records = await process.CallAsync<byte[]?>(other.Address, respond => respond(other.ReadFork(fork.IdOf(topic), range)))
             ?? throw new IOException($"{fork.Region} lacks records of {fork.Topic}");
         var error = await process.CallAsync<ErrorCode>(_broker.Address, respond => _broker.AppendFork(topic, range.Partition, records, respond));
         return error == ErrorCode.None ? new(range.Partition, range.To - range.From, 0) : throw new IOException($"the home refuses the records of {fork.Topic}: {error}");

@@ -15,7 +15,6 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
     private readonly Dictionary<RegionHost, LinkStream> _streams = [];
     private RegionLink[] _links = [];
     private HomeReconciler _reconciler = null!;
-    private ForkSettler _forks = null!;
     private HomeMoves _moves = null!;
     private RemoteHomes _homes = RemoteHomes.None;
     private AcknowledgedEnds _acknowledged = new();
@@ -28,8 +27,6 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
 
     /// <summary>Whether no task is blocked, and all mirrors follow their home.</summary>
     public bool IsCalm => _reconciler.Troubles.Count == 0 && Mirrors.All(static mirror => mirror.State is MirrorState.Following or MirrorState.CatchingUp);
-
-    public bool IsForkStuck => _forks.Trouble is not null;
 
     private IEnumerable<PartitionMirrorStatus> Mirrors => _links.SelectMany(static link => link.Status);
 
@@ -51,7 +48,7 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
         var cluster = new RegionCluster(this);
         _moves = new HomeMoves(Ledger, new PeerMirrors(PeerOf), Clock);
         _reconciler = new HomeReconciler(Id, Ledger, cluster, Clock, World.Notes, PeerOf);
-        _forks = new ForkSettler(Id, Ledger, cluster, PeerOf, Clock, World.Notes);
+        _ = new ForkSettler(Id, Ledger, cluster, PeerOf, Clock, World.Notes);
         _ = new SkippedRecordsReader(Id, Ledger, cluster, Clock, World.Notes);
         _ = new RegionLease(Id, Ledger, cluster, Clock, World.Notes);
         _ = new AutomaticFailover(Ledger, () => LeadingEpoch, _moves, Clock, World.Notes);

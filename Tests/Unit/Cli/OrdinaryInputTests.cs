@@ -111,6 +111,19 @@ public sealed class OrdinaryInputTests
     }
 
     [Fact]
+    public async Task The_disks_of_a_returned_region_do_not_prove_that_nothing_is_missing()
+    {
+        await using var api = await ControlApi.StartAsync();
+        api.Ledger.Execute(new FederationCommand.CreateTopic("demo", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+        api.Ledger.Execute(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
+        api.Ledger.Execute(new FederationCommand.NoteFenced("demo", "orders", 2, [10]));
+        api.Ledger.Execute(new FederationCommand.NotePromoted("demo", "orders", new("us"), 2, [10]));
+        api.Ledger.Execute(new FederationCommand.NoteRejoined("demo", "orders", new("eu"), 2));
+        var run = await Fed.RunProgramAsync("NO_COLOR", "1", "moves", "--url", $"{api.Url}");
+        Assert.Contains("\tnone found", run.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_printed_name_of_a_fork_works_without_its_tenant()
     {
         await using var api = await ControlApi.StartAsync();

@@ -28,6 +28,35 @@ public sealed class ControlNodeTests
         Assert.Equal(("failed", "us: it is not touched"), (outcome.Topic?.State, outcome.Topic?.Reason));
     }
 
+    /// <summary>The ledger is from a backup. Since then, the topic was deleted, and created again with its home in us.</summary>
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(null, false)]
+    public async Task An_adopted_topic_replaces_one_only_if_no_region_has_that_any_more(bool? isInMirror, bool isReplaced)
+    {
+        var (store, old) = (new MemoryLedger(Clock.System), Guid.NewGuid());
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        store.Execute(new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>()));
+        store.Execute(new FederationCommand.NoteHome("demo", "t", old));
+        var wasLeaving = false;
+        store.Changed += () => wasLeaving |= !store.Image.Leaving.IsEmpty;
+        var peers = new Dictionary<RegionId, IRegionPeer>
+        {
+            [new("eu")] = new FakeRegion("eu") { Ids = [], Failure = "this ends the wait" },
+            [new("us")] = new FakeRegion("us")
+            {
+                Ids = isInMirror is { } has ? has ? [old] : [] : null, Existing = 3, OnTry = topic => store.Changed += () => Note(store, topic),
+            },
+        };
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = peers.GetValueOrDefault, Clock = Clock.System }, store);
+        var outcome = await node.AdoptTopicAsync(new FederationCommand.CreateTopic("demo", "t", 1, "us", ["eu"], new Dictionary<string, string>()), CancellationToken.None);
+        var now = store.Image.Topics["demo.t"];
+        Assert.Equal(isReplaced ? (FederationError.None, "us", 3, false) : (FederationError.Conflict, "eu", 1, true), (outcome.Error, now.Home.Name, now.Partitions, now.HomeId == old));
+        Assert.False(wasLeaving, "the home would remove the new topic");
+    }
+
     [Fact]
     public async Task A_topic_that_all_regions_have_confirmed_is_ready_although_their_reports_are_older()
     {

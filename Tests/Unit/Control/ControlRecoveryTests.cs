@@ -1,8 +1,11 @@
+using System.Net;
+using System.Net.Sockets;
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
 using Federation.Standalone;
 using Federation.Standalone.Regions;
+using Federation.Standalone.Run;
 using Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -14,6 +17,24 @@ public sealed class ControlRecoveryTests : IDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-recovery-").FullName;
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_proxy_that_closes_the_connection_is_no_control_node(bool resets)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var client = new TcpClient();
+        await client.ConnectAsync((IPEndPoint)listener.LocalEndpoint, TestContext.Current.CancellationToken);
+        using (var accepted = await listener.AcceptSocketAsync(TestContext.Current.CancellationToken))
+        {
+            Assert.True(ControlCommand.StaysOpen(client.Client, TimeSpan.Zero));
+            accepted.LingerState = new(resets, 0);
+        }
+
+        Assert.False(ControlCommand.StaysOpen(client.Client, TimeSpan.FromMinutes(1)));
+    }
 
     [Fact]
     public void The_ledger_of_a_single_control_node_is_restored_from_a_backup()

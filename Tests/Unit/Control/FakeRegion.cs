@@ -36,6 +36,9 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>The partitions of the topic that its cluster has under any name; 0 if it has none.</summary>
     public int Existing { get; init; }
 
+    /// <summary>The ids of its cluster's topics; null if the cluster cannot tell.</summary>
+    public Guid[]? Ids { get; init; }
+
     public RegionId Region => new(name);
 
     public RegionReport Latest => new(
@@ -62,6 +65,9 @@ internal sealed class FakeRegion(string name) : IRegionPeer
 
         return Task.FromResult(new TopicVerdict(NoMirrors is null || topic.Home == Region ? ErrorCode.None : ErrorCode.UnsupportedVersion, NoMirrors, 0));
     }
+
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) =>
+        Task.FromResult<IReadOnlyList<ReplicaState>?>(Ids?.Intersect(topics).Select(static id => new ReplicaState(id, null, 1, [0])).ToList());
 
     public Task<byte[]> ShareQuotasAsync(byte[] request, CancellationToken cancel) => Task.FromException<byte[]>(new IOException("no allocator"));
 

@@ -13,6 +13,9 @@ internal sealed class MemoryLedger(Clock clock) : IControlLedger
     private readonly Lock _gate = new();
     private volatile FederationImage _image = FederationImage.Empty;
 
+    public MemoryLedger(Clock clock, FederationImage image)
+        : this(clock) => _ledger.Return(_image = image);
+
     public event Action? Changed;
 
     public FederationImage Image => _image;

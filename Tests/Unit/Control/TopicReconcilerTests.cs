@@ -147,6 +147,19 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         var (isThere, reason) = await HomeAsync(again);
         Assert.False(isThere);
         Assert.Contains($"id {OtherId}, not {FirstId}", reason, StringComparison.Ordinal);
+        Assert.Contains("`fed topic create t --adopt`", reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_topic_that_replaces_another_one_in_the_ledger_gets_the_id_that_the_cluster_has()
+    {
+        Create("t");
+        await using var reconciler = Reconciler();
+        Assert.Equal((true, null), await HomeAsync(reconciler));
+        _present = new(OtherId, 1);
+        _store.Execute(new FederationCommand.CreateTopic("demo", "t", 1, "eu", [], new Dictionary<string, string>()) { Replaces = FirstId });
+        await Wait.UntilAsync(() => Topic.HomeId == OtherId);
+        Assert.Empty(_broker.RequestsOf(ApiKey.DeleteTopics));
     }
 
     /// <summary>Whoever followed such advice would delete the schemas that the copies still have.</summary>

@@ -130,7 +130,7 @@ public sealed class HealthCheckTests
     {
         _ledger.Apply(new FederationRecord.ForkKept("acme", "t", "us", 2, [new(0, 5, 8), new(1, 0, 1)], "t.fork-2"));
         var finding = Assert.Single(TopicChecks.Of(_ledger.Image, 0));
-        Assert.Equal("a failover left 4 records out of acme.t, and only the fork t.fork-2 in us has them", finding.Evidence);
+        Assert.Equal("a failover left 4 records out of acme.t, and the fork t.fork-2 in us has them", finding.Evidence);
         Assert.Equal("Append them to the topic with `fed moves reconcile t.fork-2 --tenant acme`.", finding.Remedy);
         _ledger.Apply(new FederationRecord.ForkSettled("acme", "t", "t.fork-2", ForkState.Reconciled));
         Assert.Empty(TopicChecks.Of(_ledger.Image, 0));
@@ -152,7 +152,8 @@ public sealed class HealthCheckTests
         var image = FederationImage.Empty with { Nodes = nodes.ToImmutableSortedDictionary(node => node.Key, node => node, StringComparer.Ordinal) };
         var reports = new ProcessReports(default).With("quota", [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer")], default).With("quota", null, default);
         var limit = default(Instant) + ProcessReports.MaxSilence;
-        Assert.Equal("process quota: no answer", Assert.Single(reports.Judge(image, new("eu"), "control", limit)).Evidence);
+        Assert.Equal("process quota: no answer", Assert.Single(reports.Judge(image, new("eu"), "control", default(Instant) + ProcessReports.MaxFindingsAge)).Evidence);
+        Assert.Equal("process quota has not reported for 15 s", Assert.Single(reports.Judge(image, new("eu"), "control", limit)).Evidence);
         Assert.Equal(
             ["process-silent gateway Warning", "process-silent old Notice", "process-silent quota Warning"],
             reports.Judge(image, new("eu"), "control", limit + TimeSpan.FromSeconds(1)).Select(finding => $"{finding.Code} {finding.Subject.Name} {finding.Severity}"));

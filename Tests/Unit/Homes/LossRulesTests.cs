@@ -41,6 +41,95 @@ public sealed class LossRulesTests
         Assert.Empty(Open);
     }
 
+    /// <summary>The mirror had everything at the home's last message, and the home acknowledged more afterwards.</summary>
+    [Theory]
+    [InlineData(new long[] { 8, 8 }, Loss.None)]
+    [InlineData(new long[] { -1, 8 }, Loss.None)]
+    [InlineData(new long[] { 8, 3 }, Loss.Possible)]
+    [InlineData(new long[] { 8 }, Loss.Possible)]
+    public void A_report_stays_open_if_its_region_returns_with_less_than_the_new_home_got_from_it(long[] ends, Loss loss)
+    {
+        var ledger = new OrdersLedger();
+        ledger.FailOver(Us, [8, 8]);
+        var returned = new FederationCommand.NoteReturned("demo", "orders", OrdersId, 2, Eu, ends);
+        ledger.Do(returned);
+        ledger.Do(returned);
+        ledger.Report(ends, Eu, Ap);
+        Assert.Equal((loss, loss == Loss.None ? 0 : 1), (LossReport.Of(ledger.Orders).Loss, ledger.Image.ClusterOf(Eu).Incarnation));
+
+        // The next failover from this cluster is judged by itself.
+        ledger.FailOver(Eu, [9, 9]);
+        ledger.Report([9, 9], Us, Ap);
+        ledger.FailOver(Us, [9, 9]);
+        ledger.Report([9, 9], Eu, Ap);
+        Assert.Equal(loss == Loss.None ? [] : [2L], LossRules.Open(ledger.Orders).Select(static report => report.FencingEpoch));
+    }
+
+    [Fact]
+    public void A_fork_that_its_region_has_lost_is_reported_until_it_is_back_or_an_operator_closes_the_report()
+    {
+        var name = _ledger.Return(Eu, new(0, 20, 30));
+        IEnumerable<string> Codes() => TopicChecks.Of(_ledger.Image, nowMs: 0).Select(static finding => finding.Code);
+        _ledger.Do(new FederationCommand.SettleFork("demo", "orders", name, Discard: false));
+        _ledger.Do(new FederationCommand.NoteForkEnds("demo", "orders", name, []));
+        Assert.Equal(Loss.Lost, LossReport.Of(_ledger.Orders).Loss);
+        Assert.Equal(["loss-open"], Codes());
+        Assert.Empty(ForkRules.Due(_ledger.Image, Us));
+        Assert.Equal(FederationError.Conflict, _ledger.Do(new FederationCommand.SettleFork("demo", "orders", name, Discard: false)).Error);
+
+        FailOverToAp();
+        _ledger.Do(new FederationCommand.NoteForkEnds("demo", "orders", name, [24, 0]));
+        Assert.Equal([new OffsetRange(0, 24, 30)], Assert.Single(LossRules.Open(_ledger.Orders)).Ranges);
+        Assert.Equal(["fork-waiting", "loss-open"], Codes());
+
+        // A partition without a leader shows nothing.
+        _ledger.Do(new FederationCommand.NoteForkEnds("demo", "orders", name, [-1, 0]));
+        Assert.Equal([new OffsetRange(0, 20, 24)], ForkRules.Find(_ledger.Orders, name)!.Waiting());
+        _ledger.Do(new FederationCommand.NoteForkEnds("demo", "orders", name, [30, 0]));
+        Assert.Equal(["fork-waiting"], Codes());
+
+        _ledger.Do(new FederationCommand.NoteForkEnds("demo", "orders", name, []));
+        _ledger.Do(new FederationCommand.CloseLoss("demo", "orders", "eu"));
+        Assert.Empty(Codes());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_topic_is_not_deleted_while_a_fork_waits_and_then_its_forks_go_with_it(bool discard)
+    {
+        var name = _ledger.Return(Eu, new(0, 20, 30));
+        var refused = _ledger.Do(new FederationCommand.DeleteTopic("demo", "orders"));
+        Assert.Equal(FederationError.Conflict, refused.Error);
+        Assert.Contains($"`fed moves discard {name}`", refused.Message, StringComparison.Ordinal);
+        Assert.Empty(ForkRules.RemovedWith(_ledger.Orders, Eu));
+
+        _ledger.Do(new FederationCommand.SettleFork("demo", "orders", name, discard));
+        _ledger.Do(new FederationCommand.NoteReconciled("demo", "orders", name, new(0, 10, 0)));
+        var topic = _ledger.Do(new FederationCommand.DeleteTopic("demo", "orders")).Topic!;
+        Assert.Equal([ForkRules.Find(topic, name)!.IdOf(topic)], ForkRules.RemovedWith(topic, Eu));
+        Assert.Empty(ForkRules.RemovedWith(topic, Us));
+    }
+
+    [Fact]
+    public void An_active_active_topic_is_not_deleted_while_a_fork_of_a_part_waits()
+    {
+        _ledger.Do(new FederationCommand.JoinRegions("demo", "sales", ["eu", "us"], 1, [], new Dictionary<string, string>()));
+        AddFork("sales.us");
+        Assert.Equal(FederationError.Conflict, _ledger.Do(new FederationCommand.PartRegions("demo", "sales")).Error);
+    }
+
+    [Fact]
+    public void A_fork_of_schemas_is_not_appended_because_registries_would_ignore_it()
+    {
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "_schemas", 1, "eu", ["us"], new Dictionary<string, string>()));
+        AddFork("_schemas");
+        var remedy = Assert.Single(TopicChecks.Of(_ledger.Image, nowMs: 0), static finding => finding.Code == FindingKind.ForkWaiting.Code).Remedy;
+        Assert.DoesNotContain("reconcile", remedy, StringComparison.Ordinal);
+        Assert.EndsWith(remedy, _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: false)).Message, StringComparison.Ordinal);
+        Assert.Equal(FederationError.None, _ledger.Do(new FederationCommand.SettleFork("demo", "_schemas", "fork", Discard: true)).Error);
+    }
+
     [Fact]
     public void A_closed_report_stays_closed_and_its_region_can_still_return_with_the_records()
     {
@@ -104,6 +193,14 @@ public sealed class LossRulesTests
 
         Assert.NotNull(ForkRules.Find(_ledger.Orders, name));
         Assert.InRange(_ledger.Orders.Forks.Length, 1, 17);
+    }
+
+    private void AddFork(string topic)
+    {
+        var ledger = new FederationLedger();
+        ledger.Return(_ledger.Image);
+        ledger.Apply(new FederationRecord.ForkKept("demo", topic, "eu", 2, [new(0, 3, 4)], "fork"));
+        _ledger.Image = ledger.Image;
     }
 
     /// <summary>Region us is lost, too, but returns and had nothing more.</summary>

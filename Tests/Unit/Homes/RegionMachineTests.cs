@@ -81,6 +81,17 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void A_move_does_not_hide_that_the_old_home_has_fewer_records_than_the_new_one()
+    {
+        _ledger.Do(new FederationCommand.MoveTopic("demo", "orders", "us"));
+        _ledger.Report([3, 7], Eu);
+        _ = new HomeTasks(_machine, compares: true);
+        Run(seconds: 1);
+        _ledger.Report([10, 7], Eu, Eu);
+        Assert.Equal(Eu, Assert.Single(LossRules.Open(_ledger.Orders)).Home!.Region);
+    }
+
+    [Fact]
     public void A_broker_that_starts_behind_a_mirror_accepts_no_writes_even_if_the_mirror_stops_answering()
     {
         MakeUsTheHome();
@@ -174,6 +185,41 @@ public sealed class RegionMachineTests
         Assert.Equal((Eu, true, null), (_ledger.Orders.Home, _machine.IsIdle, _machine.Failure));
     }
 
+    /// <summary>The disk has all records of orders that the new home got, so only the other topic shows its age.</summary>
+    [Theory]
+    [InlineData(10, Loss.None)]
+    [InlineData(20, Loss.Possible)]
+    public void One_topic_that_shows_an_old_disk_keeps_the_reports_of_the_others_open(long otherStart, Loss loss)
+    {
+        MakeUsTheHome();
+        _ledger.FailOver(Ap, [10, 7]);
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "other", 2, "us", ["ap"], new Dictionary<string, string>()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "other", new("99999999-2222-3333-4444-555555555555")));
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "other", "us", "ap", new([], SilentMs: 70)));
+        _ledger.Do(new FederationCommand.NoteFenced("demo", "other", 2, [otherStart, 7]));
+        _ledger.Do(new FederationCommand.NotePromoted("demo", "other", Ap, 2, [otherStart, 7]));
+        _ = new HomeTasks(_machine, compares: false);
+        Run(seconds: 1);
+        Assert.All(_ledger.Image.Topics.Values, topic => Assert.Equal((loss, LossEvidence.Return), (LossReport.Of(topic).Loss, LossReport.Of(topic).Evidence)));
+    }
+
+    [Fact]
+    public void A_region_reports_the_part_of_a_fork_that_it_has_lost_and_the_home_appends_the_rest()
+    {
+        _ledger.FailOver(Ap, [5, 7]);
+        var name = _ledger.Return(Us, new(0, 5, 30));
+        _ledger.Report([5, 7], Eu);
+        _ledger.FailOver(Us, [10, 7]);
+        (_epoch, _ends[Ap]) = (3, [10, 7]);
+        _ = new ReplicaChecks(_machine, new HomeTasks(_machine, compares: false));
+        _ = new ForkSettlement(_machine);
+        Run(seconds: 1);
+        _ledger.Do(new FederationCommand.SettleFork("demo", "orders", name, Discard: false));
+        Run(seconds: 1);
+        Assert.Equal([new ReconciledRange(0, 5, 0)], ForkRules.Find(_ledger.Orders, name)!.Reconciled);
+        Assert.Equal([new OffsetRange(0, 10, 30)], Assert.Single(LossRules.Open(_ledger.Orders), static report => report.Home!.Region == Us).Ranges);
+    }
+
     private void BeginFailover()
     {
         _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
@@ -209,7 +255,8 @@ public sealed class RegionMachineTests
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         RegionCall.AlterHome => new AlterAnswer(ErrorCode.None, null, [.. _ends[Us]], []),
-        RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us]) },
+        RegionCall.ReadReplicas read => read.Topics.Select(id => new ReplicaState(id, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us])).ToArray(),
+        RegionCall.ReconcileFork { Range: var range } => new ReconciledRange(range.Partition, range.To - range.From, 0),
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
         RegionCall.ReadReports => new MirrorReports(_link.Length == 0 ? [] : [(Us, _link, null)]),

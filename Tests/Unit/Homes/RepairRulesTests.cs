@@ -1,5 +1,10 @@
+using Federation.Control.Moves;
+using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Hosting;
 using Kernel.Ids;
+using Protocol.Contracts.Control;
+using Tests.Unit.Control;
 using static Tests.Unit.Homes.OrdersLedger;
 
 namespace Tests.Unit.Homes;
@@ -65,6 +70,19 @@ public sealed class RepairRulesTests
 
         // The home has lost the mirror's records, and maybe later ones.
         Assert.Equal([new OffsetRange(0, 30, 30), new OffsetRange(0, 60, 60)], LossRules.Open(Orders).SelectMany(static report => report.Ranges));
+    }
+
+    [Fact]
+    public void Two_mirrors_that_show_the_same_loss_are_one_row()
+    {
+        foreach (var region in new[] { Us, Ap })
+        {
+            _ledger.Do(new FederationCommand.NoteDiverged("demo", "orders", OrdersId, Orders.FencingEpoch, region, 2, [new(0, 10, 30)]));
+            _ledger.Report([50, 5], Eu);
+        }
+
+        var row = Assert.Single(new HomeMoves(new MemoryLedger(Clock.System, _ledger.Image), new PeerMirrors(static _ => null), Clock.System).List(tenant: null));
+        Assert.Equal([new AtRiskResource(0, 30, 30)], row.AtRisk!);
     }
 
     /// <summary>After the backup, the topic has moved to us in fencing epoch 2, and maybe back in epoch 3.</summary>

@@ -134,6 +134,12 @@ public static class RepairRules
             return $"the cluster of {topic.Home} had an older state of the topic than the control ledger";
         }
 
+        // A backup has caught the end of a move, and the cluster was fenced for the next one in the same epoch. It would refuse to go back.
+        if (topic.Move is { Phase: MovePhase.Promoting } && own.FencingEpoch == topic.FencingEpoch && own.Source is { } next && next != topic.Home.Name)
+        {
+            return $"the control ledger did not know that a move to {next} had begun";
+        }
+
         var ownEnds = own.Ends;
         bool Lacks(int partition, long end) => ownEnds.ElementAtOrDefault(partition) is >= 0 and var present && present < end;
         var known = topic.Move is { FencedEnds: { IsEmpty: false } ends } ? ends : topic.HomeStart;

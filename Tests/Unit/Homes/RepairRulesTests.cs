@@ -134,6 +134,16 @@ public sealed class RepairRulesTests
     }
 
     [Fact]
+    public void A_restored_ledger_repairs_a_home_that_it_still_promotes_and_that_is_fenced_for_the_next_move()
+    {
+        _ledger.Do(new FederationCommand.SetFailover("demo", "orders", FailoverMode.Auto));
+        _ledger.Image = RepairRules.AfterRestore(_ledger.Image);
+        Assert.Null(RepairOf(Eu, Replica(null, 2, 30, 5)));
+        _ledger.Do(RepairOf(Eu, Replica("ap", 2, 30, 5))!);
+        Assert.Equal((Eu, true), (Orders.Home, Orders.FencingEpoch > 2));
+    }
+
+    [Fact]
     public void A_restored_ledger_does_not_repeat_the_name_of_a_fork_that_it_has_forgotten()
     {
         var ledger = new OrdersLedger();

@@ -38,7 +38,11 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "replica-diverged",
         Severity.Critical,
         "Stop the broker, move these partitions' folders out of logs in its data folder, and start it again. Keep the folders: they may have the only copy of the records.");
-    public static readonly FindingKind PartitionsOffline = new("partitions-offline", Severity.Critical, "Start the brokers that have the replicas, with their data folders.");
+    public static readonly FindingKind PartitionsOffline = new(
+        "partitions-offline",
+        Severity.Critical,
+        "Start the brokers that have the replicas, with the data folders that they had when they stopped. Only if these are lost for good, elect a running replica with "
+        + "`kafka-leader-election.sh --election-type unclean`: the records that it lacks are lost.");
     public static readonly FindingKind PartitionsUnderMinIsr = new("partitions-under-min-isr", Severity.Critical, "Start the brokers that are down, and wait until their replicas have caught up.");
     public static readonly FindingKind ReplicasOutOfSync = new(
         "replicas-out-of-sync", Severity.Warning, "Wait until the replicas have caught up, and stop no other broker meanwhile. If they do not, the log of their broker has the reason.");

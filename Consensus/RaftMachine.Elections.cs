@@ -12,6 +12,9 @@ public sealed partial class RaftMachine
     private ReplicaKey? _lost;
     private Instant _lostUntil;
 
+    // The end of RaftSettings.StartWait; null once this replica has had a leader.
+    private Instant? _awaitsAllUntil;
+
     private void BecomeUnattached(int epoch)
     {
         if (epoch != Epoch)
@@ -36,7 +39,7 @@ public sealed partial class RaftMachine
         Kernel.Ensure.That(epoch != Epoch || Leader is null || Leader.Key == leader.Key, "an epoch has one leader");
         BecomeUnattached(epoch);
         Role = RaftRole.Follower;
-        Leader = leader;
+        (Leader, _awaitsAllUntil) = (leader, null);
         _fetchBy = _now.Monotonic + _settings.FetchTimeout;
         Fetch();
     }
@@ -89,7 +92,7 @@ public sealed partial class RaftMachine
     private void BecomeCandidate()
     {
         Role = RaftRole.Candidate;
-        SetVote(new VoteState(Epoch + 1, _self.Key));
+        SetVote(new VoteState(Math.Max(Epoch + 1, _settings.MinEpoch), _self.Key));
         AskForVotes();
         if (HasMajority())
         {
@@ -122,6 +125,8 @@ public sealed partial class RaftMachine
 
         return votes >= MajorityOf(Log.Config);
     }
+
+    private bool AwaitsMoreVoters() => _awaitsAllUntil is { } until && _now.Monotonic < until && !Log.Config.Voters.All(voter => _granted.Contains(voter.Key));
 
     private int MajorityOf(QuorumConfig config) =>
         Has(PlantedBug.HalfIsAMajority) ? (config.Voters.Length + 1) / 2
@@ -194,7 +199,7 @@ public sealed partial class RaftMachine
         }
 
         _granted.Add(response.Voter);
-        if (HasMajority())
+        if (HasMajority() && !(response.IsPreVote && AwaitsMoreVoters()))
         {
             if (response.IsPreVote)
             {

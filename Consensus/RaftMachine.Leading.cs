@@ -25,7 +25,7 @@ public sealed partial class RaftMachine
     {
         LeaveRole();
         (Role, Leader) = (RaftRole.Leader, Log.Config.Find(_self.Key.Id) ?? _self);
-        (_epochStart, _leaderSince, _heldUntil) = (Log.End, _now.Monotonic, Never);
+        (_epochStart, _leaderSince, _heldUntil, _awaitsAllUntil) = (Log.End, _now.Monotonic, Never, null);
         _checkAt = _now.Monotonic + (_settings.FetchTimeout / 2);
         if (IsWholeQuorum)
         {

@@ -56,6 +56,8 @@ public sealed partial class RaftMachine
             _snapshotBytes += response.Bytes.Length;
             if (_snapshotBytes >= response.Size)
             {
+                // Checked before the host replaces the log on its disk.
+                Ensure.That(snapshot.Offset >= HighWatermark, "a snapshot takes nothing back that is committed");
                 _fetchedSnapshot = null;
                 _isInstalling = true;
                 _outbox.Add(new RaftEffect.InstallSnapshot(snapshot));
@@ -74,7 +76,6 @@ public sealed partial class RaftMachine
             return;
         }
 
-        Ensure.That(installed.Snapshot.Offset >= HighWatermark, "a snapshot takes nothing back that is committed");
         Log.Reset(installed.Snapshot, config);
         (HighWatermark, SnapshotPosition, _durableEnd) = (installed.Snapshot.Offset, installed.Snapshot, installed.Snapshot.Offset);
         NoteRegained();

@@ -196,7 +196,7 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
         }
 
         BecomeUnattached(Epoch);
-        _requestAt = _now.Monotonic;
+        (_requestAt, _awaitsAllUntil) = (_now.Monotonic, _now.Monotonic + _settings.StartWait);
     }
 
     private void OnDeadline()

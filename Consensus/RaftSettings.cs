@@ -45,6 +45,18 @@ public sealed record RaftSettings
     /// </summary>
     public bool IsAlone { get; init; }
 
+    /// <summary>
+    /// For this long after its start, a replica that has had no leader becomes a candidate only with the pre-votes of all voters. So voters that return with old disks do not
+    /// elect one of themselves while a voter with the whole log starts too.
+    /// </summary>
+    public TimeSpan StartWait { get; init; }
+
+    /// <summary>
+    /// The lowest epoch in which this replica is a candidate. Voters with old disks do not know which epochs were used. If they repeat one, a replica with the whole log takes
+    /// their entries for its own.
+    /// </summary>
+    public int MinEpoch { get; init; }
+
     /// <summary>A bug that the simulator has to find.</summary>
     internal PlantedBug Planted { get; init; }
 }

@@ -158,6 +158,9 @@ public static class Limits
     /// <summary>Partitions that one CreateTopics or CreatePartitions request may add. Kafka's limit of records in one metadata batch.</summary>
     public const int MaxPartitionsPerRequest = 10_000;
 
+    /// <summary>Deleted topics whose ids a cluster's metadata keeps, for brokers that were down meanwhile.</summary>
+    public const int MaxRememberedDeletions = 10_000;
+
     /// <summary>Fetch sessions held at once (Kafka's max.incremental.fetch.session.cache.slots).</summary>
     public const int MaxFetchSessions = 1000;
 

@@ -13,6 +13,12 @@ public interface IImageLedger<in TCommand, TRecord, TReply, TImage> : ILedger<TC
 
     /// <summary>Continues from an image: an earlier one, or one from a snapshot.</summary>
     void Return(TImage image);
+
+    /// <summary>
+    /// What a leader's snapshot lacks of an image that was committed before it; null if nothing, or if the images do not show it. That happens only if most voters have lost
+    /// entries. The replica then stops, and keeps its log.
+    /// </summary>
+    string? LostIn(TImage snapshot, TImage committed) => null;
 }
 
 /// <summary>The binary form of a ledger's records and images. Every version can read what earlier versions wrote.</summary>

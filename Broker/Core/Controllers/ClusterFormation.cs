@@ -23,6 +23,18 @@ public enum FormationStep
 /// </summary>
 public static class ClusterFormation
 {
+    /// <summary>2020-01-01 UTC, in seconds since the Unix epoch.</summary>
+    private const long StartSeconds = 1_577_836_800;
+
+    /// <summary>A clock that is wrong by decades must not use up the epochs.</summary>
+    private const int MaxEpochFromClock = 2_000_000_000;
+
+    /// <summary>
+    /// The lowest epoch of the quorum in which a controller that starts again is a candidate. It follows the clock, at one epoch per second, so that controllers with old
+    /// disks repeat no epoch.
+    /// </summary>
+    public static int MinEpochAt(long wallMs) => (int)Math.Clamp((wallMs / 1000) - StartSeconds, 0, MaxEpochFromClock);
+
     /// <summary>The next step of a node.</summary>
     /// <param name="wasSingle">Whether it has the metadata of a single broker.</param>
     /// <param name="hasMetadata">The answers of the other controllers that have answered, by node id.</param>

@@ -32,6 +32,9 @@ public sealed record ClusterImage
     /// <summary>All topics, by id.</summary>
     public ImmutableDictionary<Guid, TopicImage> TopicsById { get; init; } = ImmutableDictionary<Guid, TopicImage>.Empty;
 
+    /// <summary>The ids of the topics that were deleted last, oldest first. They tell a deleted topic from one that the cluster has forgotten.</summary>
+    public ImmutableList<Guid> DeletedTopics { get; init; } = [];
+
     /// <summary>The dynamic settings of everything except topics.</summary>
     public ImmutableSortedDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> Configs { get; init; }
         = ImmutableSortedDictionary<ConfigResource, ImmutableSortedDictionary<string, string>>.Empty;

@@ -7,7 +7,7 @@ public sealed partial class ClusterLedger
 {
     private static readonly ImmutableSortedDictionary<string, string> NoConfigs = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <summary>Applies a record of the log. If it concerns a topic or broker that no longer exists, only <see cref="ClusterImage.Version"/> changes.</summary>
+    /// <summary>Applies a record of the log. If it concerns a topic or broker that no longer exists, no topic or broker changes.</summary>
     public void Apply(ClusterRecord record)
     {
         var image = record switch
@@ -15,7 +15,7 @@ public sealed partial class ClusterLedger
             ClusterRecord.ClusterFormed formed => Image with { ClusterId = formed.ClusterId },
             ClusterRecord.BrokerStarted started => Image with { BrokerEpoch = Math.Max(Image.BrokerEpoch, started.BrokerEpoch) },
             ClusterRecord.TopicCreated created => WithNew(created),
-            ClusterRecord.TopicDeleted deleted => Without(deleted.Id),
+            ClusterRecord.TopicDeleted deleted => Without(deleted.Id) with { DeletedTopics = DeletedWith(deleted.Id) },
             ClusterRecord.TopicPlaced placed => WithNew(placed),
             ClusterRecord.PartitionsAdded added => With(added.Id, topic => WithMore(
                 topic, topic.PartitionCount, TopicImage.OnOneBroker(_static.NodeId, Math.Max(0, added.PartitionCount - topic.PartitionCount)))),
@@ -45,6 +45,14 @@ public sealed partial class ClusterLedger
         {
             _byCollisionKey[TopicNames.CollisionKey(name)] = name;
         }
+    }
+
+    /// <summary>The topics that a snapshot neither has with all their partitions, nor knows to be deleted.</summary>
+    public string? LostIn(ClusterImage snapshot, ClusterImage committed)
+    {
+        var deleted = snapshot.DeletedTopics.ToHashSet();
+        var lost = committed.Topics.Values.Where(topic => snapshot.Find(topic.Id) is { } kept ? kept.PartitionCount < topic.PartitionCount : !deleted.Contains(topic.Id)).ToList();
+        return lost.Count == 0 ? null : $"partitions of {lost[0].Name}{(lost.Count > 1 ? $" and of {lost.Count - 1} more topics" : "")}";
     }
 
     /// <summary>Replaces everything by a snapshot: the records that rebuild an image, and the version that the image had.</summary>
@@ -89,6 +97,11 @@ public sealed partial class ClusterLedger
         foreach (var broker in image.Brokers.Values)
         {
             yield return new ClusterRecord.BrokerRegistered(broker);
+        }
+
+        foreach (var id in image.DeletedTopics)
+        {
+            yield return new ClusterRecord.TopicDeleted(id);
         }
 
         foreach (var topic in image.Topics.Values)
@@ -154,6 +167,8 @@ public sealed partial class ClusterLedger
         _byCollisionKey.Remove(TopicNames.CollisionKey(topic.Name));
         return Image with { Topics = Image.Topics.Remove(topic.Name), TopicsById = Image.TopicsById.Remove(id) };
     }
+
+    private ImmutableList<Guid> DeletedWith(Guid id) => (Image.DeletedTopics.Count < Limits.MaxRememberedDeletions ? Image.DeletedTopics : Image.DeletedTopics.RemoveAt(0)).Add(id);
 
     private ClusterImage With(TopicImage topic)
         => Image with { Topics = Image.Topics.SetItem(topic.Name, topic), TopicsById = Image.TopicsById.SetItem(topic.Id, topic) };

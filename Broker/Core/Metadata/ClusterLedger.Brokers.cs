@@ -5,6 +5,31 @@ namespace Broker.Core.Metadata;
 
 public sealed partial class ClusterLedger
 {
+    /// <summary>
+    /// Prepares the metadata of one broker for a new quorum, which the other brokers may join with empty disks: fences all brokers, and leaves all partitions without a leader.
+    /// Changes nothing if the cluster has no other brokers.
+    /// </summary>
+    public void StopAllFor(int founder)
+    {
+        if (Image.Brokers.Keys.All(id => id == founder))
+        {
+            return;
+        }
+
+        foreach (var broker in Image.Brokers.Values)
+        {
+            Apply(new ClusterRecord.BrokerChanged(broker.NodeId, broker.BrokerEpoch, IsFenced: true, IsShuttingDown: false));
+        }
+
+        foreach (var topic in Image.Topics.Values)
+        {
+            for (var i = 0; i < topic.PartitionCount; i++)
+            {
+                Apply(new ClusterRecord.PartitionChanged(topic.Id, i, LeaderElection.Stopped(topic.Partitions[i], founder)));
+            }
+        }
+    }
+
     private Decision<ClusterRecord, ClusterReply> Register(ClusterCommand.RegisterBroker register)
     {
         static Decision<ClusterRecord, ClusterReply> Refused(ErrorCode error, string message) => new([], new ClusterReply.Registered(error, message, -1));

@@ -61,6 +61,17 @@ public static class LeaderElection
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
 
+    /// <summary>The state in which all replicas have stopped at once. If none of the complete ones returns with its records, <paramref name="lastResort"/> is elected.</summary>
+    public static PartitionImage Stopped(PartitionImage partition, int lastResort) => partition with
+    {
+        Leader = PartitionImage.NoLeader,
+        InSync = [],
+        Eligible = NodeList.Of(partition.Replicas.Where(id => partition.InSync.Contains(id) || partition.Eligible.Contains(id))),
+        LastKnownEligible = partition.Replicas.Contains(lastResort) ? [lastResort] : partition.Leader == PartitionImage.NoLeader ? partition.LastKnownEligible : [partition.Leader],
+        LeaderChanges = partition.LeaderChanges + 1,
+        PartitionEpoch = partition.PartitionEpoch + 1,
+    };
+
     /// <summary>The state in which a replica with more records takes another one's place among those that can be elected without being in the ISR.</summary>
     public static PartitionImage Replace(PartitionImage partition, int replica, int successor, ElectionRules rules)
     {

@@ -125,6 +125,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             var folder = Path.Combine(_options.DataDirectory, QuorumFolder);
             var forms = !_hadMetadata && await MustFormAsync(limit.Token).ConfigureAwait(false);
             var ledger = _single is not null && forms ? _single : new ClusterLedger(_configs);
+            ledger.StopAllFor(NodeId);
             var self = _options.Controllers.FirstOrDefault(c => c.NodeId == NodeId);
             var host = LedgerHost<ClusterCommand, ClusterRecord, ClusterReply, ClusterImage>.Open(
                 new LedgerOptions
@@ -137,7 +138,14 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
                     // The broker may have waited in vain for the cluster before. Its replica from then is empty.
                     ReplacesOldLogAt = forms && LedgerFolder.Exists(folder) ? 1 : null,
-                    Raft = new Consensus.RaftSettings { Contacts = [.. _others.Select(o => (o.NodeId, $"{o.Host}:{o.Port}"))] },
+                    Raft = new Consensus.RaftSettings
+                    {
+                        Contacts = [.. _others.Select(o => (o.NodeId, $"{o.Host}:{o.Port}"))],
+
+                        // Metadata on the disk may be an older copy.
+                        StartWait = !_hadMetadata ? default : SessionTimeout < StartTimeout / 2 ? SessionTimeout : StartTimeout / 2,
+                        MinEpoch = _hadMetadata ? ClusterFormation.MinEpochAt(_options.Clock.WallMs) : 0,
+                    },
                 },
                 ledger,
                 new ClusterLedgerCodec(_configs),
@@ -147,8 +155,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             _host = host;
             SetSingleAside();
             _store = new QuorumMetadataStore(host, _connections, ClusterId, _options.Controllers.Count, _configs, _options.Clock, _options.Logger);
-            _controller = new Controller(
-                host, _store, _options.Controllers, _settings.Milliseconds("broker.session.timeout.ms"), _options.Clock, _options.Logger);
+            _controller = new Controller(host, _store, _options.Controllers, SessionTimeout, _options.Clock, _options.Logger);
             await host.Ready.WaitAsync(limit.Token).ConfigureAwait(false);
             return host.Status.Leader is { } leader && leader.Key.Id == NodeId && leader.Key != host.Key
                 ? throw new BrokerStartException($"Another broker with node id {NodeId} is alive. Give each broker a node id of its own.")
@@ -162,10 +169,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         }
         catch (InvariantBrokenException e)
         {
-            throw new BrokerStartException(
-                $"This broker's replica of the cluster's metadata cannot follow the other controllers: {e.Message}. That happens if most of them have returned with old disks. "
-                + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics.",
-                e);
+            throw new BrokerStartException(CannotFollow(e), e);
         }
     }
 
@@ -203,7 +207,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         }
 
         var failure = await _host!.Failed.ConfigureAwait(false);
-        return $"the broker's replica of the cluster's metadata has stopped; start the broker again: {failure.Message}";
+        return failure is InvariantBrokenException ? CannotFollow(failure) : $"the broker's replica of the cluster's metadata has stopped; start the broker again: {failure.Message}";
     }
 
     /// <summary>
@@ -260,9 +264,19 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     private TimeSpan StartTimeout => _settings.Milliseconds("initial.broker.registration.timeout.ms");
 
+    private TimeSpan SessionTimeout => _settings.Milliseconds("broker.session.timeout.ms");
+
+    private string CannotFollow(Exception failure) =>
+        $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). That happens if most of them have returned with old disks. "
+        + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics and records. To bring them back, stop all brokers, move the data directories of those with "
+        + $"old disks aside, rename the folder `{QuorumFolder}` in this one to `{SingleFolder}`, and start all. See \"Most brokers have old disks\" in docs/operations.md.";
+
     private static bool HasLog(string folder) => Directory.Exists(folder) && Directory.EnumerateFiles(folder, "*.log").Any();
 
-    /// <summary>The metadata of a directory that only a single broker has used so far; null if there is none, or if the quorum already has it.</summary>
+    /// <summary>
+    /// The metadata from which this broker forms a quorum: that of a single broker, or a replica of an earlier quorum that an operator has put in its place. Null if there is
+    /// none, or if the quorum already has it.
+    /// </summary>
     private static ClusterLedger? ReadSingle(string directory, StaticBrokerConfigs configs) =>
         HasLog(Path.Combine(directory, QuorumFolder)) ? null : SingleBrokerMetadata.Read(Path.Combine(directory, SingleFolder), configs);
 
@@ -272,7 +286,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         var folder = Path.Combine(_options.DataDirectory, SingleFolder);
         if (Directory.Exists(folder))
         {
-            Directory.Move(folder, $"{folder}-before-cluster");
+            var aside = $"{folder}-before-cluster";
+            Directory.Move(folder, Directory.Exists(aside) ? $"{aside}-{Guid.NewGuid():N}" : aside);
             Disk.SyncDirectory(_options.DataDirectory);
         }
     }
@@ -299,8 +314,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             if (step == FormationStep.Refuse)
             {
                 throw new BrokerStartException(
-                    $"Broker {answers.First(static answer => answer.Value).Key} has metadata of cluster {ClusterId}, and {_options.DataDirectory} has that of a single broker. "
-                    + "Only one of them can be kept: start the other broker with an empty directory.");
+                    $"Broker {answers.First(static answer => answer.Value).Key} has metadata of cluster {ClusterId}, and {_options.DataDirectory} has that of a single broker "
+                    + "or of an earlier quorum. The cluster can use only one of them: move the other broker's data directory aside, keep it, and start that broker with an empty one.");
             }
 
             if (step != FormationStep.Wait)
@@ -315,7 +330,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
                 LogWaits(_options.Logger, names);
             }
 
-            await Task.Delay(ProbeInterval, cancel).ConfigureAwait(false);
+            await Task.Delay(ProbeInterval, _options.Clock.Provider, cancel).ConfigureAwait(false);
         }
     }
 

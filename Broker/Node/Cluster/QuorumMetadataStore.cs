@@ -209,21 +209,15 @@ internal sealed partial class QuorumMetadataStore : MetadataStore
                 return;
             }
 
+            // After a snapshot, the handlers get its records. So they delete only topics that the metadata knows to be deleted.
             var isNext = records.Count > 0 && after.Version == before.Version + records.Count;
-            Publish(after, isNext ? records : Difference(before, after), (failure, version) => LogHandlerFailed(_logger, failure, version));
+            Publish(after, isNext ? records : [.. ClusterLedger.SnapshotOf(after)], (failure, version) => LogHandlerFailed(_logger, failure, version));
             reached = [.. _waiting.Where(w => w.Version <= after.Version).Select(w => w.Reached)];
             _waiting.RemoveAll(w => w.Version <= after.Version);
         }
 
         reached.ForEach(r => r.TrySetResult());
     }
-
-    /// <summary>The records that turn one image into the other after a snapshot was installed, for the handlers that process changes topic by topic.</summary>
-    private static List<ClusterRecord> Difference(ClusterImage before, ClusterImage after) =>
-    [
-        .. before.TopicsById.Keys.Where(id => !after.TopicsById.ContainsKey(id)).Select(id => new ClusterRecord.TopicDeleted(id)),
-        .. ClusterLedger.SnapshotOf(after),
-    ];
 
     private async Task WaitForAsync(long version, CancellationToken cancel)
     {

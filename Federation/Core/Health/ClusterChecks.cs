@@ -38,7 +38,8 @@ public static class ClusterChecks
             yield return FindingKind.BrokerDown.About(
                 FindingSubject.Broker(down.Key),
                 $"broker {down.Key}{address} is down or starting, and has replicas of {Count(down.Value, "partition")}",
-                $"Start broker {down.Key} with its data folder. If its machine is lost and no partition is offline, start it with an empty folder, "
+                $"Start broker {down.Key} with its data folder. If it does not start, follow its log, and keep the folder: it may have the only copy of records. "
+                + $"If its machine is lost and no partition is offline, start a new one with an empty folder, "
                 + $"or move its replicas with `fed cluster balance --without {down.Key}`.") with { Partitions = down.Value };
         }
 

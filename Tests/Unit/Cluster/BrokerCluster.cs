@@ -3,6 +3,7 @@ using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Fetching;
 using Broker.Node.Listening;
+using Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Tests.Unit.Cluster;
@@ -34,6 +35,15 @@ internal sealed class BrokerCluster : IAsyncDisposable
     /// <summary>replica.lag.time.max.ms.</summary>
     public int MaxLagMs { get; init; } = 30_000;
 
+    /// <summary>
+    /// broker.session.timeout.ms of the next starts. Tests stop brokers, which closes their connections, and the controller fences them at once. A broker that a busy machine delays
+    /// must not be fenced.
+    /// </summary>
+    public int SessionTimeoutMs { get; set; } = 10_000;
+
+    /// <summary>The clock of the next starts.</summary>
+    public Clock Clock { get; set; } = Clock.System;
+
     public Dictionary<int, BrokerNode> Nodes { get; } = [];
 
     public string FolderOf(int id) => Path.Combine(_folder, $"{id}");
@@ -47,10 +57,10 @@ internal sealed class BrokerCluster : IAsyncDisposable
         Rack = IsRackAware ? $"rack-{id}" : null,
         Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, _ports[id - 1]), "127.0.0.1", _ports[id - 1])],
         Logger = logger ?? new LinesLogger($"broker {id}", _lines),
+        Clock = Clock,
         Properties = new Dictionary<string, string>
         {
-            // Tests stop brokers, which closes their connections, and the controller fences them at once. A broker that a busy machine delays must not be fenced.
-            ["broker.session.timeout.ms"] = "10000", ["broker.heartbeat.interval.ms"] = "200", ["default.replication.factor"] = $"{_replicas}",
+            ["broker.session.timeout.ms"] = $"{SessionTimeoutMs}", ["broker.heartbeat.interval.ms"] = "200", ["default.replication.factor"] = $"{_replicas}",
             ["replica.selector.class"] = IsRackAware ? RackAwareReplicaSelector.ClassName : "",
             ["replica.lag.time.max.ms"] = $"{MaxLagMs}",
         },

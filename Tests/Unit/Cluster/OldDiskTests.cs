@@ -1,10 +1,11 @@
 using Broker.Core.Metadata;
 using Broker.Node;
+using Hosting;
 using Tests.Unit.Metadata;
 
 namespace Tests.Unit.Cluster;
 
-/// <summary>All brokers stop, and the one that the controller would elect returns with an older copy of its disk.</summary>
+/// <summary>All brokers stop, and some return with older copies of their disks.</summary>
 public class OldDiskTests
 {
     [Theory]
@@ -78,8 +79,102 @@ public class OldDiskTests
         Assert.DoesNotContain(cluster.Nodes[3].Problems(), problem => problem.Kind == BrokerProblemKind.Diverged);
     }
 
+    [Fact]
+    public async Task Two_brokers_with_old_disks_follow_the_intact_one_that_starts_with_them()
+    {
+        await using var cluster = new BrokerCluster(3);
+        await LeaveTopicOnlyOnBroker3Async(cluster);
+        await cluster.StartAsync(1, 2, 3);
+        await AssertTopicIsBackAsync(cluster);
+    }
+
+    /// <summary>The steps of "Most brokers have old disks" in docs/operations.md.</summary>
+    /// <param name="changes">How much metadata the two brokers write without the intact one. With 60 changes, a snapshot replaces their logs.</param>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(25)]
+    [InlineData(60)]
+    public async Task The_intact_broker_does_not_follow_two_with_old_disks_and_brings_its_topic_back(int changes)
+    {
+        await using var cluster = new BrokerCluster(3);
+        await LeaveTopicOnlyOnBroker3Async(cluster);
+        cluster.SessionTimeoutMs = 1000;
+        await cluster.StartAsync(1, 2);
+        for (var i = 0; i < changes; i++)
+        {
+            var large = string.Join(',', Enumerable.Range(10_000, 2500).Select(static partition => $"{partition}:1"));
+            var reply = await cluster.Nodes[1].Metadata.ExecuteAsync(new ClusterCommand.CreateTopics(
+                [Ledgers.Topic($"later-{i}", 1, ("leader.replication.throttled.replicas", large)) with { ReplicationFactor = -1 }], false, (ulong)(100 + i)));
+            Assert.NotNull(Assert.Single(((ClusterReply.Topics)reply).Results).Topic);
+        }
+
+        if (changes == 60)
+        {
+            // A controller keeps entries from before its snapshot in memory until it stops.
+            await StopAllAsync(cluster);
+            await cluster.StartAsync(1, 2);
+        }
+
+        var refusal = await Assert.ThrowsAsync<BrokerStartException>(() => cluster.StartAsync(3));
+        Assert.Contains("rename the folder `quorum` in this one to `metadata`", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(changes == 60, refusal.Message.Contains("snapshot lacks partitions of t", StringComparison.Ordinal));
+
+        await StopAllAsync(cluster);
+        Directory.Move(cluster.FolderOf(1), $"{cluster.FolderOf(1)}-aside");
+        Directory.Move(cluster.FolderOf(2), $"{cluster.FolderOf(2)}-aside");
+        Directory.Move(Path.Combine(cluster.FolderOf(3), "quorum"), Path.Combine(cluster.FolderOf(3), "metadata"));
+        cluster.SessionTimeoutMs = 10_000;
+        await cluster.StartAsync(1, 2, 3);
+        await AssertTopicIsBackAsync(cluster);
+    }
+
+    /// <summary>Topic t gets one record. Then all brokers stop, and an hour later brokers 1 and 2 have disks from before the topic.</summary>
+    private static async Task LeaveTopicOnlyOnBroker3Async(BrokerCluster cluster)
+    {
+        await cluster.StartAsync(1, 2, 3);
+        await Wait.UntilAsync(() => cluster.Nodes.Values.All(static node => node.Cluster!.Host!.Status.Voters.Count == 3), "a broker does not vote");
+        await StopAllAsync(cluster);
+        string[] old = [cluster.FolderOf(1), cluster.FolderOf(2)];
+        Array.ForEach(old, static folder => Copy(folder, $"{folder}-old"));
+        await cluster.StartAsync(1, 2, 3);
+        await cluster.Nodes[3].Metadata.ExecuteAsync(
+            new ClusterCommand.CreateTopics([Ledgers.Topic("t", 1, ("min.insync.replicas", "2"), ("retention.ms", "-1")) with { ReplicationFactor = 3 }], false, 7));
+        await UntilInSyncAsync(cluster);
+        await using (var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 5))
+        {
+            await producer.SendAsync(TimeSpan.FromSeconds(30));
+        }
+
+        await StopAllAsync(cluster);
+        foreach (var folder in old)
+        {
+            Directory.Delete(folder, recursive: true);
+            Directory.Move($"{folder}-old", folder);
+        }
+
+        cluster.Clock = new Clock(new AnHourLater());
+    }
+
+    private static async Task AssertTopicIsBackAsync(BrokerCluster cluster)
+    {
+        await UntilInSyncAsync(cluster);
+        Assert.All(cluster.Nodes.Values, static node => Assert.Equal(1, node.Partitions.Find("t", 0)!.LogEndOffset));
+        await using var producer = new ClusterProducer(cluster.Controllers.Select(c => c.Port), "t", producerId: 6);
+        await producer.SendAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal([1L], producer.Offsets);
+    }
+
+    /// <summary>The controller is the last one, so that no election uses another epoch.</summary>
+    private static async Task StopAllAsync(BrokerCluster cluster)
+    {
+        foreach (var node in cluster.Nodes.Values.OrderBy(static node => node.Metadata.ControllerId == node.Options.NodeId).ToList())
+        {
+            await cluster.StopAsync(node.Options.NodeId);
+        }
+    }
+
     private static Task UntilInSyncAsync(BrokerCluster cluster) => Wait.UntilAsync(
-        () => cluster.Nodes.Values.All(node => node.Metadata.Image.Find("t")!.Partitions[0].InSync.Count == 3), "a replica is not back in the ISR");
+        () => cluster.Nodes.Values.All(node => node.Metadata.Image.Find("t")?.Partitions[0].InSync.Count == 3), "a replica is not back in the ISR");
 
     private static void Copy(string from, string to)
     {
@@ -89,5 +184,10 @@ public class OldDiskTests
             Directory.CreateDirectory(Path.GetDirectoryName(target)!);
             File.Copy(file, target);
         }
+    }
+
+    private sealed class AnHourLater : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddHours(1);
     }
 }

@@ -19,6 +19,47 @@ public class BrokerLedgerTests
         Assert.True(ledger.Image.IsActive(3));
     }
 
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void The_founder_of_a_new_quorum_leads_if_the_others_join_with_empty_disks(bool wasInSync, bool keptRecords)
+    {
+        var ledger = Clusters.Of(3);
+        ledger.Create(Ledgers.Topic("t", 1, ("min.insync.replicas", "2")) with { ReplicationFactor = 3 });
+        var leader = ledger.Partition("t").Leader;
+        var (founder, other) = ((leader % 3) + 1, ((leader + 1) % 3) + 1);
+        if (!wasInSync)
+        {
+            ledger.AlterIsr("t", leader, other);
+        }
+
+        ledger.StopAllFor(founder);
+        ledger.Start(founder, keptRecords);
+        foreach (var id in new[] { leader, other })
+        {
+            Assert.Equal(ErrorCode.None, ledger.Register(Clusters.Registration(id, Guid.NewGuid())).Error);
+            ledger.Change(id, BrokerChange.Unfence);
+        }
+
+        Assert.Equal((founder, 1), (ledger.Partition("t").Leader, ledger.Partition("t").InSync.Count));
+    }
+
+    [Fact]
+    public void A_snapshot_tells_a_deleted_topic_from_a_forgotten_one()
+    {
+        var ledger = Clusters.Of(3);
+        var earlier = ledger.Image;
+        var id = ledger.Create(Ledgers.Topic("t")).Id;
+        var committed = ledger.Image;
+        ledger.Apply(new ClusterRecord.TopicDeleted(id));
+        var fetched = new ClusterLedger();
+        fetched.Restore(ClusterLedger.SnapshotOf(ledger.Image), ledger.Image.Version);
+
+        Assert.Null(ledger.LostIn(fetched.Image, committed));
+        Assert.Equal("partitions of t", ledger.LostIn(earlier, committed));
+    }
+
     [Fact]
     public void Another_directory_with_a_living_brokers_id_is_refused_and_a_restart_is_not()
     {

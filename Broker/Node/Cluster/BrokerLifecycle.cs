@@ -107,7 +107,7 @@ internal sealed partial class BrokerLifecycle : IDisposable
                 throw new BrokerStartException($"The broker could not register with its cluster: {why}");
             }
 
-            await Task.Delay(_interval, cancel).ConfigureAwait(false);
+            await Task.Delay(_interval, _clock.Provider, cancel).ConfigureAwait(false);
         }
 
         _thread = new Thread(SendHeartbeats) { IsBackground = true, Name = "heartbeats", Priority = ThreadPriority.AboveNormal };

@@ -44,7 +44,7 @@ internal sealed partial class LogComparisonRounds(ClusterMember member, Metadata
                 throw new BrokerStartException($"Other brokers have more records of {yields.Count} partitions, but the controller would elect this one: {why}");
             }
 
-            await Task.Delay(Pause, cancel).ConfigureAwait(false);
+            await Task.Delay(Pause, clock.Provider, cancel).ConfigureAwait(false);
         }
     }
 

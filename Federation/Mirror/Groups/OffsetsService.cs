@@ -89,7 +89,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 newTopics.Clear();
             }
 
-            var soonest = Task.Delay(MinIdleRead, cancel);
+            var soonest = Task.Delay(MinIdleRead, options.Clock.Provider, cancel);
             (var commits, isCurrent) = await log.ReadAsync().ConfigureAwait(false);
             await (commits.Count == 0 ? soonest : Task.CompletedTask).ConfigureAwait(false);
             var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, destination) && !InternalGroups.Contains(commit.Group));

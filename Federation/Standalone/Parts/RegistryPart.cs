@@ -195,6 +195,7 @@ internal sealed class RegistryPart : IRegionPart
             Bootstrap = [.. _context.Options.Cluster.Select(static broker => $"{broker.Host}:{broker.Port}")],
             Topic = SchemaLogs.ClusterTopicOf(tenant),
             MakesTopic = false,
+            Clock = _context.Clock,
         });
         return _context.Federation.Tenants.Names.Contains(tenant) ? log : new FirstUseLog(log, _logs, tenant);
     }

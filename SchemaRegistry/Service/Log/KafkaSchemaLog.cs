@@ -95,7 +95,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     public async Task<SchemaLogPage> ContinueAsync(SchemaLogPosition position, CancellationToken cancel)
     {
         // Brokers of earlier releases do not let a fetch wait if its last record is from an earlier leader epoch.
-        var soonest = Task.Delay(Math.Min(_pollMs, MinPollMs), cancel);
+        var soonest = Task.Delay(TimeSpan.FromMilliseconds(Math.Min(_pollMs, MinPollMs)), options.Clock.Provider, cancel);
         var page = await FetchAsync(position, _pollMs, cancel);
         _pollMs = page.Next > position.Next ? options.PollMs : Math.Min(2 * _pollMs, options.MaxPollMs);
         await (page.Next > position.Next ? Task.CompletedTask : soonest);
@@ -136,7 +136,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
                 break;
             case ErrorCode.None:
                 // The client exceeded its quota. Kafka answers at once without partitions, and ignores the connection until the throttle time is over.
-                await Task.Delay(Math.Clamp(reply.Message.ThrottleTimeMs, 0, options.TimeoutMs), cancel);
+                await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(reply.Message.ThrottleTimeMs, 0, options.TimeoutMs)), options.Clock.Provider, cancel);
                 return new SchemaLogPage([], offset, offset);
             case ErrorCode.OffsetOutOfRange when offset < await OffsetAsync(session, EarliestTimestamp, cancel):
                 throw await BrokenAsync(session, $"{options.Topic} starts after offset {offset}: records were deleted");

@@ -1,3 +1,5 @@
+using Hosting;
+
 namespace SchemaRegistry.Service.Log;
 
 /// <summary>Where a tenant's log is.</summary>
@@ -47,6 +49,9 @@ public sealed record KafkaSchemaLogOptions
     /// reduces requests for idle logs, but a dead connection is detected later.
     /// </summary>
     public int MaxPollMs { get; init; } = 30_000;
+
+    /// <summary>Times the pauses between reads.</summary>
+    public Clock Clock { get; init; } = Clock.System;
 
     private static Dictionary<string, string> WithBatchLimit(string? bytes)
     {

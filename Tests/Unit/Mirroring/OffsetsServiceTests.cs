@@ -114,13 +114,18 @@ public class OffsetsServiceTests
         Clock = clock,
     });
 
-    /// <summary>A clock that reports when its first timer is created.</summary>
+    /// <summary>A clock that reports when its first timer of a second or more is created. Shorter timers end by themselves.</summary>
     private sealed class ObservedTime : FakeTimeProvider
     {
         public TaskCompletionSource Paused { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
+            if (dueTime < TimeSpan.FromSeconds(1))
+            {
+                return TimeProvider.System.CreateTimer(callback, state, dueTime, period);
+            }
+
             var timer = base.CreateTimer(callback, state, dueTime, period);
             Paused.TrySetResult();
             return timer;

@@ -104,8 +104,15 @@ public sealed partial class BrokerNode : IAsyncDisposable
     /// Whether the broker has joined the ISRs of its partitions since its start, so that another broker may be restarted. It stays ready if it falls behind later: it still
     /// serves the partitions that it leads. It is not ready while it reaches no controller: then no replica can leave an ISR, so writes with acks=all wait for the lost ones.
     /// </summary>
-    public bool IsReady => Volatile.Read(ref _stop) is null && HasController
-        && (_hasJoinedIsrs || (_hasJoinedIsrs = InSyncCheck.HasJoined(Metadata.Image.Topics.Values.SelectMany(static topic => topic.Partitions), Options.NodeId)));
+    public bool IsReady => NotReadyReason is null;
+
+    /// <summary>Why <see cref="IsReady"/> is false, after the broker's name; null if it is true.</summary>
+    public string? NotReadyReason =>
+        Volatile.Read(ref _stop) is not null ? $"broker {Options.NodeId}: stopping"
+        : !HasController ? $"broker {Options.NodeId}: reaches no controller"
+        : _hasJoinedIsrs || (_hasJoinedIsrs = InSyncCheck.HasJoined(Metadata.Image.Topics.Values.SelectMany(static topic => topic.Partitions), Options.NodeId)) ? null
+        : DivergedReplicas().Any() ? $"broker {Options.NodeId}: has committed records that their leaders lack"
+        : $"broker {Options.NodeId}: has not joined the ISRs of its partitions yet";
 
     /// <summary>Whether the broker reaches the controller of its cluster. If not, the broker may be cut off from the others.</summary>
     public bool HasController => Cluster?.HasController != false;

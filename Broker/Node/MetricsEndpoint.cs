@@ -16,21 +16,24 @@ public sealed class MetricsEndpoint : IDisposable
 
     private readonly TcpListener _listener;
     private readonly Func<string?> _text;
-    private readonly Func<bool> _isReady;
+    private readonly Func<string?> _whyNotReady;
     private readonly CancellationTokenSource _stop = new();
 
-    private MetricsEndpoint(IPEndPoint bind, Func<string?> text, Func<bool> isReady)
+    private MetricsEndpoint(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady)
     {
         _listener = new TcpListener(bind);
-        (_text, _isReady) = (text, isReady);
+        (_text, _whyNotReady) = (text, whyNotReady);
     }
+
+    /// <summary>Opens the port for a process that is always ready.</summary>
+    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text) => Start(bind, text, static () => null);
 
     /// <summary>Opens the port. Throws <see cref="SocketException"/> when it is taken.</summary>
     /// <param name="text">Returns the metrics; null while the process starts.</param>
-    /// <param name="isReady">Whether the process can serve; null if it always can.</param>
-    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text, Func<bool>? isReady = null)
+    /// <param name="whyNotReady">Returns why the process cannot serve; null if it can.</param>
+    public static MetricsEndpoint Start(IPEndPoint bind, Func<string?> text, Func<string?> whyNotReady)
     {
-        var endpoint = new MetricsEndpoint(bind, text, isReady ?? (static () => true));
+        var endpoint = new MetricsEndpoint(bind, text, whyNotReady);
         endpoint._listener.Start();
         _ = endpoint.AcceptAsync();
         return endpoint;
@@ -71,14 +74,15 @@ public sealed class MetricsEndpoint : IDisposable
         }
     }
 
-    /// <summary>The body of the answer; null if the process is not ready for the request.</summary>
-    private string? TextFor(ReadOnlySpan<byte> request)
+    /// <summary>Whether the process is ready for the request, and the body of the answer.</summary>
+    private (bool IsReady, string Text) TextFor(ReadOnlySpan<byte> request)
     {
         var target = request[(request.IndexOf((byte)' ') + 1)..];
         var path = target[..Math.Max(0, target.IndexOfAny(" ?\r"u8))];
-        return path.SequenceEqual("/health/live"u8) ? "live"
-            : path.SequenceEqual("/health/ready"u8) ? (_isReady() ? "ready" : null)
-            : _text();
+        return path.SequenceEqual("/health/live"u8) ? (true, "live")
+            : path.SequenceEqual("/health/ready"u8) ? (_whyNotReady() is { } why ? (false, why) : (true, "ready"))
+            : _text() is { } metrics ? (true, metrics)
+            : (false, "starting");
     }
 
     private async Task AnswerAsync(TcpClient client)
@@ -102,10 +106,10 @@ public sealed class MetricsEndpoint : IDisposable
                 length += read;
             }
 
-            var text = TextFor(request.AsSpan(0, length));
-            var body = Encoding.UTF8.GetBytes(text ?? "starting");
+            var (isReady, text) = TextFor(request.AsSpan(0, length));
+            var body = Encoding.UTF8.GetBytes(text);
             var head = Encoding.ASCII.GetBytes(
-                $"HTTP/1.1 {(text is null ? "503 Service Unavailable" : "200 OK")}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
+                $"HTTP/1.1 {(isReady ? "200 OK" : "503 Service Unavailable")}\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
                 + $"Content-Length: {body.Length}\r\nConnection: close\r\n\r\n");
             await stream.WriteAsync(head, limit.Token).ConfigureAwait(false);
             await stream.WriteAsync(body, limit.Token).ConfigureAwait(false);

@@ -47,7 +47,7 @@ try
     // Liveness probes get an answer while the broker recovers its logs or waits for its controllers.
     BrokerNode? started = null;
     using var metrics = line.Metrics is { } endPoint
-        ? MetricsEndpoint.Start(endPoint, () => started is null ? null : MetricsOf(started), () => started?.IsReady == true)
+        ? MetricsEndpoint.Start(endPoint, () => started is null ? null : MetricsOf(started), () => started is null ? "starting" : started.NotReadyReason)
         : null;
     await using var node = started = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker") });
     Console.Out.WriteLine($"READY {node.EndPoints[0]} {node.ClusterId}");

@@ -269,7 +269,7 @@ public sealed class FederationHost : IAsyncDisposable
         foreach (var options in _options.Regions.Where(static region => region.Metrics is not null))
         {
             RegionHost? Find() => Array.Find(_serving, region => region.Region == options.Region);
-            Own(MetricsEndpoint.Start(options.Metrics!.Bind, () => Find() is { } region ? MetricsOf(region) : null, () => Find()?.IsReady == true));
+            Own(MetricsEndpoint.Start(options.Metrics!.Bind, () => Find() is { } region ? MetricsOf(region) : null, () => Find() is { } region ? region.NotReadyReason : "starting"));
         }
     }
 

@@ -40,8 +40,9 @@ internal static class HealthEndpoints
 
     private static Task LiveAsync(HttpContext context) => WriteAsync(context.Response, StatusCodes.Status200OK, "live");
 
-    private static Task ReadyAsync(HttpContext context, RegionHttpOptions options) =>
-        options.IsReady() ? WriteAsync(context.Response, StatusCodes.Status200OK, "ready") : WriteAsync(context.Response, StatusCodes.Status503ServiceUnavailable, "starting");
+    private static Task ReadyAsync(HttpContext context, RegionHttpOptions options) => options.IsReady()
+        ? WriteAsync(context.Response, StatusCodes.Status200OK, "ready")
+        : WriteAsync(context.Response, StatusCodes.Status503ServiceUnavailable, options.NotReadyReason() ?? "starting");
 
     private static Task WriteAsync(HttpResponse response, int status, string word)
     {

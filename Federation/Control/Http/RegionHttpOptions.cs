@@ -28,6 +28,9 @@ public sealed record RegionHttpOptions
     /// <summary>Whether all parts of the region are serving.</summary>
     public required Func<bool> IsReady { get; init; }
 
+    /// <summary>Returns why <see cref="IsReady"/> is false, in ASCII; null if it is true, or if the reason is unknown.</summary>
+    public Func<string?> NotReadyReason { get; init; } = static () => null;
+
     /// <summary>Sets up new tenants; null: another process does.</summary>
     public Onboarding.TenantOnboarder? Onboarder { get; init; }
 

@@ -86,9 +86,9 @@ public sealed partial class FrontDoor : IAsyncDisposable
             }
         });
         var app = builder.Build();
-        if (options.IsReady is { } isReady)
+        if (options.NotReadyReason is { } whyNotReady)
         {
-            app.Use(new HealthProbes(isReady).HandleAsync);
+            app.Use(new HealthProbes(whyNotReady).HandleAsync);
         }
 
         app.Use(new Reception(options.Region, metrics).HandleAsync);

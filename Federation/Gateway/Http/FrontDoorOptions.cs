@@ -32,8 +32,8 @@ public sealed record FrontDoorOptions
     /// <summary>The same for the region's schema registry.</summary>
     public Uri? LocalRegistry { get; init; }
 
-    /// <summary>Whether this process is ready. If it is set, /health/live and /health/ready are answered here; null: the control API answers them.</summary>
-    public Func<bool>? IsReady { get; init; }
+    /// <summary>Returns why this process is not ready, or null if it is. If this is set, /health/live and /health/ready are answered here; null: the control API answers them.</summary>
+    public Func<string?>? NotReadyReason { get; init; }
 
     /// <summary>Sets up TLS for connections to services with an https address; null: no service has one.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }

@@ -23,7 +23,7 @@ internal sealed class ClusterPart : IRegionPart
     /// <summary>The effective properties of the first broker. All brokers have the same, except the node id and addresses.</summary>
     public BrokerConfigView Settings => _brokers[0].Settings;
 
-    public bool IsReady => _brokers.All(static broker => broker.IsReady);
+    public string? NotReadyReason => _brokers.Select(static broker => broker.NotReadyReason).FirstOrDefault(static why => why is not null);
 
     /// <inheritdoc cref="BrokerNode.HasController"/>
     public bool HasController => _brokers.Any(static broker => broker.HasController);

@@ -146,6 +146,7 @@ internal sealed class ControlPart : IRegionPart
             }
             : null,
         IsReady = () => host.IsReady,
+        NotReadyReason = () => host.NotReadyReason,
         Cluster = new ClusterInspector(context.Options.Cluster, context.Clock),
         Loggers = context.Federation.Loggers,
     };

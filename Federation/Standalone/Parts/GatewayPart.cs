@@ -31,6 +31,8 @@ internal sealed class GatewayPart : IRegionPart
 
     public bool IsReady => _gateway.IsReady;
 
+    public string? NotReadyReason => IsReady ? null : "gateway: does not reach its cluster";
+
     /// <summary>The tenants' quotas at this gateway; null if the region has no quota service here.</summary>
     public LeasedQuotas? Quotas => _quotas;
 

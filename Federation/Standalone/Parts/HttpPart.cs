@@ -20,8 +20,8 @@ internal sealed class HttpPart : IRegionPart
 
     /// <param name="gateway">The tenants' quotas at the gateway in this process; null without one.</param>
     /// <param name="service">The region's quota service in this process; null: requests to the schema registry are not limited.</param>
-    /// <param name="isReady">Whether this process is ready.</param>
-    public static async Task<HttpPart> StartAsync(RegionContext context, HttpRole role, LeasedQuotas? gateway, QuotaPart? service, Func<bool> isReady, CancellationToken cancel)
+    /// <param name="whyNotReady">Returns why this process is not ready; null if it is.</param>
+    public static async Task<HttpPart> StartAsync(RegionContext context, HttpRole role, LeasedQuotas? gateway, QuotaPart? service, Func<string?> whyNotReady, CancellationToken cancel)
     {
         // Read the certificates first: if they cannot be used, nothing has to be closed.
         var https = HttpsOf(role.Https, context.Logger("http"));
@@ -37,7 +37,7 @@ internal sealed class HttpPart : IRegionPart
             Regions = context.Federation.Directory,
             LocalControl = context.Options.Control?.Api.LocalUrl,
             LocalRegistry = context.Options.Registry?.Listener.LocalUrl,
-            IsReady = context.Options.Control is null ? isReady : null,
+            NotReadyReason = context.Options.Control is null ? whyNotReady : null,
             SecureConnections = context.Federation.SecureConnections,
             Secret = context.Federation.Secret,
             Quotas = hasRegistry && (gateway ?? own) is { } quotas ? new HttpQuota(quotas, TenantOf) : null,

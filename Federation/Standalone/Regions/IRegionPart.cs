@@ -9,7 +9,10 @@ namespace Federation.Standalone.Regions;
 public interface IRegionPart : IAsyncDisposable
 {
     /// <summary>Whether the part can serve requests.</summary>
-    bool IsReady => true;
+    bool IsReady => NotReadyReason is null;
+
+    /// <summary>The part's role and why it cannot serve requests; null if it can. Anyone can read this, so it names no addresses or topics.</summary>
+    string? NotReadyReason => null;
 
     /// <summary>Current problems, which `fed status` shows; empty if there are none. Must not block. See <see cref="FindingKind"/>.</summary>
     IReadOnlyList<Finding> Findings() => [];

@@ -33,7 +33,12 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     public string? Node => _context.Federation.Node;
 
     /// <summary>Whether the process has started, and all parts can serve requests.</summary>
-    public bool IsReady => _context.Federation.IsStarted() && Parts.All(static part => part.IsReady);
+    public bool IsReady => NotReadyReason is null;
+
+    /// <summary>Why <see cref="IsReady"/> is false, with one line for each role that is not ready; null if it is true.</summary>
+    public string? NotReadyReason => !_context.Federation.IsStarted() ? "starting"
+        : Parts.Select(static part => part.NotReadyReason).OfType<string>().ToList() is { Count: > 0 } reasons ? string.Join('\n', reasons)
+        : null;
 
     /// <summary>Starts the parts that serve Kafka clients and other regions, and returns when they are running. If one fails to start, stops the others.</summary>
     public static async Task<RegionHost> StartAsync(RegionContext context, CancellationToken cancel)
@@ -105,7 +110,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
         if (Options.Http is { } http)
         {
-            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), () => IsReady, cancel).ConfigureAwait(false);
+            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), () => NotReadyReason, cancel).ConfigureAwait(false);
             Add(_http);
         }
     }

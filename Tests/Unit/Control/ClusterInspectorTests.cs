@@ -65,6 +65,7 @@ public class ClusterInspectorTests
         await cluster.StopAsync(1);
         await cluster.StopAsync(2);
         await Wait.UntilAsync(() => !last.IsReady, "the last broker stays ready");
+        Assert.Equal("broker 3: reaches no controller", last.NotReadyReason);
         Assert.Equal(0, Sum(cluster, "broker_has_controller"));
         Assert.Contains(last.Troubles(), static text => text.Contains("reaches no controller", StringComparison.Ordinal));
 

@@ -39,7 +39,8 @@ public sealed class HealthTests
         try
         {
             Assert.Equal("live", await http.GetStringAsync("/health/live?probe=1"));
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/health/ready")).StatusCode);
+            using var ready = await http.GetAsync("/health/ready");
+            Assert.Equal((HttpStatusCode.ServiceUnavailable, "starting"), (ready.StatusCode, await ready.Content.ReadAsStringAsync()));
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await http.GetAsync("/metrics")).StatusCode);
         }
         finally
@@ -53,11 +54,11 @@ public sealed class HealthTests
     [Fact]
     public async Task An_HTTP_listener_answers_for_its_own_process()
     {
-        var isReady = false;
-        await using var world = await DoorWorld.OpenAsync(options => options with { IsReady = () => isReady });
+        string? why = "gateway: does not reach its cluster";
+        await using var world = await DoorWorld.OpenAsync(options => options with { NotReadyReason = () => why });
         Assert.Equal((200, "live"), await world.SendAsync("GET", "/health/live"));
-        Assert.Equal((503, "starting"), await world.SendAsync("GET", "/health/ready"));
-        isReady = true;
+        Assert.Equal((503, why), await world.SendAsync("GET", "/health/ready"));
+        why = null;
         Assert.Equal((200, "ready"), await world.SendAsync("GET", "/health/ready"));
         Assert.Empty(world.Control.Requests);
     }

@@ -23,12 +23,18 @@ public interface ILeasedBrokers
 /// <inheritdoc cref="ILeasedBrokers"/>
 /// <param name="bootstrap">One or more brokers of the cluster. The first that answers names the others.</param>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret = default) : ILeasedBrokers
+public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret) : ILeasedBrokers
 {
     // Brokers answer from memory. If one broker does not answer, the other brokers must still get their lease in time.
     private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(800);
     private readonly byte[] _proof = LinkProof.Of(secret.Span, ApiKey.GrantLease);
     private int _turn;
+
+    /// <summary>For brokers that do not ask for the federation's secret.</summary>
+    public LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock)
+        : this(bootstrap, clock, default)
+    {
+    }
 
     public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
     {

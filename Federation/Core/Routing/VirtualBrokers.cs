@@ -73,9 +73,18 @@ public sealed class VirtualBrokers
     /// <summary>Whether this gateway is the one that reports the size of the partition.</summary>
     public bool Lists(string topic, int partition) => LeaderOf(topic, partition).NodeId == _own.NodeId;
 
+    /// <summary>Puts the gateways into an answer, without aliases.</summary>
+    public void Spread(MetadataResponse answer) => Spread(answer, brokers: 0);
+
+    /// <inheritdoc cref="Spread(MetadataResponse)"/>
+    public void Spread(DescribeClusterResponse answer) => Spread(answer, brokers: 0);
+
+    /// <inheritdoc cref="Spread(MetadataResponse)"/>
+    public void Spread(ListConfigResourcesResponse answer) => Spread(answer, brokers: 0);
+
     /// <summary>Puts the gateways into an answer that has the tenant's names, and this gateway in place of every broker.</summary>
     /// <param name="brokers">How many brokers the client should see. Aliases are added if there are fewer gateways.</param>
-    public void Spread(MetadataResponse answer, int brokers = 0)
+    public void Spread(MetadataResponse answer, int brokers)
     {
         if (answer.Brokers.Count == 0)
         {
@@ -109,7 +118,7 @@ public sealed class VirtualBrokers
     }
 
     /// <inheritdoc cref="Spread(MetadataResponse, int)"/>
-    public void Spread(DescribeClusterResponse answer, int brokers = 0)
+    public void Spread(DescribeClusterResponse answer, int brokers)
     {
         if (answer.Brokers.Count == 0)
         {
@@ -142,7 +151,7 @@ public sealed class VirtualBrokers
     }
 
     /// <inheritdoc cref="Spread(MetadataResponse, int)"/>
-    public void Spread(ListConfigResourcesResponse answer, int brokers = 0)
+    public void Spread(ListConfigResourcesResponse answer, int brokers)
     {
         // The answer has one broker (see AnswerFilter).
         if (answer.ConfigResources.FindIndex(static resource => resource.ResourceType == ResourceTypes.Broker) is >= 0 and var at)

@@ -26,6 +26,12 @@ public sealed class ToClusterVisitor(
     private const sbyte GroupKey = 0;
     private const sbyte TransactionKey = 1;
 
+    /// <summary>Places all replicas on <paramref name="realNodeId"/>.</summary>
+    public ToClusterVisitor(TenantView view, ApiKey api, int realNodeId, Func<Guid, Guid> topicId, string? protocolType, UnknownBrokers? unknown, VirtualBrokers? gateways)
+        : this(view, api, realNodeId, topicId, protocolType, unknown, gateways, routes: null)
+    {
+    }
+
     public override string TopicName(string name) => view.Names.TopicToCluster(name);
 
     public override Guid TopicId(Guid id) => topicId(id);

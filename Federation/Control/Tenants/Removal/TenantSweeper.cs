@@ -28,11 +28,17 @@ public sealed class TenantSweeper : IAsyncDisposable
     private readonly Dictionary<TenantId, string> _logged = [];
     private object? _seen;
 
-    /// <param name="brokers">Brokers of the region's cluster.</param>
-    /// <param name="clock">The clock of pauses and of the calls to the cluster; null: the system's.</param>
-    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock? clock = null)
+    /// <summary>Uses the system's clock.</summary>
+    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger)
+        : this(region, ledger, brokers, logger, Clock.System)
     {
-        (_region, _ledger, _brokers, _logger, _clock) = (region, ledger, brokers, logger, clock ?? Clock.System);
+    }
+
+    /// <param name="brokers">Brokers of the region's cluster.</param>
+    /// <param name="clock">The clock of pauses and of the calls to the cluster.</param>
+    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock)
+    {
+        (_region, _ledger, _brokers, _logger, _clock) = (region, ledger, brokers, logger, clock);
         _loop = new("removing deleted tenants from the cluster", RetryAfter, _clock, logger);
         ledger.Changed += OnLedgerChanged;
         _loop.Start(RunAsync);

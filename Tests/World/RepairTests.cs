@@ -24,7 +24,13 @@ public sealed class RepairTests
         await Task.WhenAll(regions["eu"].KillAsync(), regions["ap"].KillAsync());
         await Task.WhenAll(regions["us"].StartAsync(), regions["ap"].StartAsync());
 
+        // As with an old disk, a consumer has read more than us has now. It waits for its record, and only an offset beyond the topic's end is an error.
+        using var ahead = ConsumerAt(regions, "us", offset: 20);
+        using var invalid = ConsumerAt(regions, "us", offset: 1000);
+        Assert.Equal(10, Replicas.ReadAll(regions.Gateway("us"), Topic, partitions: 1, atLeast: 10).Count);
         await regions.FedAsync("us", "failover", "--region", "eu", "--to", "us", "--accept-loss");
+        Assert.Equal("20", ahead.Consume(Wait.Limit)?.Message.Value);
+        Assert.Equal(ErrorCode.Local_AutoOffsetReset, Assert.Throws<ConsumeException>(() => invalid.Consume(Wait.Limit)).Error.Code);
         await WriteAsync(regions, "us", count: 1, mirror: "ap");
         AssertComplete(regions, "us", "ap");
     }
@@ -95,6 +101,15 @@ public sealed class RepairTests
 
     private static Task<string> ControlAsync(Machine machine, params string[] arguments) =>
         Run.AsyncOk("dotnet", [Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "control", .. arguments, "--config", machine.ConfigFile]);
+
+    /// <summary>It fetches in the background from now on, and fails instead of resetting its position.</summary>
+    private static IConsumer<Ignore, string> ConsumerAt(TestFederation regions, string region, long offset)
+    {
+        var config = new ConsumerConfig { BootstrapServers = regions.Gateway(region), GroupId = $"at-{offset}", EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Error };
+        var consumer = new ConsumerBuilder<Ignore, string>(config).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        consumer.Assign(new TopicPartitionOffset(Topic, 0, offset));
+        return consumer;
+    }
 
     private static async Task ProduceAsync(TestFederation regions, string region, string topic, string[] values)
     {

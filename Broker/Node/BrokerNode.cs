@@ -56,6 +56,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             },
             OnIsrChange = Replication.OnIsrChange,
             HoldsWrites = options.HoldsWrites,
+            IsUncompared = options.IsUncompared,
             ExpectedEnd = options.ExpectedEnd,
             ReplicaMaxLag = Settings.Milliseconds("replica.lag.time.max.ms"),
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),

@@ -68,6 +68,12 @@ public sealed record BrokerOptions
     public Func<Guid, bool>? HoldsWrites { get; init; }
 
     /// <summary>
+    /// Returns whether no mirror of the topic with this id has been compared with the broker's disk yet. Then producers must wait if the topic has rpo.max=0: their records
+    /// could not be acknowledged, but could take the offsets of acknowledged ones. Called for each write to such a topic.
+    /// </summary>
+    public Func<Guid, bool>? IsUncompared { get; init; }
+
+    /// <summary>
     /// Returns the offset up to which a partition, given by topic id and index, still gets records from other regions; -1 for none, and long.MaxValue while that is unknown.
     /// The broker's disk may be old, so consumers may have read that far already. They wait there instead of getting OFFSET_OUT_OF_RANGE.
     /// </summary>

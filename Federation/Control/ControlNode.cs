@@ -176,11 +176,8 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         {
             var regions = known.Mirrors.Add(known.Home);
             var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
-            if (Array.TrueForAll(answers, static has => has == false))
-            {
-                command = command with { Replaces = id };
-            }
-            else if (!answers.Contains(true) && Preview(command) is { Error: FederationError.Conflict } exists)
+            command = RepairRules.Adoption(command, known, answers);
+            if (command.Replaces is null && !answers.Contains(true) && Preview(command) is { Error: FederationError.Conflict } exists)
             {
                 return new(exists.Error, $"{exists.Message}. {regions[Array.IndexOf(answers, null)]} does not say whether it still has that topic", null, true);
             }

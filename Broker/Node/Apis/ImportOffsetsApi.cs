@@ -1,4 +1,5 @@
 using Broker.Core.Groups;
+using Broker.Core.Metadata;
 using Broker.Node.Cluster;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
@@ -16,6 +17,10 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
     : Api<ImportOffsetsRequest, ImportOffsetsResponse>
 {
     private const short ListOffsetsVersion = 7;
+
+    /// <summary>The topic that an offset was committed for; null if the cluster lacks it, or has another one with its name.</summary>
+    /// <param name="id">Zero if it is not known.</param>
+    internal static TopicImage? TopicOf(ClusterImage image, string name, Guid id) => image.Find(name) is { } named && (id == Guid.Empty || id == named.Id) ? named : null;
 
     protected override async ValueTask<ImportOffsetsResponse?> HandleAsync(RequestContext context, ImportOffsetsRequest request)
     {
@@ -36,7 +41,7 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         var image = coordinator.Metadata;
         foreach (var asked in group.Offsets)
         {
-            var topic = image.Find(asked.Topic) is { } named && (asked.TopicId == Guid.Empty || asked.TopicId == named.Id) ? named : null;
+            var topic = TopicOf(image, asked.Topic, asked.TopicId);
             var reached = topic is not null && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
             result.Reached.Add(reached);
             if (reached >= 0)

@@ -18,9 +18,10 @@ public sealed partial class Partition
 
     /// <summary>
     /// Whether writes may be accepted and acknowledged now. False if another region may have taken the topic over, because this broker's lease has ended. Also false
-    /// while the topic's writes are held (<see cref="PartitionTableOptions.HoldsWrites"/>).
+    /// while the topic's writes are held (<see cref="PartitionTableOptions.HoldsWrites"/>, <see cref="PartitionTableOptions.IsUncompared"/>).
     /// </summary>
-    public bool IsWritable => (!Topic.Settings.NeedsLease || _services.Lease.Covers(Topic.Id)) && _services.Options.HoldsWrites?.Invoke(Topic.Id) != true;
+    public bool IsWritable => (!Topic.Settings.NeedsLease || _services.Lease.Covers(Topic.Id)) && _services.Options.HoldsWrites?.Invoke(Topic.Id) != true
+        && (Topic.Settings.Rpo?.Max != TimeSpan.Zero || _services.Options.IsUncompared?.Invoke(Topic.Id) != true);
 
     /// <summary>
     /// Validates and appends what a producer sent for this partition: <see cref="BatchCheck"/>, then the topic's rewrite,

@@ -11,10 +11,15 @@ namespace Broker.Node.Partitions;
 /// </summary>
 public sealed partial class Partition
 {
+    private const int MaxRemovedEpochs = 64;
+
     /// <summary>Where the log will end; null if no removal is under way. Guarded by the lock.</summary>
     private LogEnd? _cut;
 
     private int _consumerPauses;
+
+    /// <summary>The newest leader epochs of which a mirror has removed all records since the broker started, each with the offset at which its log ended then.</summary>
+    private volatile EpochStart[] _removedEpochs = [];
 
     /// <summary>Whether consumers get a retriable error instead of records, offsets and the ends of leader epochs.</summary>
     internal bool AreConsumersPaused => Volatile.Read(ref _consumerPauses) > 0;
@@ -129,6 +134,28 @@ public sealed partial class Partition
         }
 
         _replica?.FollowerWaiters.CallAll();
+    }
+
+    /// <summary>Call this before a mirror's log is truncated. The caller holds the lock.</summary>
+    private void NoteRemovedEpochs(SegmentedLog log, long offset) => _removedEpochs =
+        [.. _removedEpochs.Concat(log.Epochs.Entries.Where(entry => entry.StartOffset >= offset).Select(entry => entry with { StartOffset = offset })).TakeLast(MaxRemovedEpochs)];
+
+    /// <summary>
+    /// The records that replace removed ones may have a lower leader epoch: they are from an earlier home, or the removed ones from an old disk. Then that epoch ends after the
+    /// offset to which a consumer of the removed records has to go back.
+    /// </summary>
+    /// <param name="found">What the log's own epochs say about the end of <paramref name="epoch"/>.</param>
+    private (int Epoch, long EndOffset) BeforeRemoved(SegmentedLog log, int epoch, (int Epoch, long EndOffset) found)
+    {
+        foreach (var removed in _removedEpochs)
+        {
+            if (removed.Epoch == epoch && found.Epoch < epoch && removed.StartOffset < found.EndOffset)
+            {
+                found = (log.Epochs.At(removed.StartOffset - 1) is >= 0 and var before ? before : found.Epoch, removed.StartOffset);
+            }
+        }
+
+        return found;
     }
 
     /// <summary>

@@ -210,6 +210,10 @@ public sealed partial class Partition
         try
         {
             offset = Math.Min(offset, log.EndAt(offset, Topic.Settings.IndexIntervalBytes).Offset);
+            if (Topic.Mirror is not null)
+            {
+                NoteRemovedEpochs(log, offset);
+            }
 
             // If the truncation comes later or never, the next checkpoint writes the recovery point and the epochs again.
             (_checkpointedEnd, _epochsChanged) = (Math.Min(_checkpointedEnd, offset), true);

@@ -102,11 +102,11 @@ public sealed partial class Partition
         var (latest, end) = (log.Epochs.Latest, Volatile.Read(ref _logEndOffset));
         if (Topic.Mirror is null || latest < 0)
         {
-            return log.Epochs.EndOf(epoch, LeaderEpoch, end);
+            return BeforeRemoved(log, epoch, log.Epochs.EndOf(epoch, LeaderEpoch, end));
         }
 
         // A truncation may have removed all records of the consumer's epoch. Without an answer, it would reset its position and skip records.
-        return log.Epochs.EndOf(epoch > latest && epoch < LeaderEpoch ? latest : epoch, -1, end);
+        return BeforeRemoved(log, epoch, log.Epochs.EndOf(epoch > latest && epoch < LeaderEpoch ? latest : epoch, -1, end));
     }
 
     /// <summary>Whether an offset is beyond the log's end, but may be valid in the topic. See <see cref="BrokerOptions.ExpectedEnd"/>.</summary>

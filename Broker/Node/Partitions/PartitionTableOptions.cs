@@ -34,6 +34,9 @@ public sealed record PartitionTableOptions(
     /// <inheritdoc cref="BrokerOptions.HoldsWrites"/>
     public Func<Guid, bool>? HoldsWrites { get; init; }
 
+    /// <inheritdoc cref="BrokerOptions.IsUncompared"/>
+    public Func<Guid, bool>? IsUncompared { get; init; }
+
     /// <inheritdoc cref="BrokerOptions.ExpectedEnd"/>
     public Func<Guid, int, long>? ExpectedEnd { get; init; }
 

@@ -150,7 +150,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             To = topic.Home.Name,
             State = "done",
             Loss = report.Loss.ToString().ToLowerInvariant(),
-            Evidence = report is { Loss: Loss.Possible, Evidence: LossEvidence.Fence or LossEvidence.Return } or { Loss: Loss.None, Evidence: LossEvidence.Return, Home.AtRisk.IsFenced: false }
+            Evidence = report is { Loss: Loss.Possible, Evidence: LossEvidence.Fence or LossEvidence.Return } or { Loss: Loss.None, Evidence: LossEvidence.Return, Home.AtRisk: not { IsFenced: true } }
                 ? report.Evidence.ToString().ToLowerInvariant() : null,
             AtRisk = report.Home is null ? null : report.Ranges.Select(range => new AtRiskResource(range.Partition, range.From, range.To)
             {

@@ -21,6 +21,9 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>The region's brokers, for leases.</summary>
     public ILeasedBrokers Brokers { get; init; } = null!;
 
+    /// <summary>See <see cref="RegionCall.SkipLeaderEpochs"/>.</summary>
+    public Func<IReadOnlyList<Guid>, CancellationToken, Task> SkipLeaderEpochs { get; init; } = null!;
+
     /// <summary>Returns another region; null if no process of it is known.</summary>
     public Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;
 
@@ -39,6 +42,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.RenewLease renew => await GrantAsync(renew.LedgerLimit, cancel).ConfigureAwait(false),
         RegionCall.CountPartitions count => await Cluster.PartitionsAsync(count.TopicId, cancel).ConfigureAwait(false),
         RegionCall.AlterHome alter => await AlterAsync(alter, cancel).ConfigureAwait(false),
+        RegionCall.SkipLeaderEpochs skip => await SkipAsync(skip.Topics, cancel).ConfigureAwait(false),
         RegionCall.Compare(var topic, var cut, var ends) => await Cluster.CompareAsync(topic, cut, ends, Peer(topic.Home), cancel).ConfigureAwait(false),
         RegionCall.KeepFork keep => await Cluster.KeepAsync(keep.Topic, keep.Fork, cancel).ConfigureAwait(false),
         RegionCall.ReconcileFork(var topic, var fork, var range) => await Cluster.ReconcileAsync(topic, fork, range, Peer(fork.Region), cancel).ConfigureAwait(false),
@@ -67,6 +71,12 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     {
         var answer = await Cluster.AlterHomeAsync(alter.TopicId, alter.Task, alter.Cuts, cancel).ConfigureAwait(false);
         return new(answer.Error, answer.Message, answer.Ends, answer.Skipped);
+    }
+
+    private async Task<object?> SkipAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)
+    {
+        await SkipLeaderEpochs(topics, cancel).ConfigureAwait(false);
+        return null;
     }
 
     private async Task<MirrorReports> ReadReportsAsync(IReadOnlyList<RegionId> regions, CancellationToken cancel)

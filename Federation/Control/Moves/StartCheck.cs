@@ -19,16 +19,27 @@ public sealed class StartCheck : IAsyncDisposable
 
     /// <param name="cluster">The region's cluster.</param>
     /// <param name="peerOf">Returns another region; null if no process of it is known.</param>
-    public StartCheck(RegionId region, IControlLedger ledger, IHomeCluster cluster, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger)
+    /// <param name="skipLeaderEpochs">See <see cref="RegionCall.SkipLeaderEpochs"/>. Throws <see cref="IOException"/> if it fails.</param>
+    public StartCheck(
+        RegionId region,
+        IControlLedger ledger,
+        IHomeCluster cluster,
+        Func<RegionId, IRegionPeer?> peerOf,
+        Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
+        Clock clock,
+        ILogger logger)
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _checks = new(machine, ledger.Image);
         _ends = new(machine, ledger.Image, _checks.IsHeld);
-        _driver = new(machine, new(ledger, clock) { Cluster = cluster, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
+        _driver = new(machine, new(ledger, clock) { Cluster = cluster, Mirrors = new PeerMirrors(peerOf), SkipLeaderEpochs = skipLeaderEpochs, Logger = logger }, clock);
     }
 
     /// <summary>Whether producers must wait for the topic with this id.</summary>
     public bool HoldsWrites(Guid topicId) => _checks.IsHeld(topicId);
+
+    /// <inheritdoc cref="ReplicaChecks.IsUncompared"/>
+    public bool IsUncompared(Guid topicId) => _checks.IsUncompared(topicId);
 
     /// <inheritdoc cref="ExpectedEnds.Of"/>
     public long ExpectedEnd(Guid topicId, int partition) => _ends.Of(topicId, partition);

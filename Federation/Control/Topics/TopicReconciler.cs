@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Federation.Control.Ledger;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
@@ -126,7 +127,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         return present is not null
                 ? WhyNotHome(topic, present) ?? await NoteAsync(topic, present.Id, cancel).ConfigureAwait(false)
             : trouble == ErrorCode.UnknownTopicOrPartition && topic.HomeId is not null
-                ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic)}"
+                ? MissingTopicChecks.WhyNotInHome(topic, null)
             : $"{topic.Home} cannot tell whether it has the topic: {trouble}";
     }
 
@@ -135,30 +136,9 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         ? Task.FromResult<string?>(null)
         : TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel);
 
-    private static string? WhyNotHome(FederatedTopic topic, ClusterTopic present)
-    {
-        // Mirrors have the records of the lost topic. They could never match another topic of the same name.
-        if (topic.HomeId is { } made && made != present.Id)
-        {
-            return $"{topic.Home} has another topic with this name than the control ledger: id {present.Id}, not {made}. It may be in use. {RepairRules.HowToAdopt(topic)}"
-                + (topic.Mirrors.IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
-                    + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
-        }
-
-        // More partitions are fine: operators may add them on the cluster, and the links copy them.
-        return present.Partitions >= topic.Partitions ? null
-            : $"{topic.Home} has a topic of that name with {present.Partitions} partitions, not {topic.Partitions}";
-    }
-
-    /// <summary>Tells operators what to do about a home that lost its topic. While mirrors may have the only copy of its records, this must not be a deletion.</summary>
-    private static string WayOut(FederatedTopic topic) =>
-        !topic.Mirrors.IsEmpty
-            ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home"
-                + (topic.IsSchemaLog ? "" : ". Delete the topic only if no mirror has its records")
-        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` deletes it in all regions"
-        : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
-
-    private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them";
+    // More partitions are fine: operators may add them on the cluster, and the links copy them.
+    private static string? WhyNotHome(FederatedTopic topic, ClusterTopic present) => MissingTopicChecks.WhyNotInHome(topic, present.Id)
+        ?? (present.Partitions >= topic.Partitions ? null : $"{topic.Home} has a topic of that name with {present.Partitions} partitions, not {topic.Partitions}");
 
     /// <summary>Returns null, or the reason why the ledger could not be written. That is not fatal: the next round tries again.</summary>
     private async Task<string?> TryWriteAsync(FederationCommand command, CancellationToken cancel)
@@ -190,8 +170,9 @@ public sealed partial class TopicReconciler : IAsyncDisposable
                 return $"{_region} cannot tell whether it has the topic: {error}";
             }
 
-            // If the home lost its topic and another one was created with the same name, remove both. A topic that never was the home stays.
-            if (present is not null && !ids.Contains(present.Id) && (topic.HomeId is not null || WhyNotHome(topic, present) is null))
+            // If the home lost its topic and another one was created with the same name, remove both. A topic that never was the home stays. So does one
+            // that a ledger from a backup finds: the deletion may have ended long ago, and the topic be in use.
+            if (present is not null && topic.ReservedEpoch == 0 && !ids.Contains(present.Id) && (topic.HomeId is not null || WhyNotHome(topic, present) is null))
             {
                 if (await TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, present.Id), cancel).ConfigureAwait(false) is { } reason)
                 {

@@ -26,7 +26,8 @@ public static class MissingTopicChecks
                     $"{region} is the home of {name}, and its cluster lacks the topic",
                     (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Mirrors.IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup."
-                        : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."));
+                        : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."
+                            + HowToBeginAgain(topic)));
             }
             else if (topic.Mirrors.Contains(region) && open.Contains(name))
             {
@@ -34,4 +35,30 @@ public static class MissingTopicChecks
             }
         }
     }
+
+    /// <summary>Why the home's cluster does not have the ledger's topic, and what to do about it; null if it has it, or if the topic was not created yet.</summary>
+    /// <param name="present">The id of the topic with its name on that cluster; null if there is none.</param>
+    public static string? WhyNotInHome(FederatedTopic topic, Guid? present) =>
+        topic.HomeId is not { } made || made == present ? null
+        : present is null ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic)}"
+        : topic.Bug == PlantedBug.TakenNameNotReported ? null
+
+        // Mirrors have the records of the lost topic. They could never match another topic of the same name.
+        : $"{topic.Home} has another topic with this name than the control ledger: id {present}, not {made}. It may be in use. {RepairRules.HowToAdopt(topic)}"
+            + (topic.Mirrors.IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
+                + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
+
+    /// <summary>Tells operators what to do about a home that lost its topic. While mirrors may have the only copy of its records, this must not be a deletion.</summary>
+    private static string WayOut(FederatedTopic topic) =>
+        !topic.Mirrors.IsEmpty
+            ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home.{HowToBeginAgain(topic)}"
+        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` deletes it in all regions"
+        : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
+
+    private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them";
+
+    /// <summary>Unlike a deletion, this is refused while a mirror has the topic. It also works for one region's part of an active-active topic.</summary>
+    private static string HowToBeginAgain(FederatedTopic topic) => topic.IsSchemaLog ? ""
+        : $" If the mirrors have lost it too, and no disk with it will return, create an empty topic {topic.ClusterName} with {Phrases.Count(topic.Partitions, "partition")} at a broker "
+            + $"of {topic.Home}, and take it over with `fed topic create {Phrases.Arguments(topic)} --adopt` and the --home, --mirror and --failover that it had.";
 }

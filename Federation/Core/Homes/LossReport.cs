@@ -96,8 +96,10 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
 
         if (facts.HasReturned)
         {
-            // It has returned with an empty or an old disk.
-            return new(known.Any(static range => range.To > range.From) ? Loss.Lost : Loss.Possible, LossEvidence.Return, known);
+            // It has returned with an empty or an old disk, or it has never had a replica.
+            return known.Any(static range => range.To > range.From) ? new(Loss.Lost, LossEvidence.Return, known)
+                : lost.AtRisk is { HadNoWrites: true } ? Nothing with { Evidence = LossEvidence.Return }
+                : new(Loss.Possible, LossEvidence.Return, known);
         }
 
         var knownToLink = KnownRanges(facts.Start, lost.AtRisk is { } evidence ? evidence with { Gateways = null } : null);

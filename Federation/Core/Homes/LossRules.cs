@@ -61,7 +61,7 @@ public static class LossRules
         }
 
         var epoch = last.FencingEpoch > 0 ? last.FencingEpoch : topic.FencingEpoch;
-        return last.LostBefore.Prepend(new(last.From, last.AtRisk)).Select(lost => new LossFacts(lost, epoch, topic.HomeStart)
+        var all = last.LostBefore.Prepend(new(last.From, last.AtRisk)).Select(lost => new LossFacts(lost, epoch, topic.HomeStart)
         {
             // If several homes were lost, it is not known which one had these records.
             Skipped = last.LostBefore.IsEmpty ? last.Skipped : [],
@@ -69,6 +69,9 @@ public static class LossRules
             Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch),
             IsClosed = last.Closed.Contains(lost.Region),
         });
+
+        // A home that was given up may be the home again. It has a report only if it lacks records that it is known to have had.
+        return all.Where((facts, i) => i == 0 || facts.Home.Region != last.To || LossReport.Of(facts with { IsClosed = false }).Loss == Loss.Lost);
     }
 
     /// <summary>The reports to remember when the topic gets another home.</summary>

@@ -162,6 +162,10 @@ internal static class MoveRules
 
         // The homes that earlier, unfinished failovers gave up. They may have records that the new home lacks, too.
         var lost = topic.Move is { IsFailover: true } earlier ? unfinished is null ? earlier.LostBefore.Add(new(earlier.From, earlier.AtRisk)) : earlier.LostBefore : [];
+
+        // A ledger from a backup does not know how far the failover to the present home has come.
+        var hadNoWrites = topic is { IsStartUnknown: true, ReservedEpoch: 0, Move.AtRisk: not null } && unfinished is null && lost.All(before => before.Region != topic.Home);
+        var evidence = hadNoWrites && moved.AtRisk is { } known ? known with { HadNoWrites = true } : moved.AtRisk;
         return topic with
         {
             Home = home,
@@ -170,13 +174,13 @@ internal static class MoveRules
             LastFailover = moved.IsFailover ? moved.FencingEpoch : topic.LastFailover,
             Move = new(unfinished?.From ?? topic.Home, home, MovePhase.Promoting, moved.StartedMs, moved.IsFailover)
             {
-                AtRisk = start.IsEmpty ? unfinished?.AtRisk ?? moved.AtRisk : new([.. start.Select(static (offset, i) => new OffsetRange(i, offset, offset))], SilentMs: -1)
+                AtRisk = start.IsEmpty ? unfinished?.AtRisk ?? evidence : new([.. start.Select(static (offset, i) => new OffsetRange(i, offset, offset))], SilentMs: -1)
                 {
                     IsOfUnfinishedHome = true,
                     Incarnation = moved.AtRisk?.Incarnation,
                     Gateways = moved.AtRisk?.Gateways,
                 },
-                LostBefore = lost.RemoveAll(before => before.Region == home || before.Region == (unfinished?.From ?? topic.Home)),
+                LostBefore = lost.RemoveAll(before => (before.Region == home && before.AtRisk is null) || before.Region == (unfinished?.From ?? topic.Home)),
                 Cause = unfinished is null ? moved.Cause : unfinished.Cause,
                 FencedEnds = moved.IsFailover ? [] : topic.Move?.FencedEnds ?? [],
             },

@@ -70,4 +70,13 @@ internal enum PlantedBug
 
     /// <summary>The ledger says that a region keeps a fork that it has lost with its disk.</summary>
     LostForkNotNoticed,
+
+    /// <summary>With rpo.max=0, a home that starts accepts writes although no mirror has answered.</summary>
+    RpoHomeNotCompared,
+
+    /// <summary>A committed offset is sent to other regions for whichever topic has the name now.</summary>
+    CommitsByName,
+
+    /// <summary>No finding says that another topic has the name of a topic on its home's cluster.</summary>
+    TakenNameNotReported,
 }

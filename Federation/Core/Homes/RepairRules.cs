@@ -17,9 +17,11 @@ public static class RepairRules
     /// </summary>
     private const int UnknownEpochs = 16;
 
-    /// <summary>The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs.</summary>
-    public static FederationImage AfterRestore(FederationImage image) =>
-        image with { Topics = image.Topics.SetItems(image.Topics.Select(static topic => KeyValuePair.Create(topic.Key, AfterRestore(topic.Value)))) };
+    /// <summary>
+    /// The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs. Deleted topics get
+    /// a reserved epoch too, which shows that their names may be in use again.
+    /// </summary>
+    public static FederationImage AfterRestore(FederationImage image) => image with { Topics = AfterRestore(image.Topics), Leaving = AfterRestore(image.Leaving) };
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
     /// <param name="region">The region that checks.</param>
@@ -43,6 +45,11 @@ public static class RepairRules
     public static string HowToAdopt(FederatedTopic topic) =>
         "If the topic was created again after the backup from which the control ledger is, take the new one over with "
         + $"`fed topic create {Health.Phrases.Arguments(topic)} --adopt` and the --home, --mirror and --failover that it had last. That deletes nothing.";
+
+    /// <summary>The command that adopts a topic whose name the ledger has. It replaces the ledger's topic only if all its regions say that they lack it.</summary>
+    /// <param name="answers">For each of these regions, whether its cluster has the ledger's topic; null if it does not say.</param>
+    public static FederationCommand.CreateTopic Adoption(FederationCommand.CreateTopic command, FederatedTopic known, IEnumerable<bool?> answers) =>
+        answers.All(static has => has == false) ? command with { Replaces = known.HomeId } : command;
 
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.OfMove command, Now now)
     {
@@ -94,6 +101,9 @@ public static class RepairRules
                 : LossRules.With(topic.EarlierLosses, [new(new(topic.Home, null), raised.FencingEpoch, Offsets(static range => range.To, others: -1)) { HasReturned = true }]),
         };
     }
+
+    private static ImmutableSortedDictionary<string, FederatedTopic> AfterRestore(ImmutableSortedDictionary<string, FederatedTopic> topics) =>
+        topics.SetItems(topics.Select(static topic => KeyValuePair.Create(topic.Key, AfterRestore(topic.Value))));
 
     /// <summary>A failover that the backup has caught at its beginning gets a new epoch. The new home may have ended it since, and would refuse to begin it again.</summary>
     private static FederatedTopic AfterRestore(FederatedTopic topic)

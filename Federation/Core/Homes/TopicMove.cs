@@ -97,6 +97,9 @@ public sealed record FailoverEvidence(IReadOnlyList<OffsetRange> Ranges, long Si
     /// </summary>
     public bool IsOfUnfinishedHome { get; init; }
 
+    /// <summary>The failover to the old home was undone before it accepted a write. So it has at most records of the home before it, which is the home again.</summary>
+    public bool HadNoWrites { get; init; }
+
     /// <summary>
     /// The <see cref="FederatedCluster.Incarnation"/> of the old home's cluster at the failover. Null if it had not begun to accept writes, or an older version recorded the failover.
     /// </summary>

@@ -13,6 +13,7 @@ namespace Federation.Core.RegionControl;
 public sealed class ForkSearch(long expected, long end, bool isCompacted)
 {
     private readonly long _expected = Math.Min(expected, end);
+    private readonly long _end = end;
     private long _equalTo;
 
     /// <summary>The logs differ from this offset on at the latest. It is the result once <see cref="Next"/> is null.</summary>
@@ -32,7 +33,15 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     /// <param name="home">The same for the home's log. No batches if it ends before.</param>
     public void Take((byte[] Records, long From) own, (byte[] Records, long From) home)
     {
-        var next = Next!.Value;
+        var (next, theirs) = (Next!.Value, FirstOf(home.Records));
+
+        // The replica has deleted all its records. But a batch of the home that spans its end shows that they were other ones, and could never be appended.
+        if (own.From >= _end && theirs is { } spanning && spanning.BaseOffset < _end && spanning.NextOffset > _end && spanning.BaseOffset < DiffersFrom)
+        {
+            DiffersFrom = spanning.BaseOffset;
+            return;
+        }
+
         if (Math.Max(own.From, home.From) is var start && start > next)
         {
             Skip(next, start);
@@ -40,7 +49,6 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         }
 
         var ours = FirstOf(own.Records) ?? throw new IOException($"there are no records at offset {next}");
-        var theirs = FirstOf(home.Records);
         if (theirs is { } other && (ours == other || (isCompacted && ours.IsCompactionOrOriginOf(other))))
         {
             _equalTo = Math.Min(ours.NextOffset, DiffersFrom);
@@ -52,7 +60,7 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         else
         {
             // After compaction, the offset may have no batch, and both are later ones.
-            DiffersFrom = Math.Max(_equalTo, Math.Min(next, ours.BaseOffset));
+            DiffersFrom = Math.Max(_equalTo, Math.Min(next, Math.Min(ours.BaseOffset, theirs?.BaseOffset ?? next)));
         }
     }
 

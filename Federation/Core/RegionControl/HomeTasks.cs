@@ -148,6 +148,14 @@ public sealed class HomeTasks
             yield return Refused(alter.Result);
         }
 
+        if (topic.Move is { Phase: MovePhase.Fencing } && topic.Home == region && topic.HomeStart.Where((start, i) => alter.Result.Ends.ElementAtOrDefault(i) < start).Any())
+        {
+            // The new home may lag too. It would continue at these end offsets, and repeat the schema ids of records that other mirrors have.
+            var cause = $"{region} had fewer records than when it became the home";
+            yield return new Execute(new FederationCommand.RestoreHome(topic.Tenant.Name, topic.Name, id, topic.FencingEpoch, IsHandingOver: true, cause));
+            yield return new Fail(cause);
+        }
+
         if (task.WaitFor.Where((end, i) => alter.Result.Ends.ElementAtOrDefault(i) > end).Any())
         {
             // The old home has reported the end offsets of an old disk. If the move ended, nothing would show that it has lost records.

@@ -94,8 +94,16 @@ public sealed class MirrorReports
         // The last offsets that the links have seen.
         var all = Partitions(topic);
         return new(
-            [.. mirrors.Select(mirror => Range(mirror.Partition, mirror.CopyLogEnd, all[mirror.Partition].Append(mirror).Max(static other => other.SourceLogEnd)))],
+            [.. mirrors.Select(Heard)],
             mirrors.Count == 0 || mirrors.Any(static mirror => mirror.SilentMs < 0) ? -1 : mirrors.Max(static mirror => mirror.SilentMs));
+
+        // A report may be from before the mirror removed an earlier home's records. So after a failover, the mirror's own end does not show what this home has.
+        OffsetRange Heard(PartitionMirrorStatus mirror)
+        {
+            var mayBeStale = topic is { LastFailover: > 0, Move: not { IsFailover: true } };
+            var end = all[mirror.Partition].Append(mirror).Max(other => mayBeStale && other.SourceRegion != topic.Home.Name ? -1 : other.SourceLogEnd);
+            return Range(mirror.Partition, mayBeStale ? Math.Min(mirror.CopyLogEnd, Math.Max(end, topic.HomeStart.ElementAtOrDefault(mirror.Partition))) : mirror.CopyLogEnd, end);
+        }
 
         static OffsetRange Range(int partition, long from, long to) => new(partition, Math.Max(0, from), Math.Max(Math.Max(0, from), to));
     }

@@ -46,6 +46,9 @@ public abstract record RegionCall
     /// <summary>Makes the region's cluster the home or a mirror of a topic, and removes records from the start of each cut on.</summary>
     public sealed record AlterHome(Guid TopicId, HomeTask Task, IReadOnlyList<OffsetRange> Cuts) : Of<AlterAnswer>;
 
+    /// <summary>The brokers of this process leave out leader epochs in those partitions of the topics that accept writes.</summary>
+    public sealed record SkipLeaderEpochs(IReadOnlyList<Guid> Topics) : RegionCall;
+
     /// <summary>Finds the offsets from which the region's replica, which has these end offsets, differs from the home's log. See <see cref="ForkSearch"/>.</summary>
     public sealed record Compare(FederatedTopic Topic, ReplicaCut Cut, IReadOnlyList<long> Ends) : Of<ReplicaCut>;
 

@@ -34,6 +34,7 @@ public sealed class ReplicaChecks
     // What was found and is not in the ledger yet. It stays true if the mirror that has shown it stops answering.
     private readonly Dictionary<Guid, (long FencingEpoch, bool IsHandingOver, FederationCommand Command)> _due = [];
     private volatile ImmutableHashSet<Guid> _held = [];
+    private volatile ImmutableHashSet<Guid> _uncompared = [];
     private Instant? _firstAnswer;
 
     /// <summary>Checks the region's topics regularly.</summary>
@@ -50,11 +51,15 @@ public sealed class ReplicaChecks
         _machine = machine;
         var mirrored = TopicsOf(image).Where(topic => !topic.Mirrors.IsEmpty && topic.IsIn(machine.Region) && topic.Bug != PlantedBug.WritesNotHeld);
         _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
+        _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs) && topic.Bug != PlantedBug.RpoHomeNotCompared).Select(static topic => topic.HomeId!.Value)];
         machine.Start(Release());
     }
 
     /// <summary>Whether the topic with this id may still lack records that its mirrors have. Thread-safe.</summary>
     public bool IsHeld(Guid topicId) => _held is { IsEmpty: false } held && held.Contains(topicId);
+
+    /// <summary>Whether the topic with this id has rpo.max, and no mirror has confirmed yet that the home lacks no records. There is no time limit. Thread-safe.</summary>
+    public bool IsUncompared(Guid topicId) => _uncompared is { IsEmpty: false } uncompared && uncompared.Contains(topicId);
 
     /// <summary>Also those of other regions: a ledger from a backup may not know that this region has them.</summary>
     private static List<FederatedTopic> TopicsOf(FederationImage image) => [.. image.Topics.Values.Where(static topic => topic.HomeId is not null)];
@@ -83,13 +88,24 @@ public sealed class ReplicaChecks
     private IEnumerable<RegionCall> Release()
     {
         var began = _machine.Now;
-        for (var pause = FirstPause; !_held.IsEmpty; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
+        for (var pause = FirstPause; !_held.IsEmpty || !_uncompared.IsEmpty; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
-            var round = new Round(TopicsOf(_machine.Image).FindAll(topic => _held.Contains(topic.HomeId!.Value)));
+            var round = new Round(TopicsOf(_machine.Image).FindAll(topic => IsHeld(topic.HomeId!.Value) || IsUncompared(topic.HomeId!.Value)));
             yield return All.One(Check(round)) with { MayFail = true };
             var isUnknown = round.Own is { Failure: null, Result: null } || (_firstAnswer is null && _machine.Now - began >= ClusterLimit);
-            _held = [.. round.Topics.Where(topic => !isUnknown && !round.Sound.Contains(topic.HomeId!.Value)).Select(static topic => topic.HomeId!.Value)];
-            yield return new Pause(_held.IsEmpty ? TimeSpan.Zero : pause);
+            var ids = isUnknown ? [] : round.Topics.ConvertAll(static topic => topic.HomeId!.Value);
+
+            // A mirror that has not answered may have records in leader epochs that this disk does not know. Its consumers notice a truncation only if the home continues above them.
+            if (ids.FindAll(id => IsHeld(id) && round.Sound.Contains(id) && round.PartlyCompared.Contains(id)) is { Count: > 0 } unsure)
+            {
+                var skip = new SkipLeaderEpochs(unsure) { MayFail = true };
+                yield return skip;
+                round.Sound.ExceptWith(skip.Failure is null ? [] : unsure);
+            }
+
+            _uncompared = [.. ids.Where(id => IsUncompared(id) && (!round.Sound.Contains(id) || round.Uncompared.Contains(id)))];
+            _held = [.. ids.Where(id => IsHeld(id) && !round.Sound.Contains(id))];
+            yield return new Pause(_held.IsEmpty && _uncompared.IsEmpty ? TimeSpan.Zero : pause);
         }
     }
 
@@ -148,6 +164,8 @@ public sealed class ReplicaChecks
             // If the cluster has already ended a failover, this process's ledger does not say yet which records it must have.
             var isKnown = (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }) && !(topic.IsStartUnknown && own is { Source: null });
             round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown);
+            round.NoteCompared(topic, topic.Mirrors.Count(mirror =>
+                !silent.Contains(mirror) && topic.CutOf(mirror) is null && mirrors[id].All(other => other.Region != mirror || other.Replica.IsComplete)));
         }
 
         yield return All.Calls(repairs);
@@ -236,6 +254,25 @@ public sealed class ReplicaChecks
 
         /// <summary>The topics for which the cluster may decide by itself whether it accepts writes.</summary>
         public HashSet<Guid> Sound { get; } = [];
+
+        /// <summary>The topics whose home is this region, and that were not compared with all their mirrors.</summary>
+        public HashSet<Guid> PartlyCompared { get; } = [];
+
+        /// <summary>Those of them that were compared with none.</summary>
+        public HashSet<Guid> Uncompared { get; } = [];
+
+        public void NoteCompared(FederatedTopic topic, int mirrors)
+        {
+            if (mirrors < topic.Mirrors.Length)
+            {
+                PartlyCompared.Add(topic.HomeId!.Value);
+            }
+
+            if (mirrors == 0)
+            {
+                Uncompared.Add(topic.HomeId!.Value);
+            }
+        }
 
         public void Note(Guid topicId, bool isSound)
         {

@@ -158,11 +158,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 var image = _options.View.Image;
                 LeaveOutRemovedRecords(image);
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
-
-                // After a failover, this region may have records that the new home lacks, at offsets where the new home has others. Commits wait until this region has
-                // removed them. Otherwise, if this region became the home, a group that has read the new home's records would skip the records here.
-                await AskClusterAsync(() => _import.ImportAsync(commit =>
-                    image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(_options.Region) && commit.MayBeFor(topic.HomeId)))).ConfigureAwait(false);
+                await AskClusterAsync(() => _import.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
 
             if (message.Positions.Count > 0 && now >= _nextSave)

@@ -172,7 +172,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     {
         var message = NewMessage(log);
         var bytes = 0;
-        foreach (var commit in ForPresentTopics(commits).Select(OffsetsMessages.ToMessage))
+        foreach (var commit in CommitRules.ForPresentTopics(commits, options.View.Image).Select(OffsetsMessages.ToMessage))
         {
             message.Commits_.Add(commit);
             bytes += commit.CalculateSize();
@@ -201,18 +201,4 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
 
     private bool IsShared(string topic, RegionId region) =>
         options.View.Image.Topics.TryGetValue(topic, out var shared) && (shared.Home == region || shared.Mirrors.Contains(region));
-
-    /// <summary>Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic.</summary>
-    private IEnumerable<GroupCommit> ForPresentTopics(IEnumerable<GroupCommit> commits)
-    {
-        var topics = options.View.Image.Topics;
-        foreach (var commit in commits)
-        {
-            var id = topics.GetValueOrDefault(commit.Topic)?.HomeId;
-            if (commit.MayBeFor(id))
-            {
-                yield return commit with { TopicId = id ?? commit.TopicId };
-            }
-        }
-    }
 }

@@ -3,6 +3,7 @@ using Broker.Core.Configs;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
+using Broker.Node.Metadata;
 using Federation.Control.Moves;
 using Federation.Core.Health;
 using Federation.Standalone.Regions;
@@ -32,12 +33,14 @@ internal sealed class ClusterPart : IRegionPart
     {
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
         var cluster = new KafkaHomeCluster(context.Options.Cluster, context.Clock);
-        var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock, context.Logger("homes"));
-        var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, ExpectedEnd = check.ExpectedEnd })
+        var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock, context.Logger("homes"));
+        var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
             .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
+            started.SetResult(brokers);
             if (SingleReplicas.Describe(brokers[0].Metadata.Image.Topics.Values, brokers[0].Settings.Long("default.replication.factor")) is { } warning)
             {
                 context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
@@ -50,6 +53,14 @@ internal sealed class ClusterPart : IRegionPart
             await check.DisposeAsync().ConfigureAwait(false);
             await Task.WhenAll(starting.Where(static s => s.IsCompletedSuccessfully).Select(static s => s.Result.StopAsync())).ConfigureAwait(false);
             throw;
+        }
+
+        async Task SkipLeaderEpochsAsync(IReadOnlyList<Guid> topics, CancellationToken stop)
+        {
+            foreach (var broker in await started.Task.WaitAsync(stop).ConfigureAwait(false))
+            {
+                await LeaderEpochGaps.SkipAsync(broker.Metadata, broker.Partitions, topics, stop).ConfigureAwait(false);
+            }
         }
     }
 

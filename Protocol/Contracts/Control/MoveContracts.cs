@@ -53,7 +53,8 @@ public sealed record MoveResource
     public long? TookMs { get; init; }
 
     /// <summary>
-    /// Set once the move is done. "none": no acknowledged record is missing. "possible": <see cref="AtRisk"/>, <see cref="SilentMs"/> and <see cref="Evidence"/> show
+    /// Set once the move is done. "none": no acknowledged record is known to be missing; after a failover, <see cref="Evidence"/> says how certain that is.
+    /// "possible": <see cref="AtRisk"/>, <see cref="SilentMs"/> and <see cref="Evidence"/> show
     /// what is known. "lost": the old home has returned, but not with the records in <see cref="AtRisk"/>. "kept": the old home has returned, and
     /// <see cref="AtRisk"/> is exactly what it had beyond the new home's log. "reconciled": these records were appended to the topic. "discarded": an operator has
     /// deleted them. "closed": an operator has accepted that records may be missing.

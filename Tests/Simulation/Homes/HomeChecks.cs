@@ -15,7 +15,10 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 {
     private readonly List<Acknowledged> _acknowledged = [];
     private readonly List<HomeChange> _changes = [new(Epoch: 1, subject.Image.Home, IsFailover: false, IsAutomatic: false, AtMs: 0) { Start = [] }];
-    private readonly Dictionary<(int Partition, int LeaderEpoch), RegionId> _writers = [];
+    private readonly Dictionary<(int Partition, int LeaderEpoch), (RegionId Region, int Disk)> _writers = [];
+
+    // The disks on which a broker has left out leader epochs.
+    private readonly HashSet<(RegionId Region, int Disk)> _skipped = [];
     private readonly Dictionary<int, long> _expired = [];
 
     // Batches of which no disk had a copy after one was replaced.
@@ -26,7 +29,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     private List<Acknowledged> _lacked = [];
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
-    private bool _hadOldHome;
+    private bool _hasEpochGoneBack;
     private bool _hasOldHomeDiverged;
     private long _fencedEpoch;
 
@@ -47,13 +50,18 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
     public void LedgerRestored() => _isLedgerRestored = true;
 
+    public void EpochsSkipped(RegionBroker broker)
+    {
+        world.Events.Add("leader epochs left out");
+        _skipped.Add((broker.Id, broker.Disks));
+    }
+
     /// <summary>The home has deleted the records before an offset.</summary>
     public void Expired(int partition, long offset) => _expired[partition] = Math.Max(offset, _expired.GetValueOrDefault(partition));
 
     public void DiskReplaced(RegionBroker broker)
     {
         _emptiedHome = IsHistoryIntact && subject.ReplicaIn(broker) is null && subject.Image is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
-        _hadOldHome |= subject.ReplicaIn(broker) is not null && _changes.Exists(change => change.Home == broker.Id);
         _replaced.Add(broker.Id);
         subject.Consumers[broker.Region].Restart();
         var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
@@ -95,7 +103,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
 
         var forks = topic.Forks.Where(static fork => fork.Ranges.Count > 0).ToList();
-        _hasOldHomeDiverged |= _hadOldHome && record is FederationRecord.ForkKept;
+        _hasOldHomeDiverged |= _hasEpochGoneBack && record is FederationRecord.ForkKept;
         Invariant.Require("N1", forks.DistinctBy(static fork => fork.Topic).Count() == forks.Count, $"two forks have the same name: {HomeSimulation.Describe(topic)}");
         CheckReports(_acknowledged);
     }
@@ -105,9 +113,14 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     public void Accept(RegionBroker broker, Partition log, long epoch, long offset)
     {
         var name = broker.Id;
-        var writer = _writers.GetValueOrDefault((log.Index, log.LeaderEpoch), name);
-        Invariant.Require("N1", writer == name, $"{name} writes partition {log.Index} in leader epoch {log.LeaderEpoch}, as {writer} did");
-        _writers[(log.Index, log.LeaderEpoch)] = name;
+        var isKnown = _writers.TryGetValue((log.Index, log.LeaderEpoch), out var writer);
+        Invariant.Require("N1", !isKnown || writer.Region == name, $"{name} writes partition {log.Index} in leader epoch {log.LeaderEpoch}, as {writer.Region} did");
+        if (!IsHistoryIntact && writer != (name, broker.Disks))
+        {
+            CheckNewEpoch(broker, log);
+        }
+
+        _writers[(log.Index, log.LeaderEpoch)] = (name, broker.Disks);
         if (!IsHistoryIntact)
         {
             CheckNotBehind(broker, log, epoch, offset);
@@ -142,8 +155,15 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     }
 
     /// <summary>All faults are over, and the regions have had time to agree.</summary>
-    public void Settled()
+    /// <param name="saved">The batches that an operator has saved, because the advice said so.</param>
+    public void Settled(HashSet<long> saved)
     {
+        if (subject.IsForgotten)
+        {
+            CheckReplaced(saved);
+            return;
+        }
+
         var topic = subject.Image;
         Invariant.Require("N6", topic is { Move: null, Cuts.IsEmpty: true }, $"the topic is stuck: {HomeSimulation.Describe(topic)}");
         Invariant.Require(
@@ -161,7 +181,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         // A restored ledger has forgotten later forks and mirrors. Their topics remain.
         var known = topic.Forks.Select(fork => world.BrokerOf(fork.Region).Partitions.FindTopic(fork.ClusterNameOf(topic.Tenant))).OfType<Topic>();
         var others = world.Brokers.SelectMany(broker => broker.Partitions.Topics.Where(copy => copy.Id != subject.Id || !topic.IsIn(broker.Id)));
-        var kept = ValuesOf(_isLedgerRestored ? others : known).ToHashSet();
+        var kept = ValuesOf(_isLedgerRestored ? others : known).Concat(_isLedgerRestored ? saved : []).ToHashSet();
         foreach (var batch in _acknowledged.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !_destroyed.Contains(batch.Value)))
         {
             Invariant.Require("N2", kept.Contains(batch.Value), $"{batch} is neither in the log of {topic.Home} nor in a fork that the ledger knows");
@@ -182,7 +202,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
         CheckOpenReports(topic, present);
 
-        // An old disk also has old leader epochs. If the home has continued with them, consumers cannot tell its records from those that they replace.
+        // If a home has continued with old leader epochs, consumers cannot tell its records from those that they replace. CheckNewEpoch limits when it may.
         if (!_hasOldHomeDiverged)
         {
             Array.ForEach(subject.Consumers, static consumer => consumer.Settled());
@@ -206,7 +226,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
     }
 
-    private static List<long> ValuesOf(IEnumerable<Topic> topics)
+    public static List<long> ValuesOf(IEnumerable<Topic> topics)
     {
         var values = new List<long>();
         foreach (var log in topics.SelectMany(static topic => topic.Partitions))
@@ -268,6 +288,40 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
     }
 
+    /// <summary>The advice has left another topic with this name. That one must work, and the advice must not have destroyed a batch of this one.</summary>
+    private void CheckReplaced(HashSet<long> saved)
+    {
+        var other = world.Control.Image.Topics[subject.Image.ClusterName];
+        Invariant.Require(
+            "N6",
+            other is { Move: null, Cuts.IsEmpty: true } && other.Mirrors.Add(other.Home).All(region =>
+                world.BrokerOf(region).Partitions.FindTopic(other.HomeId!.Value) is { } replica && (replica.Mirror is null) == (region == other.Home)),
+            $"the ledger has a topic that the clusters lack: {HomeSimulation.Describe(other)}");
+        var kept = ValuesOf(world.Brokers.SelectMany(static broker => broker.Partitions.Topics)).Concat(saved).Concat(_destroyed).ToHashSet();
+        var lost = _acknowledged.Find(batch => !kept.Contains(batch.Value) && !IsExpired(batch));
+        Invariant.Require("N6", lost is null, $"the advice has destroyed {lost}");
+    }
+
+    /// <summary>
+    /// A disk begins to write in a leader epoch. It must be above those that the mirrors have from the home, unless the home has left out epochs after its backup too, or has
+    /// got another fencing epoch since. Nothing shows the home which epochs only its lost disk had.
+    /// </summary>
+    private void CheckNewEpoch(RegionBroker broker, Partition log)
+    {
+        _hasEpochGoneBack |= broker.Disks > 0 && _writers.Keys.Any(used => used.Partition == log.Index && used.LeaderEpoch >= log.LeaderEpoch);
+        if (_replaced is not [var only] || only != broker.Id || _isLedgerRestored || _skipped.Contains((only, broker.Disks - 1))
+            || Math.Max(1, log.Topic.Image.HomeEpoch) != subject.Image.FencingEpoch)
+        {
+            return;
+        }
+
+        foreach (var region in broker.Ledger.Image.Topics.GetValueOrDefault(subject.Image.ClusterName) is { } known && known.HomeId == subject.Id ? known.Mirrors.Remove(only) : [])
+        {
+            var epoch = subject.ReplicaIn(world.BrokerOf(region))?.Find(log.Index) is { LogEndOffset: > 0 } mirror ? mirror.EpochAt(mirror.LogEndOffset - 1) : -1;
+            Invariant.Require("N1", epoch < log.LeaderEpoch, $"{only} writes partition {log.Index} in leader epoch {log.LeaderEpoch}, and {region} has records of epoch {epoch}");
+        }
+    }
+
     /// <summary>The home cannot know of mirrors that have not answered since it has started.</summary>
     private void CheckNotBehind(RegionBroker broker, Partition log, long epoch, long offset)
     {
@@ -278,10 +332,16 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             var known = broker.Ledger.Image.Topics.GetValueOrDefault(topic.ClusterName);
             foreach (var region in topic.Mirrors.Where(region => IsUndisturbed(region, broker.StartedMs) && known?.IsIn(region) == true))
             {
-                var end = subject.ReplicaIn(world.BrokerOf(region))?.Find(log.Index)?.HighWatermark ?? 0;
-                Invariant.Require("N3", end <= offset, $"{broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and {region} has it up to {end}");
+                Invariant.Require("N3", EndIn(region) <= offset, $"{broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and {region} has it up to {EndIn(region)}");
             }
+
+            Invariant.Require(
+                "N3",
+                !world.HasRpo || known?.HomeId != subject.Id || topic.Mirrors.Any(region => EndIn(region) <= offset),
+                $"with rpo.max=0, {broker.Id} accepts a batch at offset {offset} of partition {log.Index}, and all mirrors have more");
         }
+
+        long EndIn(RegionId region) => subject.ReplicaIn(world.BrokerOf(region))?.Find(log.Index)?.HighWatermark ?? 0;
     }
 
     /// <summary>At any time, acknowledged batches that the home lacks are in a fork or in an open report, however many moves ago they were left out.</summary>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
-using Federation.Core.Health;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -26,6 +25,7 @@ internal sealed class HomeSimulation : SimulatedWorld
     private const int FaultsFromMs = 5_000;
     private const int FaultsUntilMs = 38_000;
     private const int MaxSettlingMs = 90_000;
+    private const int MaxRepairSteps = 4;
     private const int MaxWaitMs = 6_000;
     private const int MaxNotes = 300;
 
@@ -251,14 +251,20 @@ internal sealed class HomeSimulation : SimulatedWorld
         {
             RunUntil(Begin());
             Heal();
+            var advice = new StatusAdvice(this);
             Settle();
+            for (var steps = 0; steps < MaxRepairSteps && advice.RepairTopics(); steps++)
+            {
+                Settle();
+            }
+
             CheckProgress();
             IsEnding = true;
             Settle();
             ThrowIfFailed();
             Invariant.Require("A1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
-            Array.ForEach(Topics, static topic => topic.Checks.Settled());
-            FollowAdvice();
+            Array.ForEach(Topics, topic => topic.Checks.Settled(advice.Saved));
+            advice.SettleForksAndReports();
         }
         finally
         {
@@ -314,23 +320,21 @@ internal sealed class HomeSimulation : SimulatedWorld
         while (NowMs < end && calm < (IsEnding ? 3 : 8))
         {
             RunUntil(NowMs + 1_000);
-            calm = Topics.All(static topic => topic is { IsDeleted: false, Image: { Move: null, Cuts.IsEmpty: true } }) && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
-
-            // A deleted topic that has come back with an old disk has the name of the new one. An operator deletes it on that cluster.
-            Array.ForEach(Brokers, RemoveDeletedTopics);
+            var isMoving = Topics.Any(static topic => topic.IsDeleted) || Control.Image.Topics.Values.Any(static topic => topic is not { Move: null, Cuts.IsEmpty: true });
+            calm = !isMoving && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
         }
     }
 
     private void CheckProgress()
     {
-        var before = Topics.SelectMany(static topic => topic.Producers).ToDictionary(static producer => producer, static producer => producer.Done);
+        var before = Topics.Where(static topic => !topic.IsForgotten).SelectMany(static topic => topic.Producers).ToDictionary(static producer => producer, static producer => producer.Done);
         Array.ForEach([.. before.Keys], static producer => producer.Resume());
         Invariant.Require(
             "A1", RunUntil(() => before.All(static producer => producer.Key.Done > producer.Value)), "a producer gets nothing acknowledged although all faults are over");
     }
 
     /// <summary>Returns false if the condition does not hold soon.</summary>
-    private bool RunUntil(Func<bool> condition)
+    public bool RunUntil(Func<bool> condition)
     {
         for (var end = NowMs + MaxWaitMs; NowMs < end && !condition();)
         {
@@ -338,32 +342,6 @@ internal sealed class HomeSimulation : SimulatedWorld
         }
 
         return condition();
-    }
-
-    /// <summary>An operator runs the commands that `fed status` names, until it has no findings about topics.</summary>
-    private void FollowAdvice()
-    {
-        foreach (var (topic, words) in Advice(FindingKind.ForkWaiting, "reconcile"))
-        {
-            Events.Add("fork reconciled");
-            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.SettleFork(Tenant, topic.Image.Name, words[0], Discard: false)));
-            Invariant.Require("N6", RunUntil(() => ForkRules.Find(topic.Image, words[0])!.State == ForkState.Reconciled), $"{words[0]} is not reconciled");
-        }
-
-        foreach (var (_, words) in Advice(FindingKind.LossOpen, "close"))
-        {
-            Events.Add("loss report closed");
-            Watch(Hosts[Control.Leader].ExecuteAsync(new FederationCommand.CloseLoss(Tenant, words[0], words[^1])));
-        }
-
-        Invariant.Require("N6", RunUntil(() => !Findings().Any()), $"after the advice, {Findings().First().Evidence}");
-        Array.ForEach(Topics, static topic => topic.Checks.AdviceFollowed());
-
-        IEnumerable<Finding> Findings() => TopicChecks.Of(Control.Image, Clock.GetUtcNow().ToUnixTimeMilliseconds());
-
-        // The arguments of `fed moves VERB` in the remedies.
-        IEnumerable<(SimulatedTopic Topic, string[] Words)> Advice(FindingKind kind, string verb) => Findings().Where(finding => finding.Code == kind.Code).Select(finding => (
-            Topics.Single(topic => finding.Subject == FindingSubject.Topic(topic.Image.ClusterName)), finding.Remedy.Split($"`fed moves {verb} ")[1].Split('`')[0].Split(' ')));
     }
 
     private void MakeFault()

@@ -6,36 +6,38 @@ namespace Tests.Simulation.Homes;
 /// <summary>Each run has up to a simulated minute, and takes about 20 ms of processor time. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
 public sealed class HomeSimulationTests(ITestOutputHelper output)
 {
-    private const int MaxSeedsPerBug = 3_000;
+    private const int MaxSeedsPerBug = 6_000;
 
     private static readonly Dictionary<string, ulong> FirstSeeds = new(StringComparer.Ordinal)
     {
-        [nameof(HostBug.CommitsByName)] = 35,
-        [nameof(HostBug.CutWithoutEpoch)] = 2,
-        [nameof(PlantedBug.DivergedMirrorStays)] = 509,
-        [nameof(PlantedBug.DivergedRegionPromoted)] = 17,
-        [nameof(PlantedBug.DrainNotAwaited)] = 1,
-        [nameof(PlantedBug.EarlierLossForgotten)] = 37,
-        [nameof(PlantedBug.EmptyLogNotFollowed)] = 413,
-        [nameof(PlantedBug.ForkNotCopied)] = 2,
-        [nameof(PlantedBug.ForkNotRecorded)] = 4,
-        [nameof(PlantedBug.ForksShareName)] = 292,
+        [nameof(PlantedBug.CommitsByName)] = 18,
+        [nameof(HostBug.CutWithoutEpoch)] = 7,
+        [nameof(PlantedBug.DivergedMirrorStays)] = 292,
+        [nameof(PlantedBug.DivergedRegionPromoted)] = 1,
+        [nameof(PlantedBug.DrainNotAwaited)] = 3,
+        [nameof(PlantedBug.EarlierLossForgotten)] = 61,
+        [nameof(PlantedBug.EmptyLogNotFollowed)] = 106,
+        [nameof(PlantedBug.ForkNotCopied)] = 7,
+        [nameof(PlantedBug.ForkNotRecorded)] = 9,
+        [nameof(PlantedBug.ForksShareName)] = 11,
         [nameof(PlantedBug.GuessPresentedAsFact)] = 9,
-        [nameof(PlantedBug.HomeWithoutLease)] = 9,
-        [nameof(PlantedBug.LeaseGivenUpTooEarly)] = 2,
+        [nameof(PlantedBug.HomeWithoutLease)] = 10,
+        [nameof(PlantedBug.LeaseGivenUpTooEarly)] = 10,
         [nameof(PlantedBug.LostForkNotNoticed)] = 3915,
-        [nameof(PlantedBug.MirrorsNotGathered)] = 80,
-        [nameof(PlantedBug.ModeNotConfirmed)] = 56,
-        [nameof(PlantedBug.NoCutAfterFailover)] = 4,
-        [nameof(PlantedBug.OldDiskClosesReport)] = 72,
+        [nameof(PlantedBug.MirrorsNotGathered)] = 85,
+        [nameof(PlantedBug.ModeNotConfirmed)] = 24,
+        [nameof(PlantedBug.NoCutAfterFailover)] = 1,
+        [nameof(PlantedBug.OldDiskClosesReport)] = 39,
         [nameof(PlantedBug.OldHomeNotFenced)] = 1,
         [nameof(PlantedBug.OldHomeTrusted)] = 3,
-        [nameof(PlantedBug.OldLedgerTrusted)] = 15,
+        [nameof(PlantedBug.OldLedgerTrusted)] = 46,
         [nameof(HostBug.ProducerIdsFromZero)] = 19,
-        [nameof(PlantedBug.RenewalIgnored)] = 3,
-        [nameof(HostBug.SchemaIdsWithoutGap)] = 44,
-        [nameof(PlantedBug.WritesNotHeld)] = 10,
-        [nameof(PlantedBug.WrittenBeforeStart)] = 5,
+        [nameof(PlantedBug.RenewalIgnored)] = 86,
+        [nameof(PlantedBug.RpoHomeNotCompared)] = 3370,
+        [nameof(HostBug.SchemaIdsWithoutGap)] = 24,
+        [nameof(PlantedBug.TakenNameNotReported)] = 418,
+        [nameof(PlantedBug.WritesNotHeld)] = 32,
+        [nameof(PlantedBug.WrittenBeforeStart)] = 9,
     };
 
     /// <summary>

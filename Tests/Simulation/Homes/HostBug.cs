@@ -13,7 +13,4 @@ internal enum HostBug
 
     /// <summary>A mirror removes records without beginning a leader epoch.</summary>
     CutWithoutEpoch,
-
-    /// <summary>Committed offsets reach other regions without the id of their topic.</summary>
-    CommitsByName,
 }

@@ -93,7 +93,7 @@ internal sealed class Incidents(HomeSimulation world)
     private void Make(Incident incident)
     {
         var topic = world.Topics[world.Random.Next(world.Topics.Length)];
-        if (topic.IsDeleted && incident > Incident.Isolation)
+        if ((topic.IsDeleted || topic.IsForgotten) && incident > Incident.Isolation)
         {
             // It happens to the new topic.
             world.After(RetryMs, world.NowMs + RetryMs + MinLastMs < _endMs ? () => Make(incident) : static () => { });
@@ -133,8 +133,9 @@ internal sealed class Incidents(HomeSimulation world)
                 Replace(broker, broker.Disk with { Logs = null });
                 break;
             case Incident.RestoredLedger when !_isLedgerRestored:
-                // A ledger from before the topic's creation would not know it.
-                RestoreLedger(Math.Max(backup.Ledger, topic.FirstVersion));
+                // The ledger may have an earlier topic with the name, but a log of schemas is never created again. Without any such topic, there would be nothing to check.
+                RestoreLedger(!world.HasSchemas && world.Control.Images[backup.Ledger] is { Topics.IsEmpty: false, Leaving.IsEmpty: true }
+                    ? backup.Ledger : Math.Max(backup.Ledger, topic.FirstVersion));
                 break;
             case Incident.Retention:
                 Expire(topic);
@@ -257,12 +258,6 @@ internal sealed class Incidents(HomeSimulation world)
 
     private void Replace(RegionBroker broker, RegionBroker.Backup disk)
     {
-        // If no region has the topic any more, only an operator can create it again.
-        if (!world.Topics.All(topic => world.Brokers[..2].Any(other => other != broker && topic.ReplicaIn(other) is not null)))
-        {
-            return;
-        }
-
         Stop(broker.Region, Math.Min(Lasting(), 8_000));
         broker.Replace(disk);
         world.Hosts[broker.Region].Version = disk.Version;

@@ -38,6 +38,8 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
     public PartitionTable Partitions { get; private set; } = null!;
 
+    public ClusterImage Metadata => _metadata.Image;
+
     /// <summary>How often the broker's disk was replaced.</summary>
     public int Disks { get; private set; }
 
@@ -62,11 +64,11 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         Begin();
         _flushing.Clear();
         StartedMs = World.NowMs;
-        var check = new StartCheck(Id, Ledger, new RegionCluster(this), PeerOf, Clock, World.Notes);
+        var check = new StartCheck(Id, Ledger, new RegionCluster(this), PeerOf, SkipLeaderEpochsAsync, Clock, World.Notes);
         Partitions = new PartitionTable(
             new PartitionTableOptions(CrashingDisk.Root, FlushMode.Batch, Clock, World.Errors, Storage: _disk)
             {
-                FlusherThreads = 0, HoldsWrites = check.HoldsWrites, ExpectedEnd = check.ExpectedEnd,
+                FlusherThreads = 0, HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd,
             });
         _follower = new PartitionFollower(Partitions, StaticBrokerConfigs.Default, Guid.Empty, World.Errors);
         _store = new RegionMetadata(_metadata.Image, Execute);
@@ -81,13 +83,20 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     public void Replace(Backup backup)
     {
         _disk = backup.Logs is null ? new() : new CrashPoint(backup.Logs, backup.Operations).After(World.Random);
-        (_records, _metadata, Version) = (backup.Metadata, new(), backup.Version);
-        _records.ForEach(_metadata.Apply);
+        Version = backup.Version;
         Disks++;
 
-        // Open the logs, so that the checks see them.
+        // Open the logs, so that the checks see them. This start must not use up a leader epoch.
+        RestoreMetadata();
         Start();
         Crash(isPowerCut: false);
+        RestoreMetadata();
+
+        void RestoreMetadata()
+        {
+            (_records, _metadata) = (backup.Metadata, new());
+            _records.ForEach(_metadata.Apply);
+        }
     }
 
     public override void Crash(bool isPowerCut)
@@ -113,7 +122,14 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     }
 
     /// <summary>Deletes a topic, if the broker has it.</summary>
-    public void DeleteTopic(Guid topicId) => Execute(new ClusterCommand.DeleteTopics([new(null, topicId)]));
+    public void DeleteTopic(Guid topicId)
+    {
+        if (Metadata.Find(topicId) is { } topic)
+        {
+            Execute(new ClusterCommand.DeleteTopics([new(null, topicId)]));
+            World.Commits.Remove(topic.Name, Region);
+        }
+    }
 
     /// <summary>See <see cref="DescribeHomesApi"/>.</summary>
     public IReadOnlyList<ReplicaState> Describe(IReadOnlyList<Guid> topics) => ReplicaReader.Join([DescribeHomesApi.Describe(_metadata.Image, Partitions, topics)]);
@@ -408,6 +424,15 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         }
 
         return records[..length];
+    }
+
+    private async Task SkipLeaderEpochsAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)
+    {
+        await LeaderEpochGaps.SkipAsync(_store, Partitions, topics, cancel);
+        foreach (var topic in World.Topics.Where(topic => topics.Contains(topic.Id)))
+        {
+            topic.Checks.EpochsSkipped(this);
+        }
     }
 
     /// <summary>What a fetch session does not know about a partition yet; empty for nothing.</summary>

@@ -1,5 +1,6 @@
 using Federation.Control.Moves;
 using Federation.Control.Regions;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Protocol.Contracts.Control;
@@ -111,6 +112,18 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
     {
         _acknowledged.Keep(_homes);
         return new([.. Mirrors], new Dictionary<string, string?>(), []) { Gateways = new([.. _acknowledged.All], []) };
+    }
+
+    /// <summary>What the region's health checks say about its topics.</summary>
+    public IEnumerable<Finding> Findings()
+    {
+        var (image, mirrors) = (Ledger.Image, Mirrors.ToList());
+        var unready = image.Topics.Values.Where(topic => topic.Home == Id)
+            .ToDictionary(static topic => topic.ClusterName, topic => MissingTopicChecks.WhyNotInHome(topic, Broker.Partitions.FindTopic(topic.ClusterName)?.Id));
+        return MirrorChecks.Of(mirrors, image)
+            .Concat(MissingTopicChecks.Of(Id, image, mirrors, Broker.Partitions.Topics.Select(static topic => topic.Name).ToHashSet(), image))
+            .Concat(TopicChecks.OfUnready(unready, image))
+            .Select(finding => finding.In(Id));
     }
 
     private static async Task TryAsync(Task request)

@@ -24,6 +24,9 @@ internal sealed class SimulatedTopic
 
     public bool IsDeleted { get; private set; }
 
+    /// <summary>The ledger has another topic with this name: it is from a backup, or an operator has adopted another one.</summary>
+    public bool IsForgotten { get; private set; }
+
     public HomeChecks Checks { get; }
 
     public RegionProducer[] Producers { get; }
@@ -43,7 +46,8 @@ internal sealed class SimulatedTopic
     {
         var image = ledger.Topics.GetValueOrDefault(Image.ClusterName);
         IsDeleted |= image is null;
-        if (!IsDeleted && !ReferenceEquals(image, Image))
+        IsForgotten = !IsDeleted && image!.HomeId != Id;
+        if (!IsDeleted && !IsForgotten && !ReferenceEquals(image, Image))
         {
             Image = image!;
             Checks.Changed(record);

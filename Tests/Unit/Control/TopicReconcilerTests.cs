@@ -162,6 +162,19 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         Assert.Empty(_broker.RequestsOf(ApiKey.DeleteTopics));
     }
 
+    [Fact]
+    public async Task A_deletion_that_a_backup_has_caught_leaves_a_newer_topic_with_the_name_alone()
+    {
+        Create("t");
+        _store.Execute(new FederationCommand.NoteHome("demo", "t", FirstId));
+        _store.Execute(new FederationCommand.DeleteTopic("demo", "t"));
+        _present = new(OtherId, 1);
+        var restored = new MemoryLedger(Clock.System, RepairRules.AfterRestore(_store.Image));
+        await using var reconciler = new TopicReconciler(new("eu"), restored, _admin, NullLogger.Instance);
+        await Wait.UntilAsync(() => restored.Image.Leaving.IsEmpty);
+        Assert.Equal(OtherId, _present?.Id);
+    }
+
     /// <summary>Whoever followed such advice would delete the schemas that the copies still have.</summary>
     [Theory]
     [InlineData(false)]
@@ -180,7 +193,7 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         await using var again = Reconciler();
         var (_, reason) = await HomeAsync(again);
         Assert.DoesNotContain("delete _schemas", reason, StringComparison.Ordinal);
-        Assert.DoesNotContain("Delete the topic", reason, StringComparison.Ordinal);
+        Assert.DoesNotContain("create an empty topic", reason, StringComparison.Ordinal);
         Assert.Contains("eu copies the records back as soon as a mirror in us answers with them", reason, StringComparison.Ordinal);
     }
 

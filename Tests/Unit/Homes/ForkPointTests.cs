@@ -50,6 +50,13 @@ public sealed class ForkPointTests
     public async Task A_batch_that_only_the_home_has_compacted_is_no_difference() =>
         Assert.Equal(End, await ForkPoint.FindAsync(Log(10, 0), Log(10, 0, removed: 8), End, expected: 18, isCompacted: true));
 
+    /// <summary>The replica has deleted its records before offset 15, which is within a batch of the home. The link could never append that batch.</summary>
+    [Theory]
+    [InlineData(15, 15)]
+    [InlineData(17, 16)]
+    public async Task A_batch_of_the_home_that_spans_the_start_of_the_replica_is_a_difference(long end, long expected) => Assert.Equal(14, await ForkPoint.FindAsync(
+        offset => Task.FromResult(offset < 15 ? (Array.Empty<byte>(), 15L) : (PartitionWorld.Batch(records: 2, baseOffset: 15), offset)), Log(10, 0), end, expected));
+
     /// <summary>A log with ten batches of two records. Two such logs have the same first batches.</summary>
     /// <param name="removed">The number of a batch that the log lacks; -1 for none.</param>
     private static Func<long, Task<(byte[] Records, long From)>> Log(int equalBatches, long start, int removed = -1)

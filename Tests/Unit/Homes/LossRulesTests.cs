@@ -41,6 +41,20 @@ public sealed class LossRulesTests
         Assert.Empty(Open);
     }
 
+    /// <summary>The failover to us is undone before us has a replica. eu is known to have had 30 records.</summary>
+    [Theory]
+    [InlineData(30, new string[0])]
+    [InlineData(25, new[] { "eu" })]
+    public void After_a_failover_that_was_undone_a_report_stays_open_only_if_the_first_home_has_lost_records(long start, string[] open)
+    {
+        var ledger = new OrdersLedger();
+        ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([new(0, 20, 30)], SilentMs: 70)));
+        ledger.FailOver(Eu, [start, 5]);
+        Assert.Contains(LossRules.Open(ledger.Orders), static report => report.Home!.Region == Us);
+        ledger.Report([], Us);
+        Assert.Equal(open, LossRules.Open(ledger.Orders).Select(static report => report.Home!.Region.Name));
+    }
+
     /// <summary>The mirror had everything at the home's last message, and the home acknowledged more afterwards.</summary>
     [Theory]
     [InlineData(new long[] { 8, 8 }, Loss.None)]

@@ -92,6 +92,26 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void A_home_that_has_lost_records_since_it_became_the_home_copies_them_back_instead_of_handing_over()
+    {
+        _ledger.FailOver(Us, [30, 5]);
+        _ledger.Report([30, 5], Ap);
+        _ledger.Do(new FederationCommand.MoveTopic("demo", "orders", "ap"));
+        _ = new HomeTasks(_machine, compares: true);
+        Run(seconds: 1);
+        Assert.Equal((Us, 30), (_ledger.Orders.Home, _ends[Us][0]));
+    }
+
+    [Fact]
+    public void The_records_of_an_earlier_home_in_a_mirror_are_no_evidence_about_the_present_one()
+    {
+        _ledger.FailOver(Us, [14, 9]);
+        _ledger.Report([14, 9], Eu);
+        var reports = new MirrorReports([(Eu, [new PartitionMirrorStatus("demo.orders", 0, "us", "eu", MirrorState.Connecting, -1, 15, -1, null)], null)]);
+        Assert.Equal([new OffsetRange(0, 14, 14)], reports.EvidenceOf(_ledger.Orders, Eu).Ranges);
+    }
+
+    [Fact]
     public void A_broker_that_starts_behind_a_mirror_accepts_no_writes_even_if_the_mirror_stops_answering()
     {
         MakeUsTheHome();
@@ -113,6 +133,35 @@ public sealed class RegionMachineTests
         Run(seconds: 6);
         Assert.False(checks.IsHeld(OrdersId));
         Assert.True(_machine.IsIdle);
+    }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_broker_that_starts_leaves_out_leader_epochs_if_a_mirror_does_not_answer(bool answers, int gaps)
+    {
+        MakeUsTheHome();
+        _ledger.Report([0, 0], Eu);
+        (_ends[Ap], _ends[answers ? Eu : Ap]) = ([10, 7], [10, 7]);
+        var checks = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 20);
+        Assert.Equal((false, gaps), (checks.IsHeld(OrdersId), _calls.OfType<RegionCall.SkipLeaderEpochs>().Count()));
+    }
+
+    [Theory]
+    [InlineData(10, false)]
+    [InlineData(30, true)]
+    public void With_an_rpo_a_broker_that_starts_waits_until_it_is_compared_with_a_mirror(long mirrorEnd, bool isBehind)
+    {
+        _ledger = new(new() { ["rpo.max"] = "0" });
+        MakeUsTheHome();
+        _ends.Remove(Ap);
+        var checks = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 120);
+        Assert.Equal((false, true), (checks.IsHeld(OrdersId), checks.IsUncompared(OrdersId)));
+        _ends[Ap] = [mirrorEnd, 7];
+        Run(seconds: 1, isLedgerWritable: false);
+        Assert.Equal(isBehind, checks.IsUncompared(OrdersId));
     }
 
     [Theory]
@@ -261,6 +310,7 @@ public sealed class RegionMachineTests
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
         RegionCall.ReadReports => new MirrorReports(_link.Length == 0 ? [] : [(Us, _link, null)]),
         RegionCall.HasTopic => true,
+        RegionCall.CountPartitions => _ends[Us].Length,
         _ => null,
     };
 }

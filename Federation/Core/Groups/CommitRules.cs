@@ -1,0 +1,28 @@
+using Federation.Core.Homes;
+using Kernel.Ids;
+
+namespace Federation.Core.Groups;
+
+/// <summary>Decides which committed offsets a region sends to other regions, and when these import them. Pure.</summary>
+public static class CommitRules
+{
+    /// <summary>Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic.</summary>
+    public static IEnumerable<GroupCommit> ForPresentTopics(IEnumerable<GroupCommit> commits, FederationImage image)
+    {
+        foreach (var commit in commits)
+        {
+            var topic = image.Topics.GetValueOrDefault(commit.Topic);
+            if (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName)
+            {
+                yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId };
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether a region can import a commit now. After a failover, it may have records that the new home lacks, at offsets where the new home has others. Commits wait until it
+    /// has removed them. Otherwise, if it became the home, a group that has read the new home's records would skip the records there.
+    /// </summary>
+    public static bool CanImport(GroupCommit commit, FederationImage image, RegionId region) =>
+        image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId));
+}

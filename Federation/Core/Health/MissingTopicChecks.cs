@@ -25,7 +25,8 @@ public static class MissingTopicChecks
                     FindingSubject.Topic(name),
                     $"{region} is the home of {name}, and its cluster lacks the topic",
                     (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Mirrors.IsEmpty
-                        ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup."
+                        ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup. "
+                            + "If one of them does not start, it may have the only copy: its log says how to bring the topic back."
                         : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."
                             + HowToBeginAgain(topic)));
             }
@@ -52,7 +53,7 @@ public static class MissingTopicChecks
     private static string WayOut(FederatedTopic topic) =>
         !topic.Mirrors.IsEmpty
             ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home.{HowToBeginAgain(topic)}"
-        : !topic.IsSchemaLog ? $"`fed topic delete {topic.Name}` deletes it in all regions"
+        : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {topic.Name}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
 
     private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them";

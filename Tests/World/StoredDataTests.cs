@@ -1,6 +1,8 @@
 using System.Formats.Tar;
+using System.Globalization;
 using System.IO.Compression;
 using Federation.Control.Quorum;
+using Federation.Core.Homes;
 using Hosting;
 using Tests.World.Harness;
 using Xunit;
@@ -35,7 +37,7 @@ public sealed class StoredDataTests
             await TarFile.ExtractToDirectoryAsync(archive, federation.DataFolder, overwriteFiles: true);
         }
 
-        CheckControlCopies(federation.DataFolder);
+        CheckControlCopies(federation.DataFolder, int.Parse(format.Split('-')[1], CultureInfo.InvariantCulture));
         await federation.StartAsync();
         var asked = ContentsAsked.By(expected);
         Assert.Equal(expected, await DescribeAsync(federation, brokers, asked));
@@ -50,8 +52,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-3", "1")]
-    [InlineData("format-3-brokers", "3")]
+    [InlineData("format-4", "1")]
     public async Task A_federation_is_stored(string format, string brokers)
     {
         await using var federation = NewFederation(brokers);
@@ -84,13 +85,16 @@ public sealed class StoredDataTests
         (brokers == "1" ? "" : $"{Brokers}{brokers}\n") + await FederationContents.DescribeAsync(federation, asked);
 
     /// <summary>A backup and a node of a control quorum can be read, and have the same state as the ledger from which they were made.</summary>
-    private static void CheckControlCopies(string folder)
+    private static void CheckControlCopies(string folder, int format)
     {
         if (File.Exists(Path.Combine(folder, Copies.Backup)))
         {
-            var ledger = TextOf(ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System));
-            Assert.Equal(ledger, TextOf(ControlRecovery.Load(Path.Combine(folder, Copies.Backup))));
-            Assert.Equal(ledger, TextOf(ControlRecovery.Read(Path.Combine(folder, Copies.Quorum), "eu", Clock.System)));
+            var ledger = ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System);
+            Assert.Equal(TextOf(ledger), TextOf(ControlRecovery.Load(Path.Combine(folder, Copies.Backup))));
+
+            // A recovery made the quorum. From format 4 on, that reserves fencing epochs.
+            var recovered = format < 4 ? ledger : ledger with { Image = RepairRules.AfterRestore(ledger.Image) };
+            Assert.Equal(TextOf(recovered), TextOf(ControlRecovery.Read(Path.Combine(folder, Copies.Quorum), "eu", Clock.System)));
         }
 
         string TextOf(ControlBackup backup)

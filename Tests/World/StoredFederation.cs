@@ -16,12 +16,32 @@ internal sealed class StoredFederation(FederationProcess federation)
     /// <summary>Fills a new federation that is running. Returns what its description must include in addition to topics and schemas.</summary>
     public async Task<ContentsAsked> FillAsync()
     {
+        await LoseDiskAsync();
         await ForkAsync();
         await CreateTopicsAsync();
         await RegisterSchemasAsync();
         var user = await CreateTenantsAsync();
         string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas"];
         return new(["readers", "local-readers"], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
+    }
+
+    /// <summary>A home returns with an empty disk, and copies its records back. One loss report stays open, and an operator closes the other.</summary>
+    private async Task LoseDiskAsync()
+    {
+        foreach (var topic in new[] { "loss-open", "loss-closed" })
+        {
+            await FedAsync($"topic create {topic} --partitions 1 --home us --mirror eu");
+            Write(Client("us"), topic);
+        }
+
+        await FederationContents.UntilMirroredAsync(federation);
+        Assert.Equal(0, await federation.StopAsync());
+        Directory.Delete(Path.Combine(federation.DataFolder, "us"), recursive: true);
+        await federation.StartAsync();
+        Write(Client("us"), "loss-open");
+        Write(Client("us"), "loss-closed");
+        await UntilShownAsync("status", "fed moves close loss-closed --region us");
+        await FedAsync("moves close loss-closed --region us");
     }
 
     /// <summary>A home is lost while only it has some records. It returns, and keeps them as a fork.</summary>

@@ -91,6 +91,9 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>A bug that the simulation plants itself.</summary>
     public HostBug HostBug { get; }
 
+    /// <summary>Whether a region that keeps a fork gets an empty disk after the other incidents. By chance, that happens in only one of several thousand runs.</summary>
+    public bool LosesFork { get; init; }
+
     /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
     public bool IsActiveActive { get; }
 
@@ -253,6 +256,12 @@ internal sealed class HomeSimulation : SimulatedWorld
             Heal();
             var advice = new StatusAdvice(this);
             Settle();
+            if (LosesFork && Topics.SelectMany(static topic => topic.Image.Forks).FirstOrDefault(static fork => fork.Waiting().Count > 0) is { } kept)
+            {
+                new Incidents(this).EmptyDisk(BrokerOf(kept.Region));
+                Settle();
+            }
+
             for (var steps = 0; steps < MaxRepairSteps && advice.RepairTopics(); steps++)
             {
                 Settle();

@@ -23,7 +23,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         [nameof(PlantedBug.GuessPresentedAsFact)] = 9,
         [nameof(PlantedBug.HomeWithoutLease)] = 10,
         [nameof(PlantedBug.LeaseGivenUpTooEarly)] = 10,
-        [nameof(PlantedBug.LostForkNotNoticed)] = 3915,
+        [nameof(PlantedBug.LostForkNotNoticed)] = 7,
         [nameof(PlantedBug.MirrorsNotGathered)] = 85,
         [nameof(PlantedBug.ModeNotConfirmed)] = 24,
         [nameof(PlantedBug.NoCutAfterFailover)] = 1,
@@ -84,7 +84,9 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     {
         var (bug, hostBug) = Enum.TryParse<PlantedBug>(name, out var planted) ? (planted, HostBug.None) : (PlantedBug.None, Enum.Parse<HostBug>(name));
         var hasIncidents = bug is PlantedBug.None or >= PlantedBug.ForkNotCopied;
-        return SeedRuns.FindFailure(firstSeed, MaxSeedsPerBug, seed => Try(new(seed, hasIncidents, bug, hostBug)) is { } found && Try(new(seed, hasIncidents)) is null ? found : null);
+        var losesFork = bug == PlantedBug.LostForkNotNoticed;
+        return SeedRuns.FindFailure(firstSeed, MaxSeedsPerBug, seed =>
+            Try(new(seed, hasIncidents, bug, hostBug) { LosesFork = losesFork }) is { } found && Try(new(seed, hasIncidents) { LosesFork = losesFork }) is null ? found : null);
 
         static string? Try(HomeSimulation simulation)
         {

@@ -81,6 +81,8 @@ internal sealed class Incidents(HomeSimulation world)
         return _endMs += world.Random.Next(world.Random.Chance(0.2) ? 18_000 : 4_000);
     }
 
+    public void EmptyDisk(RegionBroker broker) => Replace(broker, new(null, 0, [], world.Control.Version));
+
     private void BackUp()
     {
         _backups.Add(([.. world.Brokers.Select(static broker => broker.Disk)], world.Control.Version));
@@ -120,7 +122,7 @@ internal sealed class Incidents(HomeSimulation world)
                 world.Isolate(region, Lasting());
                 break;
             case Incident.EmptyDisk:
-                Replace(broker, new(null, 0, [], world.Control.Version));
+                EmptyDisk(broker);
                 break;
             case Incident.OldDisk:
                 Replace(broker, backup.Disks[region]);

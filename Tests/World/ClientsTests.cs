@@ -5,7 +5,7 @@ namespace Tests.World;
 
 /// <summary>
 /// The promise of a mirrored topic to unmodified clients: what a client writes through eu, every client reads through us at the same
-/// partition and offset, with the same key, value, timestamp and headers.
+/// partition and offset, with the same key, value, timestamp and headers. The records are every tenth one of two data sets, or with ALL_RECORDS=1 all of them.
 /// </summary>
 [Collection(nameof(TwoRegions))]
 public sealed class ClientsTests(TwoRegions world)
@@ -47,7 +47,10 @@ public sealed class ClientsTests(TwoRegions world)
 
     private async Task SameInBothRegionsAsync(string name, IClientUnderTest client)
     {
-        foreach (var (set, records) in new[] { ("flights", RealData.Flights()), ("zipcodes", RealData.ZipCodes()) })
+        (string, IReadOnlyList<KeyedRecord>)[] sets = TestSettings.Number("ALL_RECORDS", 0) == 1
+            ? [("flights", RealData.Flights()), ("zipcodes", RealData.ZipCodes())]
+            : [("sample", [.. RealData.Flights().Concat(RealData.ZipCodes()).Where(static (_, i) => i % 10 == 0)])];
+        foreach (var (set, records) in sets)
         {
             var topic = $"{set}-{name}";
             await world.Federation.FedAsync("topic", "create", topic, "--partitions", "6", "--home", "eu", "--mirror", "us");

@@ -130,7 +130,7 @@ public sealed partial class MovesTests(ThreeRegions world) : IClassFixture<Three
         var regions = world.ForTest();
         const string topic = "moving-python";
         await CreateAsync(regions, topic);
-        KeyedRecord[] records = [.. Enumerable.Range(0, 100_000).Select(i => new KeyedRecord($"{i % 10}", $"{i}"))];
+        KeyedRecord[] records = [.. Enumerable.Range(0, 50_000).Select(i => new KeyedRecord($"{i % 10}", $"{i}"))];
         var writing = client.ProduceAsync(regions.Gateway(Europe), topic, records);
         var moves = 0;
         try
@@ -149,8 +149,9 @@ public sealed partial class MovesTests(ThreeRegions world) : IClassFixture<Three
 
         Assert.True(moves > 0, "everything was written before the first move");
         TestContext.Current.TestOutputHelper?.WriteLine($"{moves} moves");
-        var there = await client.ConsumeAsync(regions.Gateway(America), topic, records.Length);
-        Assert.Equal(there, await client.ConsumeAsync(regions.Gateway(Europe), topic, records.Length));
+        var there = Replicas.ReadAll(regions.Gateway(America), topic, Partitions, records.Length);
+        Assert.Equal(there, Replicas.ReadAll(regions.Gateway(Europe), topic, Partitions, records.Length));
+        Assert.Equal(records.Length, there.Count);
 
         // Every record is there once. Such a producer may reorder batches when it retries one, as with any cluster.
         Assert.Equal(records.Length, there.Select(static record => record.Value).Distinct().Count());

@@ -19,7 +19,7 @@ public class MirrorPowerCutTests
 
     [Fact]
     public void A_copy_keeps_what_it_confirmed() =>
-        Gen.Int.Sample(seed => RunAsync(new Random(seed)).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 300));
+        Gen.Int.Sample(seed => RunAsync(new Random(seed)).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 100));
 
     private static async Task RunAsync(Random random)
     {

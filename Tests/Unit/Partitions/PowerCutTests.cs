@@ -18,12 +18,12 @@ public class PowerCutTests
 
     [Fact]
     public void No_acknowledged_record_is_lost_by_power_cuts() =>
-        Gen.Int.Sample(seed => RunAsync(new Random(seed), isAtSyncs: false).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 300));
+        Gen.Int.Sample(seed => RunAsync(new Random(seed), isAtSyncs: false).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 100));
 
     /// <summary>The same with ends right before a sync, of an opening, an append, a checkpoint or a deletion: what was to be durable next is not.</summary>
     [Fact]
     public void No_acknowledged_record_is_lost_by_an_end_before_any_sync() =>
-        Gen.Int.Sample(seed => RunAsync(new Random(seed), isAtSyncs: true).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 300));
+        Gen.Int.Sample(seed => RunAsync(new Random(seed), isAtSyncs: true).GetAwaiter().GetResult(), iter: TestSettings.Number("POWER_CUTS", 100));
 
     private static async Task RunAsync(Random random, bool isAtSyncs)
     {

@@ -98,10 +98,11 @@ internal sealed class FetchGather(GatewayRequest r, List<(UpstreamBroker? Broker
         var reply = await part.Fetch.Task.ConfigureAwait(false);
         var hasNews = reply is null || reply.Message.ErrorCode != 0
             || reply.Message.Responses.Exists(topic => topic.Partitions.Exists(p => p.ErrorCode != 0 || p.Records.LengthBytes > 0));
-        if (!hasNews && part.IsTakenOver)
+        if (!hasNews && part.IsTakenOver && reply!.Message.ThrottleTimeMs == 0)
         {
-            // This fetch was sent for an earlier client request and has used up that request's MaxWaitMs. Send it again with the present one.
-            reply!.Dispose();
+            // This fetch was sent for an earlier client request and has used up that request's MaxWaitMs. Send it again with the present one, unless the client has to
+            // learn that the broker throttles it.
+            reply.Dispose();
             part.IsTakenOver = false;
             part.Fetch = Ask(part.Broker!, part.Request, part.Fetch.Key);
             return;

@@ -207,12 +207,7 @@ public class ManyBrokersTests
     public async Task A_throttled_broker_names_no_partition_and_the_others_records_arrive()
     {
         await using var cluster = new Cluster(2);
-        cluster.Brokers[0].Answer = async r =>
-        {
-            // A throttled broker answers at once, other brokers only after they have read records.
-            await Task.Delay(20);
-            return Fetched((FetchRequest)r.Message, 10);
-        };
+        cluster.Brokers[0].Answer = r => new(Fetched((FetchRequest)r.Message, 10));
         cluster.Brokers[1].Answer = r => new(new FetchResponse { ThrottleTimeMs = 700 });
         await using var door = await Door.OpenAsync(cluster.Brokers[0]);
         await using var client = await cluster.ClientAsync(door);
@@ -232,6 +227,23 @@ public class ManyBrokersTests
         answer = await Door.CallAsync<FetchResponse>(client, 12, Fetch(1, 0));
         Assert.Equal([(0, 0), (1, 0)], answer.Responses.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.Records.LengthBytes)).Order());
         Assert.Equal(700, answer.ThrottleTimeMs);
+    }
+
+    [Fact]
+    public async Task A_client_learns_that_a_broker_throttles_it_although_another_broker_answered_first()
+    {
+        await using var cluster = new Cluster(2);
+        var throttled = new TaskCompletionSource<IWireMessage?>();
+        var fetches = 0;
+        cluster.Brokers[0].Answer = r => new(Fetched((FetchRequest)r.Message, 10));
+        cluster.Brokers[1].Answer = r => Interlocked.Increment(ref fetches) == 1 ? new(throttled.Task) : new(Fetched((FetchRequest)r.Message, 0));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        Assert.Equal(0, (await Door.CallAsync<FetchResponse>(client, 12, Fetch(0, 0))).ThrottleTimeMs);
+
+        cluster.Brokers[0].Answer = r => new(Fetched((FetchRequest)r.Message, 0));
+        throttled.SetResult(new FetchResponse { ThrottleTimeMs = 700 });
+        Assert.Equal(700, (await Door.CallAsync<FetchResponse>(client, 12, Fetch(1, 0))).ThrottleTimeMs);
     }
 
     [Fact]

@@ -9,7 +9,6 @@ namespace Tests.World;
 /// <summary>Benches that start a region of their own, with little load. They leave nothing behind.</summary>
 public sealed class BenchesTests : IDisposable
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
     private readonly string _folder = Directory.CreateTempSubdirectory("benches-").FullName;
 
     private static string Program => Path.Combine(AppContext.BaseDirectory, "Loadtests.dll");
@@ -27,7 +26,7 @@ public sealed class BenchesTests : IDisposable
     [InlineData("registry --schemas 10 --rounds 1 --seconds 0.5 --warmup 0.1 --connections 2", "| 10 | compatibility check |")]
     public async Task A_bench_prints_its_figures(string arguments, string row)
     {
-        var ended = await Run.AsyncToEnd("dotnet", [Program, .. arguments.Split(' ')], Limit, environment: Variables);
+        var ended = await Run.AsyncToEnd("dotnet", [Program, .. arguments.Split(' ')], Run.Limit, environment: Variables);
         Assert.True(ended.ExitCode == 0, ended.Errors);
         var figures = Assert.Single(ended.Output.Split('\n'), line => line.StartsWith(row, StringComparison.Ordinal));
         Assert.DoesNotContain("–", figures, StringComparison.Ordinal);
@@ -48,9 +47,9 @@ public sealed class BenchesTests : IDisposable
         try
         {
             IPEndPoint? broker = null;
-            await Wait.UntilAsync(async () => (broker ??= FindBroker()) is { } address && await AcceptsAsync(address), Limit, () => "the region does not start");
+            await Wait.UntilAsync(async () => (broker ??= FindBroker()) is { } address && await AcceptsAsync(address), () => "the region does not start");
             Signal.End(bench);
-            await bench.WaitForExitAsync().WaitAsync(Limit);
+            await bench.WaitForExitAsync().WaitAsync(Wait.Limit);
             Assert.Equal(130, bench.ExitCode);
             Assert.Empty(Remains);
             Assert.False(await AcceptsAsync(broker!));

@@ -23,7 +23,7 @@ public static class LoadReport
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"{step.Step,-17}{step.Succeeded / run.Duration.TotalSeconds,12:0.0}{step.Failed,10}{Ms(step, 50),10}{Ms(step, 99),10}{Ms(step, 100),10}   {Verdict(step, promise)}\n");
+                $"{step.Step,-17} {step.Succeeded / run.Duration.TotalSeconds,11:0.0} {step.Failed,9} {Ms(step, 50),9} {Ms(step, 99),9} {Ms(step, 100),9}   {Verdict(step, promise)}\n");
             foreach (var (error, count) in step.Errors.OrderByDescending(e => e.Value))
             {
                 text.Append(CultureInfo.InvariantCulture, $"  {count} × {error}\n");

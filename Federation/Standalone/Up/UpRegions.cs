@@ -12,7 +12,7 @@ internal static class UpRegions
     public static string Table(IReadOnlyList<RegionOptions> regions)
     {
         var lines = regions.Select(static r =>
-            $"{r.Region.Name,-12}{r.Gateways[0].Listeners[0].Address,-24}{r.Brokers[0].Listeners[0].Address,-20}{Url(r.Http!.Listener),-24}{Url(r.Registry!.Listener),-24}");
+            $"{r.Region.Name,-11} {r.Gateways[0].Listeners[0].Address,-23} {r.Brokers[0].Listeners[0].Address,-19} {Url(r.Http!.Listener),-23} {Url(r.Registry!.Listener),-24}");
         return string.Join(Environment.NewLine, lines.Prepend($"{"REGION",-12}{"KAFKA (tenant demo)",-24}{"BROKER",-20}{"HTTP",-24}{"SCHEMA REGISTRY",-24}"));
     }
 

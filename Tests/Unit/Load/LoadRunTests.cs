@@ -39,6 +39,7 @@ public sealed class LoadRunTests
         await using var scenario = new Scripted(static _ => Task.FromResult(new StepResult("step", 5_000, 10)));
         var run = await LoadRun.RunAsync(scenario, 1_000, TimeSpan.Zero, TimeSpan.FromMilliseconds(20), CancellationToken.None);
         Assert.Equal((false, true), (run.IsKept, run.HasNoFailure));
+        Assert.Matches(@" 0( +[0-9.]+ ms){3} ", LoadReport.Text("test", run));
         Assert.True(LoadOptions.Parse(["--ignore-timing"]).Options.IgnoresTiming);
     }
 

@@ -46,7 +46,8 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
     /// <summary>Ends the process with SIGTERM, or with kill -9 if it does not end in time.</summary>
     public async Task StopAsync()
     {
-        using var term = Process.Start("kill", ["-TERM", $"{Pid}"]);
+        // Every shell has this command, but not every machine has it as a program.
+        using var term = Process.Start("sh", ["-c", $"kill -TERM {Pid}"]);
         await term.WaitForExitAsync().ConfigureAwait(false);
         await _process!.WaitForExitAsync().WaitAsync(StopLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await KillAsync().ConfigureAwait(false);

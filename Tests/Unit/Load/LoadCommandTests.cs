@@ -73,7 +73,7 @@ public sealed class LoadCommandTests
         string[] command = [Path.Combine(AppContext.BaseDirectory, "Loadtests.dll"), "load", "produce", "--url", region.Url.OriginalString];
         using var load = Process.Start(new ProcessStartInfo("dotnet", command) { RedirectStandardError = true })!;
         await Task.WhenAny(isCreating.Task, load.WaitForExitAsync());
-        using var signal = Process.Start("kill", ["-TERM", $"{load.Id}"]);
+        using var signal = Process.Start("sh", ["-c", $"kill -TERM {load.Id}"]);
         await load.WaitForExitAsync();
         Assert.Equal(1, load.ExitCode);
         Assert.Matches("^DELETE /v1/topics/load-produce-", region.Requests.Select(static request => $"{request.Method} {request.Target}").Last());

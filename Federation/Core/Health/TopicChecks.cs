@@ -62,7 +62,7 @@ public static class TopicChecks
 
     private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
-        $"a failover left {Records(fork.Waiting())} out of {topic.ClusterName}, and the fork {fork.Topic} in {fork.Region} has them",
+        $"{topic.ClusterName} lacks {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
         topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork) : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.")
         with { Partitions = fork.Waiting().Count };
 
@@ -74,9 +74,10 @@ public static class TopicChecks
         var close = $"`fed moves close {Arguments(topic)} --region {region}`";
         return FindingKind.LossOpen.About(
             FindingSubject.Topic(topic.ClusterName),
-            report.Fork is { HasLostRecords: true } fork ? $"a failover left {Records(fork.Missing)} out of {topic.ClusterName}, and the fork {fork.Topic} in {region} has lost them"
+            report.Fork is { HasLostRecords: true } fork ? $"{topic.ClusterName} lacks {Records(fork.Missing)} that the fork {fork.Topic} in {region} has lost"
                 : $"{topic.ClusterName} may lack records that {region} has acknowledged, because {region} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
-            hasReturned ? $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
+            hasReturned ? (report.Fork is { HasLostRecords: true } ? $"If the disks that had the fork still exist, start {region} with them. Otherwise: " : "")
+                    + $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
                 : $"Start all brokers of {region} with their disks. If they are lost, accept that with {close}.");
     }
 

@@ -50,7 +50,7 @@ public sealed record KafkaSchemaLogOptions
     /// </summary>
     public int MaxPollMs { get; init; } = 30_000;
 
-    /// <summary>Times the pauses between reads.</summary>
+    /// <summary>The clock for time limits, and for the pauses between reads.</summary>
     public Clock Clock { get; init; } = Clock.System;
 
     private static Dictionary<string, string> WithBatchLimit(string? bytes)

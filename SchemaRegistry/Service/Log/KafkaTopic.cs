@@ -119,5 +119,5 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
     }
 
     private ClusterConnection Connect(string host, int port) =>
-        new(host, port, options.ClientId, answerLimit: TimeSpan.FromMilliseconds(options.TimeoutMs));
+        new(host, port, options.ClientId, answerLimit: TimeSpan.FromMilliseconds(options.TimeoutMs), time: options.Clock.Provider);
 }

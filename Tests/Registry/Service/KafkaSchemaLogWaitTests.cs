@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Time.Testing;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -11,7 +12,9 @@ namespace Tests.Registry.Service;
 public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
 {
     private const string Topic = "demo._schemas";
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(1);
     private readonly FakeBroker _broker = new();
+    private readonly CountedTimers _time = new();
 
     public KafkaSchemaLogWaitTests()
     {
@@ -24,8 +27,11 @@ public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
     public async Task A_hung_broker_is_passed_over_for_the_next()
     {
         await using var hung = new FakeBroker { Answer = _ => new(new TaskCompletionSource<IWireMessage?>().Task) };
-        await using var log = new KafkaSchemaLog(new() { Bootstrap = [AddressOf(hung), AddressOf(_broker)], Topic = Topic, TimeoutMs = 1000 });
-        Assert.Equal(3, (await log.OpenAsync(default)).End);
+        await using var log = new KafkaSchemaLog(Options(hung, _broker));
+        var opening = log.OpenAsync(default);
+        await UntilAsync(() => !hung.Requests.IsEmpty);
+        _time.Advance(Limit);
+        Assert.Equal(3, (await opening).End);
 
         // The second call starts with the broker that answered the first one.
         Assert.Equal(3, (await log.OpenAsync(default)).End);
@@ -39,7 +45,7 @@ public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
     public async Task A_throttled_read_is_repeated_when_the_broker_reads_again()
     {
         var unmuted = new TaskCompletionSource();
-        var fetches = 0;
+        var (fetches, timersAtThrottle) = (0, int.MaxValue);
         _broker.Answer = async received =>
         {
             if (received.Message is not FetchRequest)
@@ -54,29 +60,43 @@ public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
 
             if (Interlocked.Increment(ref fetches) == 1)
             {
+                Volatile.Write(ref timersAtThrottle, _time.Count);
                 return new FetchResponse { ThrottleTimeMs = 50_000 };
             }
 
             await unmuted.Task;
             return Respond(received.Message);
         };
-        var options = new KafkaSchemaLogOptions { Bootstrap = [AddressOf(_broker)], Topic = Topic, TimeoutMs = 1000, PollMs = 1, MaxPollMs = 1 };
+        var options = Options(_broker) with { PollMs = 1, MaxPollMs = 1 };
         await using var log = new KafkaSchemaLog(options);
         await using var other = new KafkaSchemaLog(options with { ClientId = "silent" });
         await log.OpenAsync(default);
         await other.OpenAsync(default);
-        var page = await log.ReadAsync(3, default);
+        var reading = log.ReadAsync(3, default);
+
+        // The next timer is that of the pause after the answer.
+        await UntilAsync(() => _time.Count > Volatile.Read(ref timersAtThrottle));
+        _time.Advance(Limit);
+        var page = await reading;
         Assert.Equal((0, 3L), (page.Records.Count, page.Next));
         var again = log.ReadAsync(3, default);
 
         // Meanwhile, a request on a connection that is not throttled times out.
-        await Assert.ThrowsAsync<IOException>(() => other.ReadAsync(3, default));
+        var unanswered = other.ReadAsync(3, default);
+        await UntilAsync(() => _broker.RequestsOf(ApiKey.Fetch).Count() == 3);
+        _time.Advance(2 * Limit);
+        await Assert.ThrowsAsync<IOException>(() => unanswered);
         Assert.False(again.IsCompleted);
         unmuted.SetResult();
         Assert.Equal(3, (await again).End);
     }
 
-    private static string AddressOf(FakeBroker broker) => $"127.0.0.1:{broker.EndPoint.Port}";
+    private static Task<bool> UntilAsync(Func<bool> condition) => Patience.UntilAsync(() => Task.FromResult(condition()), static holds => holds);
+
+    private KafkaSchemaLogOptions Options(params FakeBroker[] brokers) => new()
+    {
+        Bootstrap = [.. brokers.Select(static broker => $"127.0.0.1:{broker.EndPoint.Port}")], Topic = Topic, TimeoutMs = (int)Limit.TotalMilliseconds, Clock = new(_time),
+    };
 
     private IWireMessage? Respond(IWireMessage request)
     {
@@ -93,6 +113,20 @@ public sealed class KafkaSchemaLogWaitTests : IAsyncDisposable
                 return new FetchResponse { Responses = [new() { Topic = Topic, Partitions = [new() { HighWatermark = 3, LastStableOffset = 3, LogStartOffset = 0 }] }] };
             default:
                 return null;
+        }
+    }
+
+    private sealed class CountedTimers : FakeTimeProvider
+    {
+        private int _count;
+
+        public int Count => Volatile.Read(ref _count);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = base.CreateTimer(callback, state, dueTime, period);
+            Interlocked.Increment(ref _count);
+            return timer;
         }
     }
 }

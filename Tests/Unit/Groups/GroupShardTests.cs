@@ -72,7 +72,11 @@ public sealed class GroupShardTests : IDisposable
     public async Task Positions_of_topics_that_went_while_nobody_looked_go_at_the_load()
     {
         await Commit(OpenNew(), "g", 1);
-        Assert.Null(await Fetch(await Reopen(_ => false), "g"));
+        var shard = await Reopen(_ => false);
+        Assert.Null(await Fetch(shard, "g"));
+
+        // A fetch does not wait until the log has the removal. A later commit does.
+        await Commit(shard, "other", 1);
         Assert.Null(await Fetch(await Reopen(), "g"));
     }
 

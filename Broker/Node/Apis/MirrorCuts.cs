@@ -1,6 +1,7 @@
 using Broker.Core.Metadata;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Waiting;
 using Protocol.Wire;
 
 namespace Broker.Node.Apis;
@@ -15,10 +16,6 @@ namespace Broker.Node.Apis;
 /// </summary>
 internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitions)
 {
-    /// <summary>How long the followers may take. After an error the caller asks again.</summary>
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
-
     /// <summary>Removes all records from an offset on from a partition that this broker leads. Returns the refusal; null if no replica has such records now.</summary>
     public async Task<AppendOutcome?> RemoveAsync(Partition partition, long offset, long fencingEpoch)
     {
@@ -97,7 +94,7 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
         var command = new ClusterCommand.RaiseLeaderEpochs(
             nodeId, metadata.Image.Brokers.GetValueOrDefault(nodeId)?.BrokerEpoch ?? -1, [new(partition.Topic.Id, partition.Index, atLeast)]);
         return await AskControllerAsync(partition, command).ConfigureAwait(false)
-            ?? (await UntilAsync(() => partition.AssignedEpoch >= atLeast).ConfigureAwait(false)
+            ?? (await ReplicaWait.UntilAsync(partitions.Options.Clock, () => partition.AssignedEpoch >= atLeast).ConfigureAwait(false)
                 ? null
                 : AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"This broker has not applied leader epoch {atLeast} of {partition.Name} yet."));
     }
@@ -121,26 +118,8 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
     private async Task<AppendOutcome?> CutAsync(Partition partition, long fencingEpoch)
     {
         AppendOutcome? refused = null;
-        return await UntilAsync(() => partition.TryCut(fencingEpoch, out refused)).ConfigureAwait(false)
+        return await ReplicaWait.UntilAsync(partitions.Options.Clock, () => partition.TryCut(fencingEpoch, out refused)).ConfigureAwait(false)
             ? refused
             : AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"A replica of {partition.Name} has not yet removed the records that the home does not have.");
-    }
-
-    /// <summary>Returns false if the condition does not hold within <see cref="Limit"/>.</summary>
-    private async Task<bool> UntilAsync(Func<bool> condition)
-    {
-        var clock = partitions.Options.Clock;
-        var end = clock.Monotonic + Limit;
-        while (!condition())
-        {
-            if (clock.Monotonic > end)
-            {
-                return false;
-            }
-
-            await Task.Delay(CheckInterval, clock.Provider).ConfigureAwait(false);
-        }
-
-        return true;
     }
 }

@@ -1,5 +1,6 @@
 using Broker.Core.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Waiting;
 
 namespace Broker.Node.Metadata;
 
@@ -11,9 +12,6 @@ public static class LeaderEpochGaps
 {
     /// <summary>More than the restarts and elections that are usual between a backup and its restore.</summary>
     private const int Skipped = 64;
-
-    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Raises the epochs of the partitions that this broker leads, unless they are mirrors. Throws <see cref="IOException"/> if that fails.</summary>
     public static async Task SkipAsync(MetadataStore metadata, PartitionTable partitions, IReadOnlyList<Guid> topics, CancellationToken cancel)
@@ -28,15 +26,9 @@ public static class LeaderEpochGaps
         var (nodeId, clock) = (partitions.Options.NodeId, partitions.Options.Clock);
         var floors = wanted.ConvertAll(static raised => new LeaderEpochFloor(raised.Partition.Topic.Id, raised.Partition.Index, raised.Epoch));
         await metadata.ExecuteAsync(new ClusterCommand.RaiseLeaderEpochs(nodeId, metadata.Image.Brokers.GetValueOrDefault(nodeId)?.BrokerEpoch ?? -1, floors)).ConfigureAwait(false);
-        var end = clock.Monotonic + Limit;
-        while (wanted.Exists(static raised => raised.Partition.AssignedEpoch < raised.Epoch))
+        if (!await ReplicaWait.UntilAsync(clock, () => wanted.TrueForAll(static raised => raised.Partition.AssignedEpoch >= raised.Epoch), cancel).ConfigureAwait(false))
         {
-            if (clock.Monotonic > end)
-            {
-                throw new IOException($"the controller has not raised the leader epochs of broker {nodeId}");
-            }
-
-            await Task.Delay(CheckInterval, clock.Provider, cancel).ConfigureAwait(false);
+            throw new IOException($"the controller has not raised the leader epochs of broker {nodeId}");
         }
     }
 

@@ -32,6 +32,12 @@ public sealed record BrokerOptions
     public string? ClusterId { get; init; }
 
     /// <summary>
+    /// Whether a single broker with another cluster id may grow into this cluster. Its clients then continue to see that id, and <see cref="ClusterId"/> only identifies the
+    /// nodes to each other. So new nodes need not know the id that the single broker has chosen. It must be the same on all nodes.
+    /// </summary>
+    public bool KeepsEarlierClusterId { get; init; }
+
+    /// <summary>
     /// The brokers that vote on the cluster's metadata, usually including this one. The list must be the same on all brokers. Empty: this is the cluster's only
     /// broker. An odd number is best; with three, the cluster survives the loss of any one.
     /// </summary>

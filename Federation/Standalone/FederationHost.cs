@@ -168,7 +168,7 @@ public sealed class FederationHost : IAsyncDisposable
         var contexts = new List<RegionContext>();
         foreach (var region in _options.Regions)
         {
-            contexts.Add(new(region, await RegionJoin.SlotAsync(ledger.Ledger, region.Region, clock, cancel).ConfigureAwait(false), context));
+            contexts.Add(new(region, await RegionJoin.SlotAsync(ledger.Ledger, region.Region, clock, loggers.CreateLogger("control"), cancel).ConfigureAwait(false), context));
         }
 
         ledger.Region = () => peers.Find(_options.Regions[0].Region);

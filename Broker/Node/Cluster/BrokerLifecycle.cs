@@ -69,7 +69,8 @@ internal sealed partial class BrokerLifecycle : IDisposable
     /// Registers this process. From then on it sends heartbeats and stays fenced. When this completes, the broker's metadata image has the registration. Throws
     /// <see cref="BrokerStartException"/> if the cluster refuses the broker, or if no controller has registered it within the time limit.
     /// </summary>
-    public async Task RegisterAsync(TimeSpan atMost, CancellationToken cancel)
+    /// <param name="waitsForController">Whether the time limit begins again while no controller answers.</param>
+    public async Task RegisterAsync(TimeSpan atMost, bool waitsForController, CancellationToken cancel)
     {
         var since = _clock.Monotonic;
         string? waitsFor = null;
@@ -94,6 +95,7 @@ internal sealed partial class BrokerLifecycle : IDisposable
             catch (IOException e)
             {
                 why = e.Message;
+                since = waitsForController ? _clock.Monotonic : since;
             }
 
             if (why != waitsFor)

@@ -24,6 +24,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 {
     private const string QuorumFolder = "quorum";
     private const string SingleFolder = "metadata";
+    private const string StartTimeoutName = "initial.broker.registration.timeout.ms";
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan AskTimeout = TimeSpan.FromSeconds(5);
@@ -42,6 +43,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private volatile Controller? _controller;
     private volatile ReplicaLogs? _logs;
     private BrokerLifecycle? _lifecycle;
+    private string? _waitsFor;
 
     private ClusterMember(BrokerOptions options, StaticBrokerConfigs configs, string clusterId, ClusterLedger? single)
     {
@@ -53,6 +55,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         _peers = new QuorumPeers(clusterId, options, _connections);
     }
 
+    /// <summary>The id by which the nodes recognise each other. Clients see the same one, but see <see cref="BrokerOptions.KeepsEarlierClusterId"/>.</summary>
     public string ClusterId { get; }
 
     public int NodeId => _options.NodeId;
@@ -104,7 +107,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     public static ClusterMember Open(BrokerOptions options, StaticBrokerConfigs configs)
     {
         var single = ReadSingle(options.DataDirectory, configs);
-        var clusterId = ClusterIdentity.Claim(options.DataDirectory, options.NodeId, options.ClusterId, single?.Image.ClusterId);
+        var clusterId = ClusterIdentity.Claim(options.DataDirectory, options.NodeId, options.ClusterId, options.KeepsEarlierClusterId ? null : single?.Image.ClusterId);
         return new ClusterMember(options, configs, clusterId, single);
     }
 
@@ -114,12 +117,12 @@ internal sealed partial class ClusterMember : IAsyncDisposable
 
     /// <summary>
     /// Joins the quorum of the metadata log, or forms it with the other controllers. Completes when this broker has the committed metadata. Throws
-    /// <see cref="BrokerStartException"/> if that takes longer than initial.broker.registration.timeout.ms.
+    /// <see cref="BrokerStartException"/> if that takes longer than <see cref="WaitLimit"/>.
     /// </summary>
     public async Task<MetadataStore> JoinAsync(CancellationToken cancel)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(StartTimeout);
+        using var late = new CancellationTokenSource(WaitLimit ?? Timeout.InfiniteTimeSpan, _options.Clock.Provider);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel, late.Token);
         try
         {
             var folder = Path.Combine(_options.DataDirectory, QuorumFolder);
@@ -156,7 +159,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             SetSingleAside();
             _store = new QuorumMetadataStore(host, _connections, ClusterId, _options.Controllers.Count, _configs, _options.Clock, _options.Logger);
             _controller = new Controller(host, _store, _options.Controllers, SessionTimeout, _options.Clock, _options.Logger);
-            await host.Ready.WaitAsync(limit.Token).ConfigureAwait(false);
+            await UntilReadyAsync(host, limit.Token).ConfigureAwait(false);
             return host.Status.Leader is { } leader && leader.Key.Id == NodeId && leader.Key != host.Key
                 ? throw new BrokerStartException($"Another broker with node id {NodeId} is alive. Give each broker a node id of its own.")
                 : _store;
@@ -186,13 +189,13 @@ internal sealed partial class ClusterMember : IAsyncDisposable
             _store!,
             _connections,
             _controller!,
-            registration with { ClusterId = ClusterId, DirectoryId = directoryId },
+            registration with { ClusterId = _options.KeepsEarlierClusterId && _host.Image.ClusterId is { Length: > 0 } earlier ? earlier : ClusterId, DirectoryId = directoryId },
             keptRecords,
             _settings,
             _options.Clock,
             _options.Logger);
         _store!.ControllerChanged += _lifecycle.SendHeartbeatNow;
-        await _lifecycle.RegisterAsync(StartTimeout, cancel).ConfigureAwait(false);
+        await _lifecycle.RegisterAsync(StartTimeout, waitsForController: WaitLimit is null, cancel).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -262,7 +265,13 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         await _connections.DisposeAsync().ConfigureAwait(false);
     }
 
-    private TimeSpan StartTimeout => _settings.Milliseconds("initial.broker.registration.timeout.ms");
+    private TimeSpan StartTimeout => _settings.Milliseconds(StartTimeoutName);
+
+    /// <summary>
+    /// How long the broker waits for the other controllers; null: until it is stopped, unless the operator has set a limit. Machines and pods start in any order, and a restart
+    /// would only begin the same wait again.
+    /// </summary>
+    private TimeSpan? WaitLimit => _configs.Values.ContainsKey(StartTimeoutName) ? StartTimeout : null;
 
     private TimeSpan SessionTimeout => _settings.Milliseconds("broker.session.timeout.ms");
 
@@ -306,7 +315,6 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     /// <summary>Asks the other controllers until <see cref="ClusterFormation"/> knows whether this broker forms the quorum.</summary>
     private async Task<bool> MustFormAsync(CancellationToken cancel)
     {
-        string? waitsFor = null;
         while (true)
         {
             var answers = await ProbeAsync(cancel).ConfigureAwait(false);
@@ -323,13 +331,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
                 return step == FormationStep.Form;
             }
 
-            var names = string.Join(", ", _others.Where(other => !answers.ContainsKey(other.NodeId)));
-            if (names != waitsFor)
-            {
-                waitsFor = names;
-                LogWaits(_options.Logger, names);
-            }
-
+            NoteWait("A new cluster starts once all its controllers run", _others.Where(other => !answers.ContainsKey(other.NodeId)));
             await Task.Delay(ProbeInterval, _options.Clock.Provider, cancel).ConfigureAwait(false);
         }
     }
@@ -340,26 +342,62 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         var answers = new Dictionary<int, bool>();
         foreach (var other in _others.TakeWhile(_ => !answers.ContainsValue(true)))
         {
-            // A frozen process accepts connections and does not answer.
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            limit.CancelAfter(ProbeTimeout);
-            try
+            if (await ProbeAsync(other, cancel).ConfigureAwait(false) is var (hasMetadata, refusal))
             {
-                var (hasMetadata, refusal) = await _peers.ProbeAsync(other.NodeId, limit.Token).ConfigureAwait(false);
                 answers[other.NodeId] = refusal is null ? hasMetadata : throw new BrokerStartException($"Broker {other} refuses this broker: {refusal}");
-            }
-            catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancel.IsCancellationRequested))
-            {
-                // The next round asks again.
             }
         }
 
         return answers;
     }
 
+    /// <summary>Returns null if the controller does not answer.</summary>
+    private async Task<(bool HasMetadata, string? Refusal)?> ProbeAsync(NodeAddress other, CancellationToken cancel)
+    {
+        // A frozen process accepts connections and does not answer.
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        limit.CancelAfter(ProbeTimeout);
+        try
+        {
+            return await _peers.ProbeAsync(other.NodeId, limit.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException || (e is OperationCanceledException && !cancel.IsCancellationRequested))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Waits until the replica has the committed metadata, and meanwhile logs which controllers are missing.</summary>
+    private async Task UntilReadyAsync(Host host, CancellationToken cancel)
+    {
+        while (await Task.WhenAny(host.Ready, Task.Delay(ProbeTimeout, _options.Clock.Provider, cancel)).ConfigureAwait(false) != host.Ready)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var probes = Task.WhenAll(_others.Select(other => ProbeAsync(other, cancel)));
+            if (await Task.WhenAny(host.Ready, probes).ConfigureAwait(false) == probes)
+            {
+                var answers = await probes.ConfigureAwait(false);
+                NoteWait("The broker waits for a majority of the controllers, or for all of them if the cluster is new", _others.Where((_, i) => answers[i] is not (_, null)));
+            }
+        }
+
+        await host.Ready.ConfigureAwait(false);
+    }
+
+    /// <summary>Logs for which controllers the broker waits, if that has changed.</summary>
+    private void NoteWait(string rule, IEnumerable<NodeAddress> missing)
+    {
+        var names = string.Join(", ", missing);
+        var reason = $"{rule}. Missing: {names}. {_peers.Refusals}".TrimEnd();
+        if (names.Length > 0 && reason != _waitsFor)
+        {
+            LogWaits(_options.Logger, _waitsFor = reason);
+        }
+    }
+
     [LoggerMessage(Level = LogLevel.Warning, Message = "The logs in {Folder} are gone, or their disk is not mounted. The broker copies them from other brokers.")]
     private static partial void LogLost(ILogger logger, string folder);
 
-    [LoggerMessage(Level = LogLevel.Information, Message = "A new cluster starts once all its controllers run. Missing: {Missing}.")]
-    private static partial void LogWaits(ILogger logger, string missing);
+    [LoggerMessage(Level = LogLevel.Information, Message = "{Reason}")]
+    private static partial void LogWaits(ILogger logger, string reason);
 }

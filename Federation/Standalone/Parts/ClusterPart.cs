@@ -122,6 +122,9 @@ internal sealed class ClusterPart : IRegionPart
         DataDirectory = role.DataFolder,
         NodeId = role.NodeId,
         ClusterId = clusterId,
+
+        // The region's name is the default, for which the operator has not asked.
+        KeepsEarlierClusterId = clusterId == context.Region.Name,
         Controllers = [.. role.Controllers.Select(static c => new NodeAddress(c.NodeId, c.Address.Host, c.Address.Port))],
         IsOnlyController = role.IsOnlyController,
         RegionSlot = context.Slot,

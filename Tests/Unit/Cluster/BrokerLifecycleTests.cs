@@ -34,7 +34,7 @@ public sealed class BrokerLifecycleTests
         using var lifecycle = new BrokerLifecycle(
             metadata.Store, connections, controller, Clusters.Registration(0), keptRecords: true, settings, Clock.System, NullLogger.Instance);
         metadata.Store.ControllerChanged += lifecycle.SendHeartbeatNow;
-        await lifecycle.RegisterAsync(Frames.Patience, CancellationToken.None);
+        await lifecycle.RegisterAsync(Frames.Patience, waitsForController: false, CancellationToken.None);
         await lifecycle.ServeAsync(CancellationToken.None).WaitAsync(Frames.Patience);
 
         metadata.Store.NoteController(7);
@@ -54,6 +54,6 @@ public sealed class BrokerLifecycleTests
             NullLogger.Instance);
         metadata.Block();
         using var stop = new CancellationTokenSource(TimeSpan.FromMilliseconds(50));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lifecycle.RegisterAsync(Frames.Patience, stop.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => lifecycle.RegisterAsync(Frames.Patience, waitsForController: false, stop.Token));
     }
 }

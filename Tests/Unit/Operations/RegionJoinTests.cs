@@ -4,6 +4,7 @@ using Federation.Standalone;
 using Hosting;
 using Microsoft.Extensions.Time.Testing;
 using Tests.Unit.Control;
+using Tests.Unit.Transport;
 
 namespace Tests.Unit.Operations;
 
@@ -12,25 +13,26 @@ public sealed class RegionJoinTests
     private readonly FakeTimeProvider _time = new();
 
     [Fact]
-    public async Task A_new_region_starts_although_the_control_node_answers_late()
+    public async Task A_new_region_waits_for_the_control_nodes_for_hours_and_says_so_once()
     {
-        var ledger = new SilentLedger(failures: 3);
-        var slot = await JoinAsync(ledger);
-        Assert.Equal(slot, ledger.Image.Regions["us"]);
+        var (ledger, log) = (new SilentLedger(failures: 5), new LogLines());
+        var joining = RegionJoin.SlotAsync(ledger, new("us"), new Clock(_time), log, CancellationToken.None);
+        await Wait.UntilAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromHours(1));
+            return joining.IsCompleted;
+        });
+        Assert.Equal(await joining, ledger.Image.Regions["us"]);
+        Assert.EndsWith("the control node does not answer", Assert.Single(log.Lines), StringComparison.Ordinal);
     }
 
     [Fact]
-    public Task A_new_region_does_not_wait_for_ever() => Assert.ThrowsAsync<IOException>(() => JoinAsync(new SilentLedger(int.MaxValue)));
-
-    private async Task<int> JoinAsync(SilentLedger ledger)
+    public async Task A_region_that_waits_can_be_stopped()
     {
-        var joining = RegionJoin.SlotAsync(ledger, new("us"), new Clock(_time), CancellationToken.None);
-        await Wait.UntilAsync(() =>
-        {
-            _time.Advance(ledger.Step());
-            return joining.IsCompleted;
-        });
-        return await joining;
+        using var stop = new CancellationTokenSource();
+        var joining = RegionJoin.SlotAsync(new SilentLedger(int.MaxValue), new("us"), new Clock(_time), new LogLines(), stop.Token);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => joining);
     }
 
     private sealed class SilentLedger(int failures) : IControlLedger
@@ -44,9 +46,6 @@ public sealed class RegionJoinTests
         }
 
         public FederationImage Image => _ledger.Image;
-
-        /// <summary>How far the test moves the clock at a time. A ledger that will answer must not reach the limit on a slow machine.</summary>
-        public TimeSpan Step() => failures > 3 ? RegionJoin.Limit : TimeSpan.FromMilliseconds(100);
 
         public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default) =>
             failures-- > 0 ? throw new IOException("the control node does not answer") : _ledger.ExecuteAsync(command, cancel);

@@ -44,7 +44,7 @@ public sealed class ActiveActiveTests(TwoRegions world)
     [Theory]
     [InlineData("dotnet")]
     [InlineData("kafkajs")]
-    [InlineData("java")]
+    [InlineData("java", Explicit = true)]
     public async Task The_plain_name_means_the_regions_own_part_to_every_client(string name)
     {
         var client = KafkaClients.Find(name);

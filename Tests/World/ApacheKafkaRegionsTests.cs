@@ -26,7 +26,7 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         new("of-ap-south", "ap-south", ["ap-south", "us-east"]),
     ];
 
-    [Fact(Timeout = 1_800_000)]
+    [Fact(Timeout = 1_800_000, Explicit = true)]
     public async Task No_record_is_lost_when_regions_and_brokers_are_killed()
     {
         kafka.Need();

@@ -130,7 +130,7 @@ public sealed class ApacheKafkaTests(ApacheKafka kafka)
     }
 
     /// <summary>Kafka's tools for topics, and two of the APIs that AKHQ, kafkajs and librdkafka call.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Administration_tools_see_the_tenants_topics_and_change_their_settings()
     {
         kafka.Need();

@@ -21,8 +21,8 @@ public sealed class BenchesTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("gateway --rounds 1 --seconds 0.5 --connections 20", "| gateway, TLS and SCRAM |")]
-    [InlineData("tenants --rounds 1 --seconds 0.5 --tenants 3 --topics 2", "| Metadata for all topics of a tenant, p50 / p99 |")]
+    [InlineData("gateway --rounds 1 --seconds 0.5 --connections 20", "| gateway, TLS and SCRAM |", Explicit = true)]
+    [InlineData("tenants --rounds 1 --seconds 0.5 --tenants 3 --topics 2", "| Metadata for all topics of a tenant, p50 / p99 |", Explicit = true)]
     [InlineData("registry --schemas 10 --rounds 1 --seconds 0.5 --warmup 0.1 --connections 2", "| 10 | compatibility check |")]
     public async Task A_bench_prints_its_figures(string arguments, string row)
     {

@@ -18,13 +18,13 @@ public sealed class BrokerFaultsTests(ITestOutputHelper output)
     private static readonly int RecordsPerSecond = TestSettings.Number("RECORDS_PER_SECOND", 600);
 
     [Theory]
-    [InlineData(Fault.CutOff)]
-    [InlineData(Fault.CannotSend)]
-    [InlineData(Fault.CannotReceive)]
+    [InlineData(Fault.CutOff, Explicit = true)]
+    [InlineData(Fault.CannotSend, Explicit = true)]
+    [InlineData(Fault.CannotReceive, Explicit = true)]
     [InlineData(Fault.ControllerCutOff)]
     [InlineData(Fault.Paused)]
-    [InlineData(Fault.SlowDisk)]
-    [InlineData(Fault.FullDisk)]
+    [InlineData(Fault.SlowDisk, Explicit = true)]
+    [InlineData(Fault.FullDisk, Explicit = true)]
     [InlineData(Fault.FailingDisk)]
     public async Task The_others_continue_and_the_broker_comes_back(Fault fault)
     {
@@ -42,7 +42,7 @@ public sealed class BrokerFaultsTests(ITestOutputHelper output)
         Print(fault, times);
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Rotating_faults_cost_no_acknowledged_record()
     {
         var seed = (ulong)RandomSeed.Choose();

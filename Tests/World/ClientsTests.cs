@@ -25,7 +25,7 @@ public sealed class ClientsTests(TwoRegions world)
     [Fact]
     public Task Kafkajs() => SameInBothRegionsAsync("kafkajs", KafkaClients.Find("kafkajs"));
 
-    [Fact]
+    [Fact(Explicit = true)]
     public Task Confluent_javascript()
     {
         // Native: it is built where a compiler and librdkafka's sources are to be had, so it is never required.

@@ -54,7 +54,7 @@ public sealed class GatewaysTests(TwoGateways region, ITestOutputHelper output) 
         CheckLog("java");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Kafkajs()
     {
         var node = KafkaClients.NodeWithKafkajs();

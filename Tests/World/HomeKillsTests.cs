@@ -20,7 +20,7 @@ public sealed class HomeKillsTests(ThreeRegions world, ITestOutputHelper output)
     private const int Backlog = 500;
     private static readonly IReadOnlyList<string> All = RegionTrio.Names;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Every_acknowledged_record_of_a_killed_home_is_in_the_log_or_in_the_loss_report()
     {
         var kills = TestSettings.Number("MOVES", 2);

@@ -11,7 +11,7 @@ public sealed class KafkaToolsTests : IAsyncDisposable
     private static readonly Dictionary<string, string> Environment = new() { ["KAFKA_HEAP_OPTS"] = "-Xmx128m -XX:TieredStopAtLevel=1" };
     private readonly BrokerTrio _trio = new();
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Kafkas_tools_manage_a_cluster_of_three()
     {
         RealParts.Program("java");

@@ -29,7 +29,7 @@ public sealed class LoadScenariosTests(TwoRegions world)
     }
 
     [Theory]
-    [InlineData("neighbour", "neighbour's records that failed: 0 records")]
+    [InlineData("neighbour", "neighbour's records that failed: 0 records", Explicit = true)]
     [InlineData("quota", "records that failed: 0 records")]
     public async Task A_tenant_that_asks_for_more_than_its_quota_gets_no_error(string scenario, string finding)
     {

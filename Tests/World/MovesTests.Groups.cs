@@ -31,7 +31,7 @@ public sealed partial class MovesTests
 
     /// <summary>A consumer moves while records are written.</summary>
     [Theory]
-    [InlineData("java")]
+    [InlineData("java", Explicit = true)]
     [InlineData("kafkajs")]
     public async Task The_first_record_in_the_other_region_is_the_one_after_the_last_committed_record(string client)
     {

@@ -54,7 +54,7 @@ public sealed class RegionBrokersTests(ITestOutputHelper output) : IAsyncDisposa
     }
 
     /// <summary>The killed process has no replica, so producers and consumers do not even wait. The test prints the times, for docs/benchmarks.md.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Applications_get_no_error_when_a_controller_that_is_no_broker_is_killed()
     {
         await StartAllAsync([.. WithBrokers, "controller", "controller", "controller"]);

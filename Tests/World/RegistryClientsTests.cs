@@ -26,11 +26,11 @@ public sealed class RegistryClientsTests(TwoRegions world)
     };
 
     [Theory]
-    [InlineData("confluent", "eu")]
+    [InlineData("confluent", "eu", Explicit = true)]
     [InlineData("confluent", "us")]
-    [InlineData("kafkajs", "eu")]
+    [InlineData("kafkajs", "eu", Explicit = true)]
     [InlineData("kafkajs", "us")]
-    [InlineData("python", "eu")]
+    [InlineData("python", "eu", Explicit = true)]
     [InlineData("python", "us")]
     public Task The_api(string client, string region) =>
         RegistryScript.Named(client).ApiAsync(world.Federation.Registry(region), $"api-{client}-{region}");

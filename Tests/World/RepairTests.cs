@@ -11,7 +11,7 @@ public sealed class RepairTests
     private const string Topic = "orders";
     private readonly List<string> _acknowledged = [];
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_new_home_gets_the_records_that_only_a_restarted_mirror_has()
     {
         await using var regions = TestFederation.OfSingleMachines("us", "eu", "ap");

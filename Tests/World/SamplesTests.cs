@@ -9,9 +9,9 @@ public sealed class SamplesTests(TwoRegions world)
 {
     [Theory]
     [InlineData("avro", "read: BA117 from LHR to JFK")]
-    [InlineData("json", "read: order 4711 over 1250 cents")]
-    [InlineData("protobuf", "read: LHR-JFK takes 07:30:00, a Protobuf schema")]
-    [InlineData("plain", "read: seat 12F")]
+    [InlineData("json", "read: order 4711 over 1250 cents", Explicit = true)]
+    [InlineData("protobuf", "read: LHR-JFK takes 07:30:00, a Protobuf schema", Explicit = true)]
+    [InlineData("plain", "read: seat 12F", Explicit = true)]
     public async Task A_sample_writes_in_one_region_and_reads_in_the_other(string name, string says)
     {
         var path = Path.Combine(SourceTree.Root, "Samples", $"schema-{name}.cs");

@@ -48,6 +48,7 @@ internal sealed class GatewayListener
                 NewConnections = new(options.MaxConnectionRate, Math.Max(1, options.MaxConnectionRate / AddressesForFullRate), Math.Max(MinBurst, options.MaxConnectionRate / BurstsPerSecond)),
                 Accept = Accept,
                 Tls = signIn?.Tls,
+                Proxy = signIn is null ? options.Proxy : signIn.Proxy,
                 Logger = options.Logger,
             });
         }

@@ -36,6 +36,9 @@ public sealed record GatewayOptions
     /// <summary>The name of the open listener. Gateways of one region give the same name to listeners of the same kind.</summary>
     public string ListenerName { get; init; } = "clients";
 
+    /// <summary>How the open listener accepts the PROXY protocol; null: it does not.</summary>
+    public ProxyProtocol? Proxy { get; init; }
+
     /// <summary>The listeners on which clients sign in.</summary>
     public IReadOnlyList<SignInListener> SignInListeners { get; init; } = [];
 

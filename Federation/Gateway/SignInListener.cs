@@ -23,6 +23,9 @@ public sealed record SignInListener
     /// <summary>The listener's certificates; null: connections are not encrypted.</summary>
     public TlsServer? Tls { get; init; }
 
+    /// <summary>How the listener accepts the PROXY protocol; null: it does not.</summary>
+    public ProxyProtocol? Proxy { get; init; }
+
     /// <summary>
     /// Clients sign in with the certificate of their TLS connection instead of SASL (Kafka's security.protocol=SSL): its common name is the user name.
     /// <see cref="Tls"/> must then require certificates.

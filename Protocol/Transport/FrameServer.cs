@@ -41,7 +41,7 @@ public sealed class FrameServer : IAsyncDisposable
         _acceptLoop = _loops.Next();
         var socket = _acceptLoop.Platform.Listen(options.Bind);
         EndPoint = socket.EndPoint;
-        _acceptor = new Acceptor(this, _acceptLoop, socket, options.NewConnections);
+        _acceptor = new Acceptor(this, _acceptLoop, socket, options.NewConnections, options.Proxy);
         _sweep = new LoopTimer(Sweep);
         Handshakes = new HandshakeLog(options.Logger);
     }
@@ -158,6 +158,9 @@ public sealed class FrameServer : IAsyncDisposable
 
     /// <summary>A new connection is closed because the process is near its limit of open files. On the thread that accepts.</summary>
     internal void OnFewDescriptors(IPEndPoint remote) => LogRefusal(TransportLog.FewDescriptors, remote);
+
+    /// <summary>A new connection is closed because of its PROXY header. On the thread that accepts.</summary>
+    internal void OnProxyHeaderRefused(IPEndPoint remote, string problem) => LogRefusal((log, from, at) => TransportLog.ProxyHeaderRefused(log, from, at, problem), remote);
 
     /// <summary>A connection is closed.</summary>
     internal void Forget(ServerConnection connection)

@@ -17,6 +17,9 @@ public sealed record FrameServerOptions
     /// <summary>The server's certificates; null: connections are not encrypted.</summary>
     public TlsServer? Tls { get; init; }
 
+    /// <summary>How load balancers name their clients, before TLS; null: they cannot. <see cref="AcceptedConnection.Remote"/> and all limits then have the client's address.</summary>
+    public ProxyProtocol? Proxy { get; init; }
+
     /// <summary>Makes the handler of an accepted connection. It must not block.</summary>
     public required Func<AcceptedConnection, IConnectionHandler> Accept { get; init; }
 

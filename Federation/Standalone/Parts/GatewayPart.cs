@@ -52,6 +52,7 @@ internal sealed class GatewayPart : IRegionPart
             Bind = open?.Bind,
             AdvertisedHost = open?.Advertised.Host,
             AdvertisedPort = open?.Advertised.Port,
+            Proxy = open?.Proxy,
             SignInListeners = signIn,
             Tokens = role.Tokens,
             MaxSession = role.MaxSession,
@@ -183,5 +184,6 @@ internal sealed class GatewayPart : IRegionPart
         ByCertificate = listener.Security == ListenerSecurity.Mtls,
         IsOpen = listener.Security == ListenerSecurity.Tls,
         Tls = listener.OpenTls(logger),
+        Proxy = listener.Proxy,
     };
 }

@@ -52,6 +52,9 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
     /// <summary>The address for other machines of the federation, if the advertised one works only for clients; null: the advertised one.</summary>
     public DnsEndPoint? Inside { get; init; }
 
+    /// <summary>How a gateway's listener accepts the PROXY protocol; null: it does not.</summary>
+    public ProxyProtocol? Proxy { get; init; }
+
     /// <summary>The advertised address as host:port, with brackets around an IPv6 address.</summary>
     public string Address => TextOf(Advertised);
 

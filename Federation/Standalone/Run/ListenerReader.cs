@@ -15,7 +15,8 @@ internal sealed class ListenerReader
     /// <summary>Listeners that use mutual TLS whenever the machine has a certificate. Only machines of the federation connect to them.</summary>
     private static readonly string[] BetweenMachines = ["link", "peers"];
 
-    private static readonly string[] ListenerSettings = ["bind", "advertise", "security", "certificate", "key", "certificates", "authority", "client-authority"];
+    private static readonly string[] ListenerSettings =
+        ["bind", "advertise", "security", "certificate", "key", "certificates", "authority", "client-authority", ProxyReader.Switch, ProxyReader.Networks, "advertise-inside"];
 
     private readonly List<(ConfigNode Section, IPEndPoint Bind, bool IsDefault)> _listeners = [];
     private readonly string _bind;
@@ -66,7 +67,8 @@ internal sealed class ListenerReader
     }
 
     /// <summary>Reads the listeners of the gateway, to which tenants' clients connect.</summary>
-    public IReadOnlyList<ListenerOptions> ReadGateway(ConfigNode role) => ReadAny(role, ("clients", 9092), SecureForTenants);
+    public IReadOnlyList<ListenerOptions> ReadGateway(ConfigNode role) =>
+        ReadAny(role, ("clients", 9092), (section, listener) => BehindLoadBalancer(section, SecureForTenants(section, listener)));
 
     /// <summary>Reads the listeners of the node of the region's cluster, to which only the region's own processes connect.</summary>
     /// <param name="isUsed">Whether this process runs the node.</param>
@@ -113,6 +115,18 @@ internal sealed class ListenerReader
 
     private static ListenerOptions Open(ConfigNode section, ListenerOptions listener) =>
         listener with { Security = section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open)) };
+
+    /// <summary>The federation's own processes may not reach the load balancer whose address clients get, so the listener can have another address for them.</summary>
+    private static ListenerOptions BehindLoadBalancer(ConfigNode section, ListenerOptions listener)
+    {
+        var inside = listener.Inside;
+        if (section.Text("advertise-inside") is { } text && (inside = Address.Parse(text, listener.Bind.Port)) is null)
+        {
+            section.Mistake("advertise-inside", $"'{text}' is not an address; {Address.Form}");
+        }
+
+        return listener with { Inside = inside, Proxy = ProxyReader.Read(section) };
+    }
 
     /// <summary>Reads the listeners of a role with any number of listeners. If the file names none, there is a default one.</summary>
     /// <param name="secure">Reads the settings for encryption and authentication.</param>
@@ -166,11 +180,13 @@ internal sealed class ListenerReader
             section.Mistake("advertise", $"is {ip}, to which clients cannot connect; write the name or address at which they reach this machine");
         }
 
-        return secure(section, new ListenerOptions(name, bind, advertised)
+        var listener = secure(section, new ListenerOptions(name, bind, advertised)
         {
             // Other machines cannot use a loopback address, so they get the process's host.
             Inside = IsLoopback(advertised.Host) && !IsLoopback(_host) ? new(_host, bind.Port) : null,
         });
+        ProxyReader.Refuse(section);
+        return listener;
     }
 
     private ListenerOptions SecureForMachines(ConfigNode section, ListenerOptions listener)

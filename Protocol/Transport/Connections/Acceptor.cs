@@ -27,14 +27,17 @@ internal sealed class Acceptor : IReadySink
     private readonly EventLoop _loop;
     private readonly ListenSocket _socket;
     private readonly WaitingClients<(StreamSocket Socket, IPEndPoint Remote, long Since)>? _waiting;
+    private readonly ProxiedClients? _proxied;
     private readonly LoopTimer _nextTurn;
     private bool _isClosed;
 
     /// <param name="rates">See <see cref="FrameServerOptions.NewConnections"/>.</param>
-    public Acceptor(FrameServer server, EventLoop loop, ListenSocket socket, ConnectionRates? rates)
+    /// <param name="proxy">See <see cref="FrameServerOptions.Proxy"/>.</param>
+    public Acceptor(FrameServer server, EventLoop loop, ListenSocket socket, ConnectionRates? rates, ProxyProtocol? proxy)
     {
         (_server, _loop, _socket) = (server, loop, socket);
         _waiting = rates is null ? null : new(rates);
+        _proxied = proxy is null ? null : new(proxy, loop, TakeProxied, server.OnProxyHeaderRefused);
         _nextTurn = new LoopTimer(AdmitWaiting);
     }
 
@@ -58,6 +61,7 @@ internal sealed class Acceptor : IReadySink
         _loop.Poller.Remove(_socket);
         _socket.Close();
         _loop.Timers.Cancel(_nextTurn);
+        _proxied?.Close();
         _waiting?.TakeAll().ForEach(static client => client.Socket.Close());
     }
 
@@ -67,6 +71,9 @@ internal sealed class Acceptor : IReadySink
         {
             switch (_socket.TryAccept(out var accepted, out var remote))
             {
+                case AcceptResult.Accepted when _proxied is not null && accepted!.Room != DescriptorRoom.OnlyReserve:
+                    _proxied.Add(accepted, remote);
+                    break;
                 case AcceptResult.Accepted:
                     Take(accepted!, remote);
                     break;
@@ -79,6 +86,13 @@ internal sealed class Acceptor : IReadySink
                     return;
             }
         }
+    }
+
+    /// <summary>The limits for each address apply to the client that the header names, not to the load balancer.</summary>
+    private void TakeProxied(StreamSocket socket, IPEndPoint client)
+    {
+        Take(socket, client);
+        AdmitWaiting();
     }
 
     private void Take(StreamSocket socket, IPEndPoint remote)

@@ -21,6 +21,7 @@ internal static class ForeignProtocol
         var text = Encoding.Latin1.GetString(bytes);
         return HttpStarts.Contains(text) ? "an HTTP request"
             : text == "SSH-" ? "an SSH handshake"
+            : text is "PROX" or "\r\n\r\n" ? "a PROXY header, which the listener does not accept from this address"
             : $"a frame length of {length}";
     }
 }

@@ -38,4 +38,7 @@ internal static partial class TransportLog
 
     [LoggerMessage(11, LogLevel.Warning, "Connection {Remote} refused at {EndPoint}, and perhaps others: the process is near its limit of open files. Raise it (ulimit -n), or add gateways")]
     public static partial void FewDescriptors(ILogger log, IPEndPoint remote, IPEndPoint endPoint);
+
+    [LoggerMessage(12, LogLevel.Warning, "Connection {Remote} refused at {EndPoint}, and perhaps others, because of the PROXY header: {Problem}")]
+    public static partial void ProxyHeaderRefused(ILogger log, IPEndPoint remote, IPEndPoint endPoint, string problem);
 }

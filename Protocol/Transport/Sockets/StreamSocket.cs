@@ -42,6 +42,9 @@ internal abstract class StreamSocket : PollSource
     /// <summary>Fills the first span, then the second (which may be empty). Bytes received, 0 at the end of the stream, or a negative result from above.</summary>
     public abstract int Receive(Span<byte> first, Span<byte> second);
 
+    /// <summary>As <see cref="Receive"/>, but the bytes stay in the socket. Only a socket without encryption can do this.</summary>
+    public virtual int Peek(Span<byte> into) => throw new NotSupportedException();
+
     /// <summary>Sends what was gathered, in one call to the kernel. Bytes sent or a negative result.</summary>
     /// <param name="more">More follows at once: the kernel may hold back an incomplete segment.</param>
     public abstract int Send(OutputGather output, bool more);

@@ -47,6 +47,22 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
     [InlineData(Region + "FED_BROKER_FLUHS=os", "FED_BROKER_FLUHS: this variable sets nothing; did you mean FED_BROKER_FLUSH?")]
     [InlineData(Region + "FED_BROKER_FLUSH=always", "FED_BROKER_FLUSH: broker.flush 'always' is not possible; write batch or os")]
 
+    // Load balancers
+    [InlineData(
+        Clients + "{proxy-networks: [10.0.0.0/8, 'fd00::/8']}",
+        "region.yaml:4: gateway.listeners.clients.proxy-networks has no effect without `proxy-protocol: true`; add that, or remove the line")]
+    [InlineData(
+        Clients + "{proxy-protocol: true, proxy-networks: []}",
+        "region.yaml:4: gateway.listeners.clients.proxy-networks is empty; name the networks of the load balancers, or remove the line to accept the protocol from all addresses")]
+    [InlineData(
+        Clients + "{proxy-protocol: true, proxy-networks: [10.1.2.3/8]}",
+        "region.yaml:4: gateway.listeners.clients.proxy-networks '10.1.2.3/8' is not a network; write its first address and the length of its prefix, as 10.0.0.0/8 or fd00::/8")]
+    [InlineData(
+        Http + "{proxy-protocol: true}",
+        "region.yaml:4: http.listeners.http.proxy-protocol is only for the gateway's Kafka listeners; remove the line, and let the load balancer connect to this port without "
+        + "the PROXY protocol")]
+    [InlineData(Clients + "{advertise-inside: 9092}", "region.yaml:4: gateway.listeners.clients.advertise-inside '9092' is not an address; " + AddressForm)]
+
     // The region and its roles
     [InlineData("data: a", "region.yaml:1: region is missing; write the region's name, as `region: eu-west`")]
     [InlineData("region: EU_West", "region.yaml:1: region 'EU_West' is not a region's name: 1 to 32 of a-z, 0-9 and '-', beginning with a letter")]

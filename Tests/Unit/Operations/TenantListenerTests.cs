@@ -15,6 +15,9 @@ using Federation.Standalone;
 using Federation.Standalone.Run;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Control;
+using Protocol.Transport;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
 
 namespace Tests.Unit.Operations;
 
@@ -127,6 +130,52 @@ public sealed class TenantListenerTests : IDisposable
             var builder = new ProducerBuilder<Null, string>(byToken)
                 .SetOAuthBearerTokenRefreshHandler((client, _) => client.OAuthBearerSetToken(token, expires.ToUnixTimeMilliseconds(), "service-7"));
             await WriteAsync(builder, credential);
+        }
+    }
+
+    /// <summary>The tenant is created without a load balancer at the advertised address, so the control node has used the other one, and has sent no header.</summary>
+    [Theory]
+    [InlineData("sasl")]
+    [InlineData("sasl-plaintext")]
+    public async Task Behind_a_load_balancer_ACLs_see_the_client_and_the_federation_connects_directly(string security)
+    {
+        var (port, balancer) = (Ports.Free(), Ports.Free());
+        var (federation, credential) = await StartAsync(
+            $"listeners: {{tenants: {{bind: \"127.0.0.1:{port}\", advertise: \"127.0.0.1:{balancer}\", advertise-inside: 127.0.0.1, security: {security}, "
+            + "proxy-protocol: true, proxy-networks: [127.0.0.0/8]} }");
+        await using (federation)
+        {
+            Assert.Equal($"127.0.0.1:{balancer}", credential.Bootstrap["eu"]);
+            var acl = new CreateAclsRequest.AclCreation
+            {
+                ResourceType = 2, ResourceName = "*", ResourcePatternType = 3, Principal = "User:*", Host = "192.0.2.7", Operation = 2, PermissionType = 3,
+            };
+            var created = await CallAsync<CreateAclsRequest, CreateAclsResponse>("192.0.2.7", new() { Creations = [acl] }, 1);
+            Assert.Equal(0, Assert.Single(created.Results).ErrorCode);
+            await Wait.UntilAsync(async () => await DescribeAsync("192.0.2.8") == Protocol.Wire.ErrorCode.TopicAuthorizationFailed);
+            Assert.Equal(Protocol.Wire.ErrorCode.UnknownTopicOrPartition, await DescribeAsync("192.0.2.7"));
+        }
+
+        async Task<Protocol.Wire.ErrorCode> DescribeAsync(string client) => (Protocol.Wire.ErrorCode)Assert.Single(
+            (await CallAsync<MetadataRequest, MetadataResponse>(client, new() { Topics = [new() { Name = "t" }], AllowAutoTopicCreation = false }, 4)).Topics).ErrorCode;
+
+        async Task<TResponse> CallAsync<TRequest, TResponse>(string client, TRequest request, short version)
+            where TRequest : IWireMessage<TRequest>, new()
+            where TResponse : IWireMessage<TResponse>, new()
+        {
+            using var socket = new TcpClient("127.0.0.1", port);
+            Stream stream = socket.GetStream();
+            await stream.WriteAsync(Encoding.ASCII.GetBytes($"PROXY TCP4 {client} 127.0.0.1 4711 {balancer}\r\n"));
+            await using var encrypted = new SslStream(stream);
+            if (security == "sasl")
+            {
+                await encrypted.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true });
+                stream = encrypted;
+            }
+
+            var calls = new FrameStream(stream, "test");
+            await new BrokerAccess { User = credential.Username, Password = credential.Password, Mechanism = credential.Mechanism }.SignInAsync(calls, default);
+            return await calls.CallAsync<TRequest, TResponse>(request, version, default);
         }
     }
 

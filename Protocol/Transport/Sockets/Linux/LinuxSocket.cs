@@ -69,6 +69,15 @@ internal sealed unsafe class LinuxSocket(int descriptor) : StreamSocket
         }
     }
 
+    public override int Peek(Span<byte> into)
+    {
+        fixed (byte* bytes = into)
+        {
+            var seen = Libc.Receive(_descriptor, bytes, (nuint)into.Length, Libc.MSG_PEEK);
+            return seen >= 0 ? (int)seen : Libc.Errno == Libc.EINTR ? WouldBlock : Result(Libc.Errno);
+        }
+    }
+
     public override int Send(OutputGather output, bool more)
     {
         var flags = Libc.MSG_NOSIGNAL | (more ? Libc.MSG_MORE : 0);

@@ -34,6 +34,12 @@ internal sealed class PortableSocket(Socket socket) : StreamSocket
         return received;
     }
 
+    public override int Peek(Span<byte> into)
+    {
+        var seen = socket.Receive(into, SocketFlags.Peek, out var error);
+        return error == SocketError.Success ? seen : Result(error);
+    }
+
     public override int Send(OutputGather output, bool more)
     {
         _segments.Clear();

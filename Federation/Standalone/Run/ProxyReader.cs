@@ -1,0 +1,58 @@
+using System.Net;
+using System.Net.Sockets;
+using Protocol.Transport;
+
+namespace Federation.Standalone.Run;
+
+/// <summary>Reads whether a listener accepts the PROXY protocol, and from which networks.</summary>
+internal static class ProxyReader
+{
+    public const string Switch = "proxy-protocol";
+    public const string Networks = "proxy-networks";
+
+    /// <summary>Null if the listener does not accept the protocol.</summary>
+    public static ProxyProtocol? Read(ConfigNode listener)
+    {
+        var isOn = listener.Choice(Switch, false, ("true", true), ("false", false));
+        var texts = listener.List(Networks);
+        if (texts is not null && !isOn)
+        {
+            listener.Mistake(Networks, $"has no effect without `{Switch}: true`; add that, or remove the line");
+        }
+        else if (texts is [])
+        {
+            listener.Mistake(Networks, "is empty; name the networks of the load balancers, or remove the line to accept the protocol from all addresses");
+        }
+
+        var networks = new List<IPNetwork>();
+        foreach (var text in texts ?? [])
+        {
+            if (Parse(text) is { } network)
+            {
+                networks.Add(network);
+            }
+            else
+            {
+                listener.Mistake(Networks, $"'{text}' is not a network; write its first address and the length of its prefix, as 10.0.0.0/8 or fd00::/8");
+            }
+        }
+
+        return isOn ? new() { Networks = networks } : null;
+    }
+
+    /// <summary>Adds a mistake for each of the settings that a listener without the protocol has.</summary>
+    public static void Refuse(ConfigNode listener)
+    {
+        foreach (var name in new[] { Switch, Networks }.Where(name => !listener.Has(name)))
+        {
+            listener.Refuse(name, "is only for the gateway's Kafka listeners; remove the line, and let the load balancer connect to this port without the PROXY protocol");
+        }
+    }
+
+    /// <summary>The runtime reads 10/8 as 0.0.0.0/8, and 10.1.2.3/8 as 10.0.0.0/8. Both would trust addresses that the operator may not have meant.</summary>
+    private static IPNetwork? Parse(string text) =>
+        IPNetwork.TryParse(text, out var network) && IPAddress.TryParse(text.Split('/')[0], out var first) && first.Equals(network.BaseAddress)
+        && (first.AddressFamily == AddressFamily.InterNetworkV6 || network.ToString() == text)
+            ? network
+            : null;
+}

@@ -11,7 +11,7 @@ internal static class CertCommand
 
     private static readonly Option<string[]> Also = new("--also")
     {
-        Description = "Another name or IP address at which clients reach the machines. All certificates are valid for it; repeatable",
+        Description = "Another name or IP address at which clients reach the machines, or a wildcard as *.example. All certificates are valid for it; repeatable",
         DefaultValueFactory = _ => [],
     };
 
@@ -21,6 +21,8 @@ internal static class CertCommand
         new Command("cert", "Creates certificates for machines. An authority in the same folder signs them; the first command creates it") { Out, Days, Also, Hosts }
             .Runs((parsed, _) => Task.FromResult(Create(parsed.GetValue(Out)!, parsed.GetValue(Days), parsed.GetValue(Also)!, parsed.GetValue(Hosts)!)));
 
+    private static bool IsWildcard(string name) => name.StartsWith("*.", StringComparison.Ordinal) && Uri.CheckHostName(name[2..]) == UriHostNameType.Dns;
+
     private static int Create(string folder, int days, string[] also, string[] hosts)
     {
         if (days is < 1 or > 3650)
@@ -28,7 +30,7 @@ internal static class CertCommand
             throw new CliException("--days takes 1 to 3650", ExitCode.Usage);
         }
 
-        if (hosts.Concat(also).FirstOrDefault(static host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong)
+        if (hosts.Concat(also.Where(static name => !IsWildcard(name))).FirstOrDefault(static host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong)
         {
             throw new CliException($"'{wrong}' is not a host name or an IP address", ExitCode.Usage);
         }

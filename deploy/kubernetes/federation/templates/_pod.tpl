@@ -1,0 +1,98 @@
+{{/* The `spec` of the pods of a region or a witness. */}}
+{{- define "federation.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+# Time to send clients to other gateways, to hand partitions over, and to write the logs to disk.
+terminationGracePeriodSeconds: 120
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  # Otherwise every start changes the owner of every segment.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- if not .Values.witness }}
+topologySpreadConstraints:
+  - topologyKey: topology.kubernetes.io/zone
+    maxSkew: 1
+    whenUnsatisfiable: {{ ternary "DoNotSchedule" "ScheduleAnyway" (eq .Values.spread.zones "required") }}
+    labelSelector:
+      matchLabels: {{- include "federation.selector" . | nindent 8 }}
+affinity:
+  podAntiAffinity:
+    {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "federation.selector" . | fromYaml)) }}
+    {{- if eq .Values.spread.nodes "required" }}
+    requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
+    {{- else }}
+    preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
+    {{- end }}
+{{- end }}
+containers:
+  - name: federation
+    image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+    imagePullPolicy: {{ .Values.image.pullPolicy }}
+    args: [run, --config, /etc/federation/config/region.yaml]
+    env: {{- include "federation.env" . | nindent 6 }}
+    ports:
+      - {name: metrics, containerPort: 9464}
+      - {name: control, containerPort: 18082}
+      {{- if not .Values.witness }}
+      - {name: link, containerPort: 18080}
+      - {name: broker, containerPort: 19092}
+      - {name: kafka, containerPort: 9093}
+      - {name: http, containerPort: 8080}
+      - {name: https, containerPort: 8443}
+      {{- end }}
+      {{- if ne .Values.external.type "None" }}
+      - {name: external, containerPort: 9094}
+      {{- end }}
+    # This port opens first, also while the broker recovers its logs or waits for other pods. So no startup probe is needed.
+    livenessProbe:
+      httpGet: {path: /health/live, port: metrics}
+      periodSeconds: 10
+      timeoutSeconds: {{ int .Values.probes.timeoutSeconds }}
+      failureThreshold: {{ div .Values.probes.deadAfterSeconds 10 }}
+    # A pod is ready when its broker has joined its ISRs again.
+    readinessProbe:
+      httpGet: {path: /health/ready, port: metrics}
+      initialDelaySeconds: {{ int .Values.probes.readyAfterSeconds }}
+      periodSeconds: 3
+      timeoutSeconds: {{ int .Values.probes.timeoutSeconds }}
+      failureThreshold: 3
+    # Services send new connections to a pod for a moment after its deletion.
+    lifecycle: {preStop: {sleep: {seconds: 5}}}
+    terminationMessagePolicy: FallbackToLogsOnError
+    resources: {{ toJson .Values.resources }}
+    securityContext: {{- include "federation.restricted" . | nindent 6 }}
+    volumeMounts:
+      - {name: data, mountPath: /data}
+      - {name: tmp, mountPath: /tmp}
+      - {name: config, mountPath: /etc/federation/config, readOnly: true}
+      {{- range include "federation.secretFolders" . | fromYamlArray }}
+      - {name: {{ .volume }}, mountPath: "/etc/federation/{{ .folder }}", readOnly: true}
+      {{- end }}
+volumes:
+  - {name: tmp, emptyDir: {}}
+  - {name: config, configMap: {name: {{ include "federation.region" . | quote }}}}
+  {{- range include "federation.secretFolders" . | fromYamlArray }}
+  - {name: {{ .volume }}, secret: {secretName: {{ quote .secret }}, defaultMode: 0440}}
+  {{- end }}
+{{- end }}
+
+{{/* The Secrets that are mounted below /etc/federation. */}}
+{{- define "federation.secretFolders" -}}
+- {volume: tls, folder: tls, secret: {{ include "federation.tlsSecret" . | quote }}}
+{{- if not .Values.witness }}
+- {volume: operators, folder: operators, secret: {{ quote .Values.operators.secret }}}
+{{- end }}
+{{- with .Values.external.tlsSecret }}
+- {volume: external, folder: external, secret: {{ quote . }}}
+{{- end }}
+{{- range $i, $name := .Values.secretFiles }}
+- {volume: secret-{{ $i }}, folder: secrets/{{ $name }}, secret: {{ quote $name }}}
+{{- end }}
+{{- end }}

@@ -11,6 +11,7 @@ using Federation.Core.Regions;
 using Federation.Gateway;
 using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
+using Federation.Standalone.Telemetry;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -111,6 +112,10 @@ public sealed class FederationHost : IAsyncDisposable
             BrokerAccess.OfProcess = access.Open(loggers.CreateLogger("tls"));
         }
 
+        var traces = _options.Traces is { } collector
+            ? new TraceExport(collector, _options.Regions is [var only] ? only.Region.Name : null, _options.Node, clock, loggers.CreateLogger("traces"))
+            : null;
+        Own(traces);
         var listed = SchemaTenants.Open(_options.TenantsFile, clock, loggers);
         Own(listed as IDisposable);
         var tls = _options.Tls is { } files ? new MachineTls(files, loggers.CreateLogger("tls")) : null;
@@ -152,6 +157,7 @@ public sealed class FederationHost : IAsyncDisposable
             IsStarted = () => _isStarted,
             Clock = clock,
             Loggers = loggers,
+            Traces = traces,
         };
         if (_options.Witness is not null)
         {

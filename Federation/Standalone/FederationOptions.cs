@@ -1,5 +1,6 @@
 using Federation.Control.Peers;
 using Federation.Standalone.Regions;
+using Federation.Standalone.Telemetry;
 
 namespace Federation.Standalone;
 
@@ -41,6 +42,12 @@ public sealed record FederationOptions
 
     /// <summary>Certificates for mutual TLS between machines; null: connections between them are neither encrypted nor authenticated.</summary>
     public TlsFiles? Tls { get; init; }
+
+    /// <summary>The form of the log lines of `fed run` and `fed up`.</summary>
+    public LogFormat LogFormat { get; init; }
+
+    /// <summary>Where this process sends traces; null: it records none.</summary>
+    public TraceOptions? Traces { get; init; }
 
     /// <summary>File with the operators who may use the control API.</summary>
     public string? OperatorsFile { get; init; }

@@ -1,6 +1,7 @@
 using System.Runtime;
 using System.Runtime.InteropServices;
 using Broker.Node;
+using Federation.Standalone.Telemetry;
 using Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -16,23 +17,21 @@ internal static class ServeCommand
     /// <returns>The exit code: 0 stopped, 1 cannot start or a broker has stopped by itself, 2 wrong options.</returns>
     public static async Task<int> RunAsync(string name, FederationOptions options, bool isVerbose, Func<TimeSpan, string> describe, CancellationToken cancel)
     {
-        using var loggers = LoggerFactory.Create(logging => logging
-            .SetMinimumLevel(isVerbose ? LogLevel.Debug : LogLevel.Information)
-            .AddFilter("Microsoft", LogLevel.Warning)
-            .AddFilter("Grpc", LogLevel.Warning)
-            .AddFilter("Yarp", LogLevel.Error)
-            .AddSimpleConsole(line =>
-            {
-                line.SingleLine = true;
-                line.TimestampFormat = "HH:mm:ss.fff ";
-            })
-            .AddConsole(static console =>
-            {
-                console.LogToStandardErrorThreshold = LogLevel.Trace;
+        using var loggers = LogLines.CreateLoggers(options.LogFormat, isVerbose);
 
-                // Requests wait for the log when the queue is full, because no line of the audit log may be lost. So the queue is long.
-                console.MaxQueueLength = 100_000;
-            }));
+        // A log collector reads standard output too, and expects JSON in every line.
+        void Print(LogLevel level, string text)
+        {
+            if (options.LogFormat == LogFormat.Json)
+            {
+                loggers.CreateLogger("process").Log(level, "{Text}", text);
+            }
+            else
+            {
+                (level == LogLevel.Information ? Console.Out : Console.Error).WriteLine(text);
+            }
+        }
+
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         using var onTerm = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using var onInterrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
@@ -46,16 +45,16 @@ internal static class ServeCommand
 
         try
         {
-            if (await ServeAsync(options, loggers, describe, stop.Token).ConfigureAwait(false) is { } failure)
+            if (await ServeAsync(options, loggers, describe, text => Print(LogLevel.Information, text), stop.Token).ConfigureAwait(false) is { } failure)
             {
                 // The exit code makes systemd or the container runtime start the process again.
-                await Console.Error.WriteLineAsync($"{name}: this process has stopped, because {failure}").ConfigureAwait(false);
+                Print(LogLevel.Critical, $"{name}: this process has stopped, because {failure}");
                 return 1;
             }
         }
         catch (Exception e) when (e is BrokerStartException or FederationStartException)
         {
-            await Console.Error.WriteLineAsync($"{name}: {e.Message}").ConfigureAwait(false);
+            Print(LogLevel.Critical, $"{name}: {e.Message}");
             return e is FederationStartException { IsWrongOption: true } ? Up.UpCommand.UsageError : 1;
         }
         catch (OperationCanceledException)
@@ -67,7 +66,7 @@ internal static class ServeCommand
     }
 
     /// <summary>Starts all parts, and stops them in order when the caller cancels or a broker has stopped by itself. Returns why it has; null if the caller cancelled.</summary>
-    private static async Task<string?> ServeAsync(FederationOptions options, ILoggerFactory loggers, Func<TimeSpan, string> describe, CancellationToken cancel)
+    private static async Task<string?> ServeAsync(FederationOptions options, ILoggerFactory loggers, Func<TimeSpan, string> describe, Action<string> print, CancellationToken cancel)
     {
         var since = Clock.System.Monotonic;
         await using var federation = await StartAsync(options, loggers, cancel).ConfigureAwait(false);
@@ -75,9 +74,9 @@ internal static class ServeCommand
 
         // From now on, the whole heap is collected in the background unless memory is short. Otherwise one collection can stop all clients for 70 ms.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;
-        Console.Out.WriteLine(describe(Clock.System.Monotonic - since));
+        print(describe(Clock.System.Monotonic - since));
         var failure = await federation.UntilBrokerStopsAsync(cancel).ConfigureAwait(false);
-        Console.Out.WriteLine("stopping");
+        print("stopping");
         return failure;
     }
 

@@ -38,7 +38,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>Returns the result of a call. Throws if it fails.</summary>
     public async Task<object?> CarryOutAsync(RegionCall call, CancellationToken cancel) => call switch
     {
-        RegionCall.Execute execute => await Ledger.ExecuteAsync(execute.Command, cancel).ConfigureAwait(false),
+        RegionCall.Execute execute => MoveSpans.Follow(execute.Command, await Ledger.ExecuteAsync(execute.Command, cancel).ConfigureAwait(false), Ledger, Clock),
         RegionCall.RenewLease renew => await GrantAsync(renew.LedgerLimit, cancel).ConfigureAwait(false),
         RegionCall.CountPartitions count => await Cluster.PartitionsAsync(count.TopicId, cancel).ConfigureAwait(false),
         RegionCall.AlterHome alter => await AlterAsync(alter, cancel).ConfigureAwait(false),

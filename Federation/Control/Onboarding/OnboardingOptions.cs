@@ -22,7 +22,7 @@ public sealed record OnboardingOptions
     /// <summary>Returns the present regions with their addresses.</summary>
     public required Func<IReadOnlyList<RegionAddresses>> Regions { get; init; }
 
-    /// <summary>Makes the bus that carries the process's messages. Null: MassTransit's.</summary>
+    /// <summary>Makes the bus that starts the steps. Null: they run on the thread pool.</summary>
     public Func<Func<ContinueOnboarding, CancellationToken, Task>, IProcessBus>? Bus { get; init; }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Diagnostics;
 using System.Net.Sockets;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
@@ -15,7 +16,7 @@ using Protocol.Contracts.Control;
 namespace Federation.Control.Onboarding;
 
 /// <summary>
-/// Sets up tenants, one step for each message of a bus. The ledger has the finished steps of each tenant and decides the next one, so this process may end at
+/// Sets up tenants, step by step in the background. The ledger has the finished steps of each tenant and decides the next one, so this process may end at
 /// any time. Then it continues when it runs again. If its region stays away, the leader of the control quorum continues. Thread-safe.
 /// </summary>
 /// <remarks>
@@ -56,7 +57,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
         _options = options;
         _credentials = new FirstCredentials(() => Coordinator, options.Control.Tenants);
         _schedule = new ResumeSchedule(options.Region, options.ResumeInterval, options.TakeOverAfter) { Node = options.Node };
-        _bus = options.Bus?.Invoke(HandleAsync) ?? new MassTransitBus(HandleAsync);
+        _bus = options.Bus?.Invoke(HandleAsync) ?? new BackgroundSteps(HandleAsync, options.Clock);
         _resuming = new("continuing interrupted set-ups of tenants", options.ResumeInterval, options.Clock, options.Logger);
         _resuming.Start(ResumeAsync);
     }
@@ -269,6 +270,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
             return false;
         }
 
+        using var span = Spans.Start(step is OnboardingStep.Build ? "set up tenant" : "complete tenant")?.SetTag("federation.tenant", tenant);
         switch (step)
         {
             case OnboardingStep.Build build:
@@ -279,7 +281,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
                     await verified.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }
 
-                var topics = build.Topics.Select(topic => TimeAsync(tenant, TopicStep(topic.Name), () => CreateAsync(tenant, topic, cancel)));
+                var topics = build.Topics.Select(topic => TimeAsync(tenant, "create topic", TopicStep(topic.Name), () => CreateAsync(tenant, topic, cancel)));
                 await Task.WhenAll(topics.Append(verified)).ConfigureAwait(false);
                 break;
             default:
@@ -309,12 +311,18 @@ public sealed class TenantOnboarder : IAsyncDisposable
         return partitions.Count < (PartitionQuota.TopicLimitOf(image, tenant) ?? long.MaxValue) && partitions.Sum() < (PartitionQuota.LimitOf(image, tenant) ?? long.MaxValue);
     }
 
-    private async Task TimeAsync(string tenant, string step, Func<Task> work)
+    private async Task TimeAsync(string tenant, string kind, string step, Func<Task> work)
     {
         var began = _options.Clock.Monotonic;
+        using var span = Spans.Start(kind)?.SetTag("federation.step", step);
         try
         {
             await work().ConfigureAwait(false);
+        }
+        catch (Exception e) when (span is not null)
+        {
+            span.SetStatus(ActivityStatusCode.Error, e.Message);
+            throw;
         }
         finally
         {
@@ -361,7 +369,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
         var began = _options.Clock.Monotonic;
         var credential = await _credentials.EnsureAsync(tenant, HasCaller(tenant), cancel).ConfigureAwait(false);
         NoteStep(tenant, "credential", began);
-        await Task.WhenAll(regions.Select(region => TimeAsync(tenant, RecordStep(region), () => VerifyAsync(tenant, region, credential, cancel)))).ConfigureAwait(false);
+        await Task.WhenAll(regions.Select(region => TimeAsync(tenant, "test region", RecordStep(region), () => VerifyAsync(tenant, region, credential, cancel)))).ConfigureAwait(false);
     }
 
     private async Task VerifyAsync(string tenant, string region, IssuedCredential credential, CancellationToken cancel)

@@ -88,6 +88,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind StorageNotMeasured = new(
         "storage-not-measured", Severity.Warning, "Let Federation's user send DescribeLogDirs to the region's brokers. If the cluster cannot allow that, remove the quotas for storage.");
 
+    // Traces and events.
+    public static readonly FindingKind TracesNotExported = new(
+        "traces-not-exported", Severity.Warning, "Start the collector or repair the network to it, or correct the settings `traces.otlp` and `traces.protocol`.");
+
     /// <summary>A finding of this kind.</summary>
     /// <param name="remedy">Replaces the usual remedy.</param>
     public Finding About(FindingSubject subject, string evidence, string? remedy = null) => new(Code, Severity, subject, evidence, remedy ?? Remedy);

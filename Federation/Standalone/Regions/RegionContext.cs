@@ -56,6 +56,9 @@ public sealed record FederationContext
     public required Clock Clock { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }
+
+    /// <summary>Sends the spans of this process; null if it records none.</summary>
+    internal Telemetry.TraceExport? Traces { get; init; }
 }
 
 /// <summary>What the parts of a region need to start.</summary>

@@ -80,6 +80,11 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(new CertificatePart(certificates, context.Clock));
             }
 
+            if (context.Federation.Traces is { } traces)
+            {
+                host.Add(new TracesPart(traces));
+            }
+
             if (context.Federation.Node is { } name)
             {
                 host.Add(new LedgerReporter(context, name));

@@ -75,6 +75,14 @@ internal sealed partial class ConfigFile
         }
     }
 
+    /// <summary>Only environment variables, for a command that has no file.</summary>
+    public static ConfigFile OfVariables(IDictionary environment)
+    {
+        var file = new ConfigFile("environment", environment, isPublic: false);
+        file.Root = file.Section("", null, 0);
+        return file;
+    }
+
     /// <summary>Reads the text of a file. If it is not YAML, that is a mistake too.</summary>
     /// <param name="name">The file's name, for messages.</param>
     /// <param name="isPublic">Whether all users of the machine can read the file.</param>

@@ -59,7 +59,7 @@ internal sealed class RegionFile
             return (null, file.Mistakes);
         }
 
-        var options = new RegionFile(root).Read();
+        var options = ReportingReader.Read(root, new RegionFile(root).Read());
         file.CheckRest();
         return (file.Mistakes.Any(static mistake => mistake.PreventsStart) ? null : options, file.Mistakes);
     }

@@ -78,7 +78,14 @@ internal static class UpCommand
             return UsageError;
         }
 
-        var process = new FederationOptions { DataFolder = options.DataFolder, Regions = UpRegions.Of(options), TenantsFile = options.TenantsFile };
+        var (process, mistakes) = ReportingReader.Read(
+            Environment.GetEnvironmentVariables(), new FederationOptions { DataFolder = options.DataFolder, Regions = UpRegions.Of(options), TenantsFile = options.TenantsFile });
+        if (process is null)
+        {
+            await Console.Error.WriteLineAsync($"fed up: {string.Join("; ", mistakes)}").ConfigureAwait(false);
+            return UsageError;
+        }
+
         return await ServeCommand.RunAsync(
             "fed up",
             process,

@@ -16,7 +16,7 @@ using Tests.Unit.HttpDoor;
 
 namespace Tests.Unit.Onboarding;
 
-/// <summary>Sets up tenants with a real ledger and a message bus. The test replaces the check of each region. KILLS sets the number of interrupted set-ups.</summary>
+/// <summary>Sets up tenants with a real ledger. The test replaces the check of each region. KILLS sets the number of interrupted set-ups.</summary>
 public sealed class TenantOnboarderTests : IDisposable
 {
     private static readonly string[] Regions = ["eu", "us"];
@@ -24,14 +24,12 @@ public sealed class TenantOnboarderTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_tenant_is_complete_when_a_record_came_back_in_every_region(bool isMassTransit)
+    [Fact]
+    public async Task A_tenant_is_complete_when_a_record_came_back_in_every_region()
     {
         using var ledger = await OpenAsync("plain");
         var checks = new ConcurrentQueue<(string User, string Region)>();
-        await using var onboarder = Start(ledger, isMassTransit, (credential, region) => checks.Enqueue((credential.Username, region)));
+        await using var onboarder = Start(ledger, (credential, region) => checks.Enqueue((credential.Username, region)));
         var (reply, result) = await onboarder.RunAsync(Acme, TimeSpan.FromSeconds(30), default);
         Assert.Equal((FederationError.None, true), (reply.Error, result!.IsComplete));
         Assert.Equal(Regions, result.Verified);
@@ -53,7 +51,7 @@ public sealed class TenantOnboarderTests : IDisposable
     {
         using var ledger = await OpenAsync("quota");
         var seen = new ConcurrentQueue<int>();
-        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { }, change: options => options with
+        await using var onboarder = Start(ledger, static (_, _) => { }, change: options => options with
         {
             // The fake region does not report the topic as created, so do not wait for that.
             Control = new ControlNode(
@@ -77,7 +75,7 @@ public sealed class TenantOnboarderTests : IDisposable
     public async Task A_tenant_with_topics_is_complete_although_a_region_cannot_have_their_mirrors()
     {
         using var ledger = await OpenAsync("mirrors");
-        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { }, change: options => options with
+        await using var onboarder = Start(ledger, static (_, _) => { }, change: options => options with
         {
             // The fake region does not report the topic as created, so do not wait for that.
             Control = new ControlNode(
@@ -98,7 +96,7 @@ public sealed class TenantOnboarderTests : IDisposable
     {
         using var ledger = await OpenAsync("away");
         var isAway = true;
-        await using var onboarder = Start(ledger, isMassTransit: false, (_, region) =>
+        await using var onboarder = Start(ledger, (_, region) =>
         {
             if (region == "us" && Volatile.Read(ref isAway))
             {
@@ -134,7 +132,7 @@ public sealed class TenantOnboarderTests : IDisposable
         await ledger.ExecuteAsync(Acme with { Coordinator = "us" });
         var checks = new ConcurrentQueue<string>();
         await using var onboarder = Start(
-            ledger, isMassTransit: false, (credential, _) => checks.Enqueue(credential.Password),
+            ledger, (credential, _) => checks.Enqueue(credential.Password),
             change: static options => options with { IsLeader = () => true, Answers = _ => false, TakeOverAfter = TimeSpan.Zero });
         await ledger.UntilAsync(static image => image.Onboardings["acme"].IsComplete, default).WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal("eu", ledger.Image.Onboardings["acme"].Coordinator);
@@ -155,7 +153,7 @@ public sealed class TenantOnboarderTests : IDisposable
         var passwords = new ConcurrentQueue<string>();
         var isTesting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var isBack = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var cutOff = Start(ledger, isMassTransit: false, static (_, _) => { }, change: options => options with
+        await using var cutOff = Start(ledger, static (_, _) => { }, change: options => options with
         {
             Region = new RegionId("us"),
             Check = async (credential, _, _, _, _, _) =>
@@ -169,7 +167,7 @@ public sealed class TenantOnboarderTests : IDisposable
         var request = cutOff.RunAsync(Acme, TimeSpan.FromSeconds(60), default);
         await isTesting.Task.WaitAsync(TimeSpan.FromSeconds(60));
         await using var leader = Start(
-            ledger, isMassTransit: false, static (_, _) => { },
+            ledger, static (_, _) => { },
             change: options => options with { IsLeader = () => true, Answers = _ => isBack.Task.IsCompleted, TakeOverAfter = TimeSpan.Zero });
         await ledger.UntilAsync(static image => image.Onboardings["acme"].Coordinator == "eu", default).WaitAsync(TimeSpan.FromSeconds(60));
         isBack.SetResult();
@@ -189,7 +187,7 @@ public sealed class TenantOnboarderTests : IDisposable
     {
         using var ledger = await OpenAsync("acls");
         var acl = new Acl(AclResource.Topic, "orders", AclPattern.Literal, "User:billing", Acl.Wildcard, AclOperation.Read, AclPermission.Allow);
-        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { });
+        await using var onboarder = Start(ledger, static (_, _) => { });
         var (_, result) = await onboarder.RunAsync(Acme with { Acls = [acl] }, TimeSpan.FromSeconds(30), default);
         Assert.True(result!.IsComplete, result.Problem);
         Assert.Equal(acl, Assert.Single(ledger.Image.Tenants.Find("acme")!.Acls.All));
@@ -205,7 +203,7 @@ public sealed class TenantOnboarderTests : IDisposable
             http.Response.StatusCode = http.Request.Path.StartsWithSegments("/registry") ? 200 : 401;
             return Task.CompletedTask;
         };
-        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { }, change: options => options with
+        await using var onboarder = Start(ledger, static (_, _) => { }, change: options => options with
         {
             // Only eu has an HTTP front end.
             Regions = () => [.. options.Regions().Select(region => region with { Registry = service.Url, Http = region.Region.Name == "eu" ? service.Url : null })],
@@ -227,7 +225,7 @@ public sealed class TenantOnboarderTests : IDisposable
         using var ledger = await OpenAsync("cancelled");
         await using var service = await FakeService.StartAsync("[]");
         using var request = new CancellationTokenSource();
-        await using var onboarder = Start(ledger, isMassTransit: false, static (_, _) => { }, change: options => options with
+        await using var onboarder = Start(ledger, static (_, _) => { }, change: options => options with
         {
             Regions = () => [.. options.Regions().Select(region => region with { Registry = service.Url })],
             IsRegistryUser = (_, _) =>
@@ -246,7 +244,7 @@ public sealed class TenantOnboarderTests : IDisposable
     public async Task A_tenant_that_is_deleted_meanwhile_is_reported()
     {
         using var ledger = await OpenAsync("deleted");
-        await using var onboarder = Start(ledger, isMassTransit: false, (_, _) =>
+        await using var onboarder = Start(ledger, (_, _) =>
         {
             ledger.ExecuteAsync(new FederationCommand.DeleteTenant(Acme.Tenant, WithTopics: true)).AsTask().GetAwaiter().GetResult();
             throw new IOException("the tenant is gone");
@@ -259,12 +257,12 @@ public sealed class TenantOnboarderTests : IDisposable
     public async Task A_bus_stops_without_an_error_while_its_handler_fails()
     {
         var began = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var bus = new ChannelBus(async (_, stop) =>
+        var bus = new BackgroundSteps(async (_, stop) =>
         {
             began.TrySetResult();
             await Task.Delay(Timeout.Infinite, stop).ContinueWith(_ => { }, TaskScheduler.Default);
             throw new IOException("the region is gone");
-        });
+        }, Clock.System);
         await bus.SendAsync(new ContinueOnboarding("acme"), default);
         await began.Task.WaitAsync(TimeSpan.FromSeconds(60));
         await bus.DisposeAsync();
@@ -275,7 +273,7 @@ public sealed class TenantOnboarderTests : IDisposable
     {
         using var ledger = await OpenAsync("unexpected");
         await ledger.ExecuteAsync(Acme with { Coordinator = "eu" });
-        await using var onboarder = Start(ledger, isMassTransit: false, (_, _) => { }, static bus => new FailsOnce(bus));
+        await using var onboarder = Start(ledger, (_, _) => { }, static bus => new FailsOnce(bus));
         await ledger.UntilAsync(static image => image.Onboardings["acme"].IsComplete, default).WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(Regions, ledger.Image.Onboardings["acme"].Verified);
     }
@@ -287,13 +285,12 @@ public sealed class TenantOnboarderTests : IDisposable
         var prng = new Prng(11);
         for (var run = 0; run < runs; run++)
         {
-            var isMassTransit = run % 5 == 0;
             string? works = null;
             using (var ledger = await OpenAsync($"killed-{run}"))
             {
                 // The process may die at any write to the ledger and at any check.
                 var left = prng.Next(12);
-                await using (var first = Start(new Dying(ledger, () => Interlocked.Decrement(ref left) < 0), isMassTransit, (_, _) =>
+                await using (var first = Start(new Dying(ledger, () => Interlocked.Decrement(ref left) < 0), (_, _) =>
                 {
                     if (Interlocked.Decrement(ref left) < 0)
                     {
@@ -314,7 +311,7 @@ public sealed class TenantOnboarderTests : IDisposable
 
             using (var ledger = await OpenAsync($"killed-{run}"))
             {
-                await using var second = Start(ledger, isMassTransit, (credential, _) => works = credential.Password);
+                await using var second = Start(ledger, (credential, _) => works = credential.Password);
                 var (reply, result) = await second.RunAsync(Acme, TimeSpan.FromSeconds(30), default);
                 Assert.True(result?.IsComplete == true || reply.Error == FederationError.Conflict, $"run {run}: {reply.Message} {result?.Problem}");
                 var onboarding = Assert.Single(ledger.Image.Onboardings.Values);
@@ -344,7 +341,7 @@ public sealed class TenantOnboarderTests : IDisposable
     }
 
     private static TenantOnboarder Start(
-        IControlLedger ledger, bool isMassTransit, Action<IssuedCredential, string> check, Func<IProcessBus, IProcessBus>? wrap = null,
+        IControlLedger ledger, Action<IssuedCredential, string> check, Func<IProcessBus, IProcessBus>? wrap = null,
         Func<OnboardingOptions, OnboardingOptions>? change = null)
     {
         IReadOnlyList<RegionAddresses> regions = [.. Regions.Select(name => new RegionAddresses(new RegionId(name)) { SignIn = new($"{name}:9093", "SASL_PLAINTEXT") })];
@@ -354,7 +351,7 @@ public sealed class TenantOnboarderTests : IDisposable
             Ledger = ledger,
             Control = new ControlNode(new ControlOptions { Regions = () => regions, PeerOf = _ => null, Clock = Clock.System }, ledger),
             Regions = () => regions,
-            Bus = isMassTransit ? null : handle => wrap is null ? new ChannelBus(handle) : wrap(new ChannelBus(handle)),
+            Bus = wrap is null ? null : handle => wrap(new BackgroundSteps(handle, Clock.System)),
             Check = async (credential, region, _, _, _, _) =>
             {
                 await Task.Yield();

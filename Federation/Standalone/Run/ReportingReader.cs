@@ -1,0 +1,43 @@
+using System.Collections;
+using Federation.Standalone.Telemetry;
+
+namespace Federation.Standalone.Run;
+
+/// <summary>Reads the settings with which a process reports to other systems.</summary>
+internal static class ReportingReader
+{
+    private const int OtlpGrpcPort = 4317;
+
+    /// <summary>Adds the settings to the options of a process.</summary>
+    public static FederationOptions Read(ConfigNode root, FederationOptions options) => options with
+    {
+        LogFormat = root.Section("log").Choice("format", LogFormat.Text, ("text", LogFormat.Text), ("json", LogFormat.Json)),
+        Traces = ReadTraces(root.Section("traces")),
+    };
+
+    /// <summary>The same for `fed up`, which has no file. The options are null after a mistake.</summary>
+    public static (FederationOptions? Options, IReadOnlyList<ConfigMistake> Mistakes) Read(IDictionary environment, FederationOptions options)
+    {
+        var variables = ConfigFile.OfVariables(environment);
+        options = Read(variables.Root!, options);
+        return (variables.Mistakes.Count == 0 ? options : null, variables.Mistakes);
+    }
+
+    private static TraceOptions? ReadTraces(ConfigNode traces)
+    {
+        var isGrpc = traces.Choice<bool?>("protocol", null, ("http", false), ("grpc", true));
+        if (traces.Text("otlp") is not { } text)
+        {
+            return null;
+        }
+
+        // The message does not repeat the text, which may have a password.
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" })
+        {
+            traces.Mistake("otlp", "is not the URL of a collector; write it as http://collector:4318, and put credentials into OTEL_EXPORTER_OTLP_HEADERS");
+            return null;
+        }
+
+        return isGrpc ?? url.Port == OtlpGrpcPort ? new(url, IsGrpc: true) : new(url.AbsolutePath == "/" ? new(url, "v1/traces") : url, IsGrpc: false);
+    }
+}

@@ -76,15 +76,20 @@ internal static class Output
         }
 
         stream.Write("\n"u8);
-        if (to == Console.Out)
+        PrintUtf8(System.Text.Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length), to);
+    }
+
+    /// <summary>Prints JSON or YAML. These are UTF-8, whatever the console's own encoding is.</summary>
+    public static void PrintUtf8(string text, TextWriter to)
+    {
+        if (to != Console.Out)
         {
-            // JSON is UTF-8, whatever the console's own encoding is.
-            using var output = Console.OpenStandardOutput();
-            stream.WriteTo(output);
+            to.Write(text);
             return;
         }
 
-        to.Write(System.Text.Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length));
+        using var output = Console.OpenStandardOutput();
+        output.Write(System.Text.Encoding.UTF8.GetBytes(text));
     }
 
     /// <summary>Whether the output is a terminal, where colours and aligned columns are useful.</summary>

@@ -40,7 +40,7 @@ internal static class TopicCommands
         {
             Description = "Regions that all accept writes, separated by commas. Each has a topic NAME.REGION of its own, and mirrors of the others. NAME means the topic of the client's region",
         };
-        var config = new Option<string[]>("--config", "-c") { Description = "A setting of the topic, such as retention.ms=7d or retention.bytes=10GiB; repeatable", AllowMultipleArgumentsPerToken = true };
+        var config = Config("A setting of the topic, such as retention.ms=7d or retention.bytes=10GiB; repeatable");
         var failover = Failover();
         var adopt = new Option<bool>("--adopt") { Description = "Take over a topic that the home's cluster already has, with its records and partitions, and wait until the mirrors have them" };
         return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, Tenant }
@@ -76,20 +76,49 @@ internal static class TopicCommands
         {
             Description = "Further regions that write to an active-active topic, separated by commas. Each gets a topic NAME.REGION of its own, which its clients then use under the name NAME",
         };
-        const string Description =
-            "Adds partitions, mirrors, or regions that write to an active-active topic, or turns automatic failover on or off. Kafka's kafka-configs.sh changes settings such as retention.ms";
-        return new Command("alter", Description) { Name, partitions, failover, mirror, activeActive, Tenant }
+        var config = Config("A setting to change, such as retention.ms=7d; repeatable. Other settings stay. Mirrors get it too, except min.insync.replicas, "
+            + "unclean.leader.election.enable and compression settings, which apply to the present home's brokers");
+        var reset = new Option<string[]>("--delete-config") { Description = "A setting that returns to the cluster's default; repeatable", AllowMultipleArgumentsPerToken = true };
+        const string Description = "Changes settings or the failover mode, or adds partitions, mirrors, or regions that write to an active-active topic";
+        return new Command("alter", Description) { Name, config, reset, partitions, failover, mirror, activeActive, Tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
+                var settings = Pairs([.. parsed.GetValue(config) ?? [], .. (parsed.GetValue(reset) ?? []).SelectMany(Resets)]);
                 var body = new AlterTopicBody
                 {
+                    Configs = settings.Count > 0 ? settings : null,
                     Partitions = parsed.GetValue(partitions), Failover = parsed.GetValue(failover), Mirrors = Regions(parsed.GetValue(mirror)),
                     ActiveActive = parsed.GetValue(activeActive) is { } regions ? Regions([regions]) : null,
                 };
                 var (topic, code) = await client.PatchAsync(
                     PathOf(parsed), body, ControlJson.Default.AlterTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
-                return Print(topic, code, format);
+                Print(topic, code, format);
+                if (body.Configs is not null && format == Output.Table)
+                {
+                    PrintSettings(topic);
+                }
+
+                return code;
             });
+    }
+
+    private static Option<string[]> Config(string description) => new("--config", "-c") { Description = description, AllowMultipleArgumentsPerToken = true };
+
+    /// <summary>The values of --config that reset settings, whose names are separated by commas.</summary>
+    private static IEnumerable<string> Resets(string names) => names.Contains('=', StringComparison.Ordinal)
+        ? throw new CliException($"--delete-config {names}: write only the setting's name", ExitCode.Usage)
+        : names.Split(',', StringSplitOptions.TrimEntries).Select(static name => $"{name}={AlterTopicBody.DefaultValue}");
+
+    /// <summary>Scripts may expect only the topic's line, as in the first release. So in a pipe or a file, this goes to standard error.</summary>
+    private static void PrintSettings(TopicResource topic)
+    {
+        var to = Output.IsTerminal(Console.Out) ? Console.Out : Console.Error;
+        to.WriteLine($"\nFailover: {topic.Failover ?? "manual"}");
+        to.WriteLine(topic.Configs.Count == 0 ? "Settings: the cluster's defaults" : "Settings:");
+        foreach (var (name, value) in topic.Configs.OrderBy(static setting => setting.Key, StringComparer.Ordinal))
+        {
+            to.WriteLine($"  {name}={value}");
+        }
     }
 
     private static Option<string[]> Mirror(string description) => new("--mirror") { Description = description, AllowMultipleArgumentsPerToken = true };
@@ -102,25 +131,35 @@ internal static class TopicCommands
 
     private static Command List()
     {
-        var list = new Command("list", "All federated topics") { Tenant };
+        var federated = new Option<bool>("--federated") { Description = "Only federated topics" };
+        var list = new Command("list", "The topics of all regions. Those that Kafka clients created have the state `local`: they are in one region only") { Tenant, federated };
         list.Aliases.Add("get");
         return list.Does(async (client, parsed, format, cancel) =>
         {
-            var path = ControlClient.OfTenant("/v1/topics", parsed.GetValue(Tenant));
+            var path = ControlClient.OfTenant(parsed.GetValue(federated) ? "/v1/topics" : "/v1/topics?local=true", parsed.GetValue(Tenant));
             var (topics, code) = await client.GetAsync(path, ControlJson.Default.TopicList, cancel).ConfigureAwait(false);
-            PrintTable(topics, ControlJson.Default.TopicList, topics.Topics, format);
+            PrintTable(topics, ControlJson.Default.TopicList, [.. topics.Topics, .. (topics.Local ?? []).Select(RowOf)], format);
             Output.SayIfEmpty(
                 parsed,
                 topics.Topics,
-                "There are no federated topics. `fed topic create NAME --home REGION --mirror REGION` creates one. Topics that Kafka clients created are not listed: "
-                    + "with --adopt, the same command takes them over.");
+                "There are no federated topics. `fed topic create NAME --home REGION --mirror REGION` creates one. With --adopt, it takes over a topic that a Kafka client created.");
+            foreach (var (region, reason) in topics.Unreachable ?? [])
+            {
+                await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: topics that clients created in {region} are not listed: {reason}").ConfigureAwait(false);
+            }
+
             return code;
         });
+
+        static TopicResource RowOf(LocalTopicResource topic) => new()
+        {
+            Tenant = topic.Tenant, Name = topic.Name, Partitions = topic.Partitions, Home = topic.Region, Mirrors = [], FencingEpoch = 0, Configs = [], State = "local",
+        };
     }
 
     private static Command Describe()
     {
-        var describe = new Command("describe", "One topic, and its partitions in the region's cluster") { Name, Tenant };
+        var describe = new Command("describe", "One federated topic with its settings, and its partitions in the region's cluster") { Name, Tenant };
         describe.Aliases.Add("show");
         return describe.Does(async (client, parsed, format, cancel) =>
         {
@@ -129,6 +168,11 @@ internal static class TopicCommands
             // Scripts may expect only the topic's line, as in the first release.
             var partitions = format == Output.Table && !Output.IsTerminal(Console.Out) ? null : await PartitionsAsync(client, parsed, cancel).ConfigureAwait(false);
             Print(topic with { Layout = partitions }, format);
+            if (format == Output.Table)
+            {
+                PrintSettings(topic);
+            }
+
             if (partitions is not null && format == Output.Table)
             {
                 Console.Out.WriteLine();

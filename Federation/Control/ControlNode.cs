@@ -43,6 +43,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Topics that several regions write to.</summary>
     public ActiveActiveTopics ActiveActive => field ??= new(this, ledger);
 
+    /// <summary>Changes settings of topics.</summary>
+    internal TopicSettings Settings => field ??= new(this, ledger, options);
+
+    /// <summary>Lists the topics that are not federated.</summary>
+    internal LocalTopics LocalTopics { get; } = new(ledger, options);
+
     /// <summary>Sets whether topics have automatic failover.</summary>
     public TopicFailover Failover => field ??= new(this, ledger);
 

@@ -25,7 +25,7 @@ public sealed class LoadScenariosTests(TwoRegions world)
         }
 
         // The scenario has deleted its topics.
-        Assert.DoesNotContain("load-", await world.Federation.FedAsync("topic", "list"), StringComparison.Ordinal);
+        Assert.DoesNotContain("load-", await world.Federation.FedAsync("topic", "list", "--federated"), StringComparison.Ordinal);
     }
 
     [Theory]

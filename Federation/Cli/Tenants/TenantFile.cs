@@ -40,6 +40,13 @@ internal sealed class TenantFile
     private const string PolicyValue = "a value, as in `acks: all`";
     private static readonly string[] Extensions = [".yaml", ".yml", ".json"];
     private static readonly string[] Resources = ["topic", "group", "transactional-id", "cluster"];
+
+    /// <summary>The key of each resource type of ACLs. Only Kafka's tools create ACLs of the last two, and `user` could be mistaken for the principal.</summary>
+    internal static readonly (string Key, string Type)[] ResourceKeys =
+    [
+        ("topic", "topic"), ("group", "group"), ("transactional-id", "transactionalId"), ("cluster", "cluster"), ("delegation-token", "delegationToken"), ("user-resource", "user"),
+    ];
+
     private readonly List<DescribedTenant> _tenants = [];
     private readonly List<FileMistake> _mistakes = [];
     private string _file = "";
@@ -154,6 +161,9 @@ internal sealed class TenantFile
         Dictionary<string, string>? quotas = null, policies = null;
         TopicWish[]? topics = null;
         AclBody[]? acls = null;
+        ApplicationLimits[]? applications = null;
+        Dictionary<string, Dictionary<string, string>>? topicPolicies = null;
+        var principals = new Dictionary<string, string>(StringComparer.Ordinal);
         Each(node, "", new()
         {
             ["tenant"] = value =>
@@ -163,11 +173,13 @@ internal sealed class TenantFile
             },
             ["plan"] = value => plan = Text(value, "a plan's name"),
             ["regions"] = value => regions = List(value, "regions", RegionNames.Of),
-            ["credentials"] = value => credentials = List(value, "credentials"),
+            ["credentials"] = value => credentials = Credentials(value, principals),
             ["quotas"] = value => quotas = Texts(value, "quotas", "an amount, as 10 MB/s"),
+            ["application-quotas"] = value => applications = [.. Items(value, "application-quotas", "{application: app, produce: 1MB/s}").Select(Application)],
             ["topics"] = value => topics = [.. Entries(value, "topics").Select(e => Topic(e.Name, e.Value))],
             ["acls"] = value => acls = Acls(value),
             ["policies"] = value => policies = Texts(value, "policies", PolicyValue),
+            ["topic-policies"] = value => topicPolicies = Entries(value, "topic-policies").ToDictionary(static e => e.Name, e => Texts(e.Value, $"topic-policies/{e.Name}", PolicyValue)),
         });
         if (tenant is null && _mistakes.Count == before)
         {
@@ -176,7 +188,11 @@ internal sealed class TenantFile
 
         if (IsNew(tenant, _lines[""]) && _mistakes.Count == before)
         {
-            var wish = new TenantWish { Name = tenant, Plan = plan, Regions = regions, Quotas = quotas, Topics = topics, Credentials = credentials, Acls = acls, Policies = policies };
+            var wish = new TenantWish
+            {
+                Name = tenant, Plan = plan, Regions = regions, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
+                Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies,
+            };
             _tenants.Add(new(_file, wish, _lines));
         }
     }
@@ -196,9 +212,9 @@ internal sealed class TenantFile
     private TopicWish Topic(string name, YamlNode node)
     {
         int? partitions = null;
-        string? home = null;
-        string[]? mirrors = null;
-        Dictionary<string, string>? policies = null;
+        string? home = null, failover = null;
+        string[]? mirrors = null, writers = null;
+        Dictionary<string, string>? policies = null, configs = null;
         if (node is not YamlScalarNode { Value: null or "" } && !IsNull(node))
         {
             Each(node, $"topics/{name}/", new()
@@ -206,25 +222,81 @@ internal sealed class TenantFile
                 ["partitions"] = value => partitions = int.TryParse(Text(value, "a number"), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : Mistake<int?>(value, "write a number of partitions, as 6"),
                 ["home"] = value => home = Text(value, "a region") is { } region ? RegionNames.Of(region) : null,
                 ["mirrors"] = value => mirrors = List(value, $"topics/{name}/mirrors", RegionNames.Of),
+                ["active-active"] = value => writers = List(value, $"topics/{name}/active-active", RegionNames.Of),
+                ["failover"] = value => failover = Text(value, "manual or auto"),
+                ["configs"] = value => configs = Entries(value, $"topics/{name}/configs").ToDictionary(static e => e.Name, e => Setting(e.Value)),
                 ["policies"] = value => policies = Texts(value, $"topics/{name}/policies", PolicyValue),
             });
         }
 
-        return new() { Name = name, Partitions = partitions, Home = home, Mirrors = mirrors, Policies = policies };
+        return new() { Name = name, Partitions = partitions, Home = home, Mirrors = mirrors, ActiveActive = writers, Failover = failover, Configs = configs, Policies = policies };
+    }
+
+    /// <summary>A setting's value. Some settings take an empty list, which needs quotes here.</summary>
+    private string Setting(YamlNode node) => node is YamlScalarNode { Value: "", Style: ScalarStyle.SingleQuoted or ScalarStyle.DoubleQuoted } ? ""
+        : Text(node, $"a value, as `retention.ms: 7d`, or `{AlterTopicBody.DefaultValue}` to reset the setting") ?? "";
+
+    /// <summary>Returns the names of credentials. An item is a name, or `{name: app-2, principal: app}`.</summary>
+    private string[] Credentials(YamlNode node, Dictionary<string, string> principals)
+    {
+        if (node is not YamlSequenceNode sequence || !sequence.Children.Any(static child => child is YamlMappingNode))
+        {
+            return List(node, "credentials");
+        }
+
+        var names = new List<string>();
+        foreach (var child in sequence.Children)
+        {
+            string? name = null, principal = null;
+            if (child is YamlMappingNode mapping && mapping.Children.Keys.Any(static key => key is YamlScalarNode { Value: "name" }))
+            {
+                Each(child, "credentials/", new() { ["name"] = value => name = Text(value, "a name"), ["principal"] = value => principal = Text(value, "a principal") });
+            }
+            else
+            {
+                name = Text(child, "a name, or `{name: app-2, principal: app}`");
+            }
+
+            if (name is not null)
+            {
+                names.Add(name);
+                _lines[$"credentials/{name}"] = (int)child.Start.Line;
+                if (principal is not null && !principals.TryAdd(name, principal))
+                {
+                    Mistake(child, $"credential {name} is described twice");
+                }
+            }
+        }
+
+        return [.. names];
+    }
+
+    private ApplicationLimits Application((string Path, YamlNode Node) item)
+    {
+        var limits = Texts(item.Node, item.Path, "a name, or an amount, as 10 MB/s");
+        limits.Remove("application", out var application);
+        limits.Remove("client-id", out var client);
+        return new(application, client, limits);
+    }
+
+    /// <summary>The items of a list, each with its path.</summary>
+    private List<(string Path, YamlNode Node)> Items(YamlNode node, string path, string example)
+    {
+        if (node is not (YamlSequenceNode or YamlScalarNode { Value: null or "" }))
+        {
+            Mistake(node, $"takes a list, as `- {example}`");
+        }
+
+        var items = (node as YamlSequenceNode)?.Children.Select((child, at) => (Path: $"{path}/{at}", Node: child)).ToList() ?? [];
+        items.ForEach(item => _lines[item.Path] = (int)item.Node.Start.Line);
+        return items;
     }
 
     private AclBody[] Acls(YamlNode node)
     {
-        if (node is not YamlSequenceNode sequence)
-        {
-            return node is YamlScalarNode { Value: null or "" } ? [] : Mistake<AclBody[]>(node, "takes a list, as `- {principal: app, operation: read, topic: orders}`") ?? [];
-        }
-
         var acls = new List<AclBody>();
-        foreach (var child in sequence.Children)
+        foreach (var (path, child) in Items(node, "acls", "{principal: app, operation: read, topic: orders}"))
         {
-            var path = $"acls/{acls.Count}";
-            _lines[path] = (int)child.Start.Line;
             var acl = new AclBody();
             Dictionary<string, Action<YamlNode>> keys = new()
             {
@@ -234,7 +306,7 @@ internal sealed class TenantFile
                 ["deny"] = value => acl = acl with { Permission = IsTrue(value) ? "deny" : null },
                 ["host"] = value => acl = acl with { Host = Text(value, "an address") },
             };
-            foreach (var resource in Resources)
+            foreach (var (resource, type) in ResourceKeys)
             {
                 keys[resource] = value =>
                 {
@@ -250,7 +322,7 @@ internal sealed class TenantFile
 
                     acl = acl with
                     {
-                        ResourceType = resource == "transactional-id" ? "transactionalId" : resource,
+                        ResourceType = type,
                         Name = resource == "cluster" ? "kafka-cluster" : Text(value, "a name, or \"*\" in quotes"),
                     };
                 };

@@ -15,8 +15,12 @@ internal static class TopicEndpoints
 
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
-        app.MapMethods("/v1/topics", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
-            Results.Json(new TopicList(await options.Control.TopicsAsync(tenant, cancel).ConfigureAwait(false)), ControlJson.Default.TopicList));
+        app.MapMethods("/v1/topics", Reads.Methods, async (string? tenant, bool? local, CancellationToken cancel) =>
+        {
+            var others = local == true ? options.Control.LocalTopics.ListAsync(tenant, cancel) : Task.FromResult(new TopicList([]));
+            var federated = await options.Control.TopicsAsync(tenant, cancel).ConfigureAwait(false);
+            return Results.Json(await others.ConfigureAwait(false) with { Topics = federated }, ControlJson.Default.TopicList);
+        });
         app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
@@ -74,7 +78,29 @@ internal static class TopicEndpoints
         var command = new FederationCommand.CreateTopic(
             tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
         var outcome = await (body.Adopt ? options.Control.AdoptTopicAsync(command, cancel) : options.Control.CreateTopicAsync(command, adopt: false, cancel)).ConfigureAwait(false);
+
+        // The cluster does not create an adopted topic, so it has not got the settings yet.
+        if (body.Adopt && configs.Count > 0 && body.Name != FederatedTopic.SchemaLogName)
+        {
+            outcome = await ThenAlterAsync(options, outcome, tenant, body.Name, new(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value)), cancel).ConfigureAwait(false);
+        }
+
         return Answer(outcome, StatusCodes.Status201Created);
+    }
+
+    /// <summary>Changes settings unless the request's earlier part has failed. If that part is incomplete, so is the result.</summary>
+    private static async Task<ControlOutcome> ThenAlterAsync(
+        RegionHttpOptions options, ControlOutcome? earlier, string tenant, string name, SettingChanges changes, CancellationToken cancel)
+    {
+        if (earlier is { Error: not FederationError.None })
+        {
+            return earlier;
+        }
+
+        var altered = await options.Control.Settings.AlterAsync(tenant, name, changes, cancel).ConfigureAwait(false);
+        return earlier is { IsComplete: false, Topic: { } waiting } && altered is { IsComplete: true, Topic: { } topic }
+            ? earlier with { Topic = waiting with { Configs = topic.Configs } }
+            : altered;
     }
 
     private static async Task<IResult> AlterAsync(RegionHttpOptions options, string tenant, string name, AlterTopicBody body, CancellationToken cancel)
@@ -82,6 +108,18 @@ internal static class TopicEndpoints
         if (!TryReadFailover(body.Failover, out var failover))
         {
             return WrongFailover(body.Failover);
+        }
+
+        var (settings, _, wrong) = SettingUnits.ReadChanges(body.Configs ?? []);
+        if (settings is null)
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, wrong);
+        }
+
+        // Settings are changed last, because rpo.max may need the new mirrors. An invalid one must not leave the other changes behind.
+        if (settings.Values.Count > 0 && await options.Control.Settings.WhyInvalidAsync(tenant, name, settings, cancel).ConfigureAwait(false) is { } invalid)
+        {
+            return Answer(invalid, StatusCodes.Status200OK);
         }
 
         var outcome = body.Failover is null ? null : await options.Control.Failover.SetAsync(tenant, name, failover, cancel).ConfigureAwait(false);
@@ -100,8 +138,13 @@ internal static class TopicEndpoints
             outcome = await options.Control.ActiveActive.AddAsync(new(tenant, name, writers), cancel).ConfigureAwait(false);
         }
 
+        if (settings.Values.Count > 0)
+        {
+            outcome = await ThenAlterAsync(options, outcome, tenant, name, settings, cancel).ConfigureAwait(false);
+        }
+
         return outcome is null
-            ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `partitions`, `failover`, `mirrors` or `activeActive`")
+            ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`")
             : Answer(outcome, StatusCodes.Status200OK);
     }
 

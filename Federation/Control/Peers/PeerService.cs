@@ -40,6 +40,9 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
 {
     private const int MaxChunkBytes = 2 * 1024 * 1024;
 
+    // With the longest names, so many topics are smaller than a chunk.
+    private const int TopicsPerPart = 5_000;
+
     public override async Task Follow(FollowRequest request, IServerStreamWriter<LedgerBytes> responseStream, ServerCallContext context)
     {
         if (options.Ledger is not ControlStore store)
@@ -145,6 +148,41 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
         {
             throw new RpcException(new(StatusCode.Unavailable, $"the cluster of {region.Region} is unreachable: {e.Message}"));
+        }
+    }
+
+    public override async Task<SettingsReply> AlterSettings(SettingsRequest request, ServerCallContext context)
+    {
+        var changes = request.Set.Keys.Union(request.Reset).ToDictionary(static name => name, name => request.Set.TryGetValue(name, out var value) ? value : null);
+        try
+        {
+            var answer = await RegionOf(request.Region).AlterSettingsAsync(request.Topic, changes, request.ValidateOnly, context.CancellationToken).ConfigureAwait(false);
+            var reply = new SettingsReply { Error = (int)answer.Error, Configs = { answer.Configs.ToDictionary() } };
+            if (answer.Message is not null)
+            {
+                reply.Message = answer.Message;
+            }
+
+            return reply;
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
+
+    public override async Task ListTopics(ReportRequest request, IServerStreamWriter<TopicsPart> responseStream, ServerCallContext context)
+    {
+        try
+        {
+            foreach (var part in (await RegionOf(request.Region).ListTopicsAsync(context.CancellationToken).ConfigureAwait(false)).Chunk(TopicsPerPart))
+            {
+                await responseStream.WriteAsync(new() { Partitions = { part.ToDictionary() } }, context.CancellationToken).ConfigureAwait(false);
+            }
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
         }
     }
 

@@ -35,6 +35,8 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     // A little longer than the region waits for its cluster.
     private static readonly TimeSpan ExamineLimit = Clusters.ClusterInspector.ExamineLimit + ReportLimit;
 
+    private static readonly TimeSpan AdminLimit = Topics.ClusterAdmin.OperatorTimeout + ReportLimit;
+
     // Less than the minute that `fed` waits.
     private static readonly TimeSpan GroupsLimit = TimeSpan.FromSeconds(40);
 
@@ -146,6 +148,47 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         {
             cancel.ThrowIfCancellationRequested();
             throw new IOException($"region {region} cannot be asked for the topic: {channel.Explain(e)}", e);
+        }
+    }
+
+    public async Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        var request = new SettingsRequest { Region = region.Name, Topic = clusterName, ValidateOnly = validateOnly };
+        request.Set.Add(changes.Where(static change => change.Value is not null).ToDictionary(static change => change.Key, static change => change.Value!));
+        request.Reset.Add(changes.Where(static change => change.Value is null).Select(static change => change.Key));
+        try
+        {
+            var reply = await channel.Client.AlterSettingsAsync(request, deadline: Deadline(AdminLimit), cancellationToken: cancel).ConfigureAwait(false);
+            return new((ErrorCode)reply.Error, reply.HasMessage ? reply.Message : null, reply.Configs);
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+        }
+    }
+
+    public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        var topics = new List<KeyValuePair<string, int>>();
+        try
+        {
+            using var call = channel.Client.ListTopics(new() { Region = region.Name }, deadline: Deadline(AdminLimit), cancellationToken: cancel);
+            while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
+            {
+                topics.AddRange(call.ResponseStream.Current.Partitions);
+            }
+
+            return topics.ToDictionary();
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
         }
     }
 

@@ -60,6 +60,13 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
 /// <param name="Partitions">With TOPIC_ALREADY_EXISTS, the number of partitions of the existing topic; else 0.</param>
 public sealed record TopicVerdict(ErrorCode Error, string? Message, int Partitions);
 
+/// <summary>A cluster's answer to a change of a topic's settings.</summary>
+/// <param name="Configs">The topic's own settings, without the cluster's defaults; empty with an error.</param>
+public sealed record SettingsAnswer(ErrorCode Error, string? Message, IReadOnlyDictionary<string, string> Configs)
+{
+    internal static SettingsAnswer Refused(ErrorCode error, string? message) => new(error, message, ReadOnlyDictionary<string, string>.Empty);
+}
+
 /// <summary>A region as the control nodes of all regions see it. It runs in this process or on another machine. Every call has a time limit. Thread-safe.</summary>
 public interface IRegionPeer
 {
@@ -89,6 +96,21 @@ public interface IRegionPeer
     /// <see cref="IOException"/> when the region or its cluster cannot be reached.
     /// </summary>
     Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel);
+
+    /// <summary>
+    /// Changes settings of a federated topic whose home is this region, and returns the topic's settings. Throws <see cref="IOException"/> when the region or its
+    /// cluster does not answer.
+    /// </summary>
+    /// <param name="changes">New values by name; null returns a setting to the cluster's default. Without changes, the region may also be one with a mirror.</param>
+    /// <param name="validateOnly">Only check the changes.</param>
+    Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
+        Task.FromException<SettingsAnswer>(new IOException("it does not change settings"));
+
+    /// <summary>
+    /// The numbers of partitions of all topics of the region's cluster, by their names there. Throws <see cref="IOException"/> when the region or its cluster does not answer.
+    /// </summary>
+    Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) =>
+        Task.FromException<IReadOnlyDictionary<string, int>>(new IOException("it does not list its topics"));
 
     /// <summary>
     /// Passes another region's request for its shares of the quotas to the allocator in this region. Throws <see cref="IOException"/> when there is none.

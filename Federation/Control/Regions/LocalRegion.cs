@@ -151,6 +151,13 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         return new(error, message, present?.Partitions ?? 0);
     }
 
+    public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
+        changes.Count == 0 || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
+            ? _cluster.AlterSettingsAsync(clusterName, changes, validateOnly, cancel)
+            : Task.FromException<SettingsAnswer>(new IOException("it is not the topic's home at the moment"));
+
+    public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => _cluster.ListAsync(cancel);
+
     public Task<byte[]> ShareQuotasAsync(byte[] request, CancellationToken cancel) => Task.FromResult(_link.ShareQuotas(request));
 
     public async Task<IReadOnlyList<BucketUsage>> ReadUsageAsync(string tenant, CancellationToken cancel) =>

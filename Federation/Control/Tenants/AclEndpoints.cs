@@ -79,7 +79,8 @@ internal static class AclEndpoints
     private static string Names<T>()
         where T : struct, Enum => string.Join(", ", Enum.GetNames<T>().Skip(2));
 
-    private static AclList ListOf(TenantAccount account) => new([.. account.Acls.All
+    /// <summary>The tenant's ACLs, sorted.</summary>
+    internal static AclList ListOf(TenantAccount account) => new([.. account.Acls.All
         .OrderBy(static acl => acl.Resource).ThenBy(static acl => acl.Name, StringComparer.Ordinal).ThenBy(static acl => acl.Principal, StringComparer.Ordinal)
         .ThenBy(static acl => acl.Operation)
         .Select(static acl => new AclBody

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Federation.Control.Clusters;
+using Federation.Control.Regions;
 using Federation.Control.Verification;
 using Federation.Core.Homes;
 using Hosting;
@@ -30,6 +31,13 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
 
     // How long to wait for a broker before the next one is asked, too.
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The time limit for listing topics and for changing settings, including the wait for other calls. An operator waits for both.</summary>
+    internal static readonly TimeSpan OperatorTimeout = TimeSpan.FromSeconds(8);
+
+    // A broker describes changed settings a moment after the controller has accepted them.
+    private const int MaxReadsAfterChange = 20;
+    private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, time: clock.Provider);
@@ -149,6 +157,46 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
             StringComparer.Ordinal);
     }
 
+    /// <summary>See <see cref="IRegionPeer.AlterSettingsAsync"/>.</summary>
+    internal Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
+        WithAnyBrokerAsync(
+            async limited =>
+            {
+                if (await ReadAsync(limited).ConfigureAwait(false) is not { } before)
+                {
+                    return SettingsAnswer.Refused(ErrorCode.UnknownTopicOrPartition, "its cluster does not have the topic");
+                }
+
+                if (changes.Count > 0 && await SendChangesAsync(clusterName, changes, validateOnly, limited).ConfigureAwait(false) is { } refusal)
+                {
+                    return refusal;
+                }
+
+                // The cluster may store a value in another spelling, so any difference from the earlier settings ends the wait.
+                var after = before;
+                var differs = !validateOnly && changes.Any(change => before.GetValueOrDefault(change.Key) != change.Value);
+                for (var reads = 0; differs && reads < MaxReadsAfterChange && after.SequenceEqual(before); reads++)
+                {
+                    await Task.Delay(reads == 0 ? TimeSpan.Zero : ReadAgainAfter, clock.Provider, limited).ConfigureAwait(false);
+                    after = await ReadAsync(limited).ConfigureAwait(false) ?? before;
+                }
+
+                return new(ErrorCode.None, null, after);
+
+                async Task<ImmutableSortedDictionary<string, string>?> ReadAsync(CancellationToken c) =>
+                    (await SettingsAsync([clusterName], c).ConfigureAwait(false)).GetValueOrDefault(clusterName);
+            },
+            cancel);
+
+    /// <summary>See <see cref="IRegionPeer.ListTopicsAsync"/>.</summary>
+    internal Task<IReadOnlyDictionary<string, int>> ListAsync(CancellationToken cancel) => WithAnyBrokerAsync<IReadOnlyDictionary<string, int>>(
+        async limited =>
+        {
+            using var reply = await CallAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, MetadataVersion, limited).ConfigureAwait(false);
+            return reply.Message.Topics.Where(static topic => topic.Name is not null).ToDictionary(static topic => topic.Name!, static topic => topic.Partitions.Count);
+        },
+        cancel);
+
     /// <summary>For calls to certain brokers, such as the leader of a partition. The caller disposes the result.</summary>
     internal ClusterCalls Open()
     {
@@ -169,10 +217,54 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private const short DeleteTopicsVersion = 6;
     private const short MetadataVersion = 12;
     private const short DescribeConfigsVersion = 4;
+    private const short IncrementalAlterConfigsVersion = 1;
+
+    // In IncrementalAlterConfigs: what happens to a setting.
+    private const sbyte SetConfig = 0;
+    private const sbyte DeleteConfig = 1;
 
     // In DescribeConfigs: a setting of the topic itself.
     private const sbyte DynamicTopicConfig = 1;
     private const sbyte TopicResource = 2;
+
+    /// <summary>Returns null if the cluster accepts the changes. It keeps the settings that they do not name.</summary>
+    private async Task<SettingsAnswer?> SendChangesAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel)
+    {
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = TopicResource, ResourceName = clusterName };
+        foreach (var (name, value) in changes)
+        {
+            resource.Configs.Add(new() { Name = name, Value = value, ConfigOperation = value is null ? DeleteConfig : SetConfig });
+        }
+
+        using var reply = await CallAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
+            new() { Resources = [resource], ValidateOnly = validateOnly }, IncrementalAlterConfigsVersion, cancel, Limit).ConfigureAwait(false);
+        return reply.Message.Responses[0] is { ErrorCode: not 0 } result ? SettingsAnswer.Refused((ErrorCode)result.ErrorCode, result.ErrorMessage) : null;
+    }
+
+    /// <summary>Runs calls that may be repeated. If a broker fails, repeats them with the next one, within <see cref="OperatorTimeout"/>.</summary>
+    private async Task<T> WithAnyBrokerAsync<T>(Func<CancellationToken, Task<T>> calls, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(OperatorTimeout, clock.Provider);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await calls(both.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
+            {
+                throw new IOException($"its cluster did not answer within {OperatorTimeout.TotalSeconds:0} s", e);
+            }
+            catch (Exception e) when (BrokerFailure.Is(e))
+            {
+                if (attempt >= brokers.Count)
+                {
+                    throw new IOException($"its cluster is unreachable: {e.Message}", e);
+                }
+            }
+        }
+    }
 
     /// <param name="within">The time limit; null: that for requests that a broker answers from memory.</param>
     private async Task<FrameReply<TResponse>> CallAsync<TRequest, TResponse>(

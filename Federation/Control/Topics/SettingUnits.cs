@@ -1,5 +1,7 @@
 using System.Globalization;
+using Federation.Core.Homes;
 using Kernel;
+using Protocol.Contracts.Control;
 using QuotaService.Core.Quotas;
 
 namespace Federation.Control.Topics;
@@ -10,6 +12,9 @@ namespace Federation.Control.Topics;
 /// </summary>
 public static class SettingUnits
 {
+    /// <summary>The most settings in one change. Apache Kafka has fewer than 50 for topics.</summary>
+    internal const int MaxChanges = 100;
+
     private const string RpoMax = "rpo.max";
     private static readonly (string Suffix, long Ms)[] Times = [(".ms", 1), (".seconds", 1_000), (".minutes", 60_000), (".hours", 3_600_000)];
 
@@ -67,5 +72,41 @@ public static class SettingUnits
         }
 
         return (converted, null);
+    }
+
+    /// <summary>Reads changes of a topic's settings, in which `default` resets a setting. If one is invalid, returns null, its name and the reason.</summary>
+    internal static (SettingChanges? Changes, string Name, string? Why) ReadChanges(IReadOnlyDictionary<string, string> settings)
+    {
+        if (settings.Count > MaxChanges)
+        {
+            return (null, "", $"at most {MaxChanges} settings can be changed at once");
+        }
+
+        var values = new Dictionary<string, string?>(StringComparer.Ordinal);
+        foreach (var (name, text) in settings)
+        {
+            // JSON may have null instead of a text.
+            if (name.Length is 0 or > Limits.MaxTopicNameChars || text is not { Length: <= Limits.MaxConfigValueChars })
+            {
+                return (null, name, $"a setting has a name of 1 to {Limits.MaxTopicNameChars} characters, and a value of at most {Limits.MaxConfigValueChars}");
+            }
+
+            string? why = null;
+            if (Choice.Find(text, AlterTopicBody.DefaultValue) is null)
+            {
+                (values[name], why) = Convert(name, text);
+            }
+            else
+            {
+                values[name] = null;
+            }
+
+            if (why is not null)
+            {
+                return (null, name, $"{name}: {why}");
+            }
+        }
+
+        return (new(values), "", null);
     }
 }

@@ -32,6 +32,13 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
         return image.Topics.TryGetValue($"{tenant.Name}.{regional}", out var part) && part.IsIn(region) ? regional : null;
     }
 
+    /// <summary>The federated topics that an operator's name means: the regional topics of an active-active topic, the one topic with this name, or none.</summary>
+    public static IReadOnlyList<FederatedTopic> TopicsOf(FederationImage image, string tenant, string name) =>
+    [
+        .. (image.ActiveActive.TryGetValue($"{tenant}.{name}", out var whole) ? whole.RegionalNames : [name])
+            .Select(topic => image.Topics.GetValueOrDefault($"{tenant}.{topic}")).OfType<FederatedTopic>(),
+    ];
+
     /// <summary>The plain name of the active-active topic to which a regional topic belongs; null if it belongs to none.</summary>
     public static string? WholeOf(FederationImage image, TenantId tenant, string regional)
     {

@@ -11,6 +11,9 @@ internal static class RpoRules
     private const string MaxConfig = "rpo.max";
     private const string RegionsConfig = "rpo.regions";
 
+    /// <summary>Whether a setting is one of these rules' own.</summary>
+    public static bool IsSetting(string name) => name is MaxConfig or RegionsConfig;
+
     /// <summary>Whether the home's brokers need to know how far other regions are.</summary>
     public static bool Applies(IReadOnlyDictionary<string, string> configs) => configs.ContainsKey(MaxConfig);
 

@@ -14,6 +14,9 @@ public static class MirroredConfigs
         "remote.copy.disable", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable", "unclean.leader.election.enable",
     ];
 
+    /// <summary>Whether mirrors take over the setting with this name.</summary>
+    public static bool IsMirrored(string name) => !Local.Contains(name);
+
     /// <summary>The settings that the copy is opened with.</summary>
     public static ImmutableSortedDictionary<string, string> Choose(ImmutableSortedDictionary<string, string> source) => source.RemoveRange(Local);
 }

@@ -9,9 +9,6 @@ namespace Federation.Core.Onboarding;
 /// <summary>The control ledger's rules for the onboarding of tenants.</summary>
 internal static class OnboardingRules
 {
-    /// <summary>Maximum number of topics in one onboarding.</summary>
-    private const int MaxTopics = 100;
-
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.StartOnboarding start, Now now)
     {
         if (image.Onboardings.TryGetValue(start.Tenant, out var present) && image.Tenants.Find(start.Tenant) is { State: TenantState.Active } account)
@@ -36,9 +33,9 @@ internal static class OnboardingRules
             return tenant;
         }
 
-        if (start.Topics.Count > MaxTopics)
+        if (start.Topics.Count > OnboardingTopic.MaxPerOnboarding)
         {
-            return Refuse($"a tenant can be created with at most {MaxTopics} topics");
+            return Refuse($"a tenant can be created with at most {OnboardingTopic.MaxPerOnboarding} topics");
         }
 
         foreach (var topic in start.Topics)

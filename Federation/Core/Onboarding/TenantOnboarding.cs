@@ -5,7 +5,11 @@ using Federation.Core.Tenancy.Accounts;
 namespace Federation.Core.Onboarding;
 
 /// <summary>A topic that an onboarding creates.</summary>
-public sealed record OnboardingTopic(string Name, int Partitions, string Home, IReadOnlyList<string> Mirrors);
+public sealed record OnboardingTopic(string Name, int Partitions, string Home, IReadOnlyList<string> Mirrors)
+{
+    /// <summary>Maximum number of topics in one onboarding.</summary>
+    public const int MaxPerOnboarding = 100;
+}
 
 /// <summary>
 /// The progress of a tenant's onboarding. The ledger holds the wanted state and the finished steps. If the control node that carries it out fails, another one

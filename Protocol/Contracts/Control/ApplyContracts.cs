@@ -26,18 +26,32 @@ public sealed record TenantWish
     /// <summary>Limits of the whole tenant, for example `produce`: `2MB/s`. Limits that are neither here nor in the plan are removed.</summary>
     public Dictionary<string, string>? Quotas { get; init; }
 
+    /// <summary>All limits of the tenant's applications and client ids. Others are removed.</summary>
+    public ApplicationLimits[]? ApplicationQuotas { get; init; }
+
     /// <summary>Topics to create or change. Other topics stay.</summary>
     public TopicWish[]? Topics { get; init; }
 
     /// <summary>Credentials to create. Other credentials stay.</summary>
     public string[]? Credentials { get; init; }
 
+    /// <summary>The principals of credentials, by the credential's name. A new credential without an entry signs in with its own name.</summary>
+    public Dictionary<string, string>? Principals { get; init; }
+
     /// <summary>All ACLs of the tenant. Other ACLs are removed.</summary>
     public AclBody[]? Acls { get; init; }
 
     /// <summary>All rules for the tenant's topics, as in <see cref="SetPolicyBody.Rules"/>. Other rules are removed, but not those of single topics.</summary>
     public Dictionary<string, string>? Policies { get; init; }
+
+    /// <summary>Like <see cref="TopicWish.Policies"/>, by topic, for topics that are not to be federated or do not exist yet.</summary>
+    public Dictionary<string, Dictionary<string, string>>? TopicPolicies { get; init; }
 }
+
+/// <summary>The limits of an application, of a client id, or of a client id of an application.</summary>
+/// <param name="Application">The principal, without "User:".</param>
+/// <param name="Limits">As in <see cref="TenantWish.Quotas"/>.</param>
+public sealed record ApplicationLimits(string? Application, string? Client, Dictionary<string, string>? Limits);
 
 /// <summary>The wanted state of a topic.</summary>
 public sealed record TopicWish
@@ -52,6 +66,15 @@ public sealed record TopicWish
 
     /// <summary>The regions with a replica. Absent, for a new topic: all other regions of the tenant.</summary>
     public string[]? Mirrors { get; init; }
+
+    /// <summary>The regions that write to an active-active topic. Use it instead of <see cref="Home"/>.</summary>
+    public string[]? ActiveActive { get; init; }
+
+    /// <summary>manual or auto. Absent, for a new topic: manual.</summary>
+    public string? Failover { get; init; }
+
+    /// <summary>As <see cref="AlterTopicBody.Configs"/>. Other settings stay, because clients change settings too.</summary>
+    public Dictionary<string, string>? Configs { get; init; }
 
     /// <summary>All rules of this topic, as in <see cref="SetPolicyBody.Rules"/>. Its other rules are removed.</summary>
     public Dictionary<string, string>? Policies { get; init; }
@@ -84,11 +107,16 @@ public sealed record ApplyChange(string Tenant, string Action, string What, stri
 /// <param name="Message">What is wrong, and what would be valid.</param>
 public sealed record ApplyProblem(int Tenant, string Path, string Message);
 
-/// <summary>The JSON of `POST /v1/apply`.</summary>
+/// <summary>Answer of `GET /v1/export`: tenants as `POST /v1/apply` takes them. It contains no passwords, hashes or keys.</summary>
+/// <param name="Notes">What the tenants have and <paramref name="Tenants"/> cannot describe.</param>
+public sealed record ExportResult(TenantWish[] Tenants, string[] Notes);
+
+/// <summary>The JSON of `POST /v1/apply` and `GET /v1/export`.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
 [JsonSerializable(typeof(ApplyBody))]
 [JsonSerializable(typeof(ApplyResult))]
+[JsonSerializable(typeof(ExportResult))]
 public sealed partial class ApplyJson : JsonSerializerContext;

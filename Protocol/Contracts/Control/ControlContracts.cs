@@ -37,6 +37,12 @@ public sealed record CreateTopicBody
 /// <summary>Body of `PATCH /v1/topics/NAME`: changes to a federated topic.</summary>
 public sealed record AlterTopicBody
 {
+    /// <summary>The value that returns a setting to the cluster's default.</summary>
+    public const string DefaultValue = "default";
+
+    /// <summary>Topic settings by Kafka's names, each with its new value or <see cref="DefaultValue"/>. Other settings stay.</summary>
+    public Dictionary<string, string>? Configs { get; init; }
+
     /// <summary>The new number of partitions, more than now.</summary>
     public int? Partitions { get; init; }
 
@@ -86,7 +92,21 @@ public sealed record TopicResource
 }
 
 /// <summary>Answer of `GET /v1/topics`.</summary>
-public sealed record TopicList(TopicResource[] Topics);
+/// <param name="Topics">The federated topics.</param>
+public sealed record TopicList(TopicResource[] Topics)
+{
+    /// <summary>With `?local=true`: the topics that Kafka clients created, in all regions that have answered.</summary>
+    public LocalTopicResource[]? Local { get; init; }
+
+    /// <summary>With `?local=true`: the regions whose topics are missing in <see cref="Local"/>.</summary>
+    public UnreachableRegion[]? Unreachable { get; init; }
+}
+
+/// <summary>A topic that is not federated: only one region's cluster has it. Other regions may have other topics with the same name.</summary>
+public sealed record LocalTopicResource(string Tenant, string Name, int Partitions, string Region);
+
+/// <summary>A region that has not answered.</summary>
+public sealed record UnreachableRegion(string Region, string Reason);
 
 /// <summary>One mirrored partition. Offsets are exclusive ends; -1: not known.</summary>
 public sealed record MirrorResource

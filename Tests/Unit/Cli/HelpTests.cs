@@ -14,7 +14,8 @@ public sealed partial class HelpTests
         var run = await Fed.RunAsync("topic", "alter", "--help");
         Assert.Equal(0, run.Code);
         Assert.EndsWith(
-            "Examples:\n  fed topic alter flights --partitions 12\n  fed topic alter flights --failover auto\n  fed topic alter flights --mirror ap\n\n",
+            "Examples:\n  fed topic alter flights --config retention.ms=30d --delete-config retention.bytes\n"
+                + "  fed topic alter flights --partitions 12\n  fed topic alter flights --failover auto\n  fed topic alter flights --mirror ap\n\n",
             run.Output,
             StringComparison.Ordinal);
         Assert.Equal(run, await Fed.RunAsync("help", "topic", "alter"));

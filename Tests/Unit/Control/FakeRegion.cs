@@ -69,6 +69,25 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<ReplicaState>?>(Ids?.Intersect(topics).Select(static id => new ReplicaState(id, null, 1, [0])).ToList());
 
+    /// <summary>The settings of its cluster's topics, which follow no home; null: the cluster does not answer.</summary>
+    public Dictionary<string, IReadOnlyDictionary<string, string>>? Settings { get; init; } = [];
+
+    public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel)
+    {
+        lock (Settings ?? throw new IOException("no answer"))
+        {
+            var present = Settings.GetValueOrDefault(clusterName) ?? new Dictionary<string, string>();
+            return Task.FromResult(changes.ContainsKey("unknown") ? SettingsAnswer.Refused(ErrorCode.InvalidConfig, "Unknown topic config name: unknown")
+                : new(ErrorCode.None, null, validateOnly ? present : Settings[clusterName] = new SettingChanges(changes).ApplyTo(present)));
+        }
+    }
+
+    /// <summary>The partitions of its cluster's topics; null: the cluster does not answer.</summary>
+    public Dictionary<string, int>? Topics { get; init; } = [];
+
+    public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) =>
+        Task.FromResult<IReadOnlyDictionary<string, int>>(Topics ?? throw new IOException("no answer"));
+
     public Task<byte[]> ShareQuotasAsync(byte[] request, CancellationToken cancel) => Task.FromException<byte[]>(new IOException("no allocator"));
 
     /// <summary>What its tenants use of their limits; null: its quota service does not answer.</summary>

@@ -1,6 +1,7 @@
 using Federation.Cli.Tenants;
 using Federation.Control.Tenants.Wishes;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Policies;
 using Kernel.Machines;
 using Protocol.Contracts.Control;
@@ -11,6 +12,8 @@ namespace Tests.Unit.Onboarding;
 /// <summary>What `fed apply` would change in ledgers that already have a part of it.</summary>
 public sealed class TenantPlannerTests
 {
+    internal static readonly CredentialSecrets Secrets = Accounts.Secrets("secret");
+
     private static readonly Now Now = new(new Instant(0), 1_000_000);
 
     private static readonly TenantWish Acme = new()
@@ -101,7 +104,7 @@ public sealed class TenantPlannerTests
         Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
         var planner = Plan(ledger, Acme with { Topics = [new() { Name = "orders", Mirrors = mirrors?.Split(',', StringSplitOptions.RemoveEmptyEntries) }] });
         Assert.Equal(
-            isRefused ? "topic orders has a mirror in us, and mirrors cannot be removed. Write [us], or leave out `mirrors`" : null, planner.Problems.SingleOrDefault()?.Message);
+            isRefused ? "topic orders has a mirror in us, and `fed apply` removes no mirror. Write [us], or leave out `mirrors`" : null, planner.Problems.SingleOrDefault()?.Message);
     }
 
     [Fact]
@@ -154,7 +157,65 @@ public sealed class TenantPlannerTests
         Assert.Equal("policies/ack", Assert.Single(Plan(ledger, new TenantWish { Name = "acme", Policies = new() { ["ack"] = "all" } }).Problems).Path);
     }
 
-    private static TenantPlanner Plan(FederationLedger ledger, params TenantWish[] wishes)
+    [Fact]
+    public void Only_the_settings_that_a_file_names_change()
+    {
+        var ledger = Accounts.Ledger();
+        Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
+        var ofClients = new Dictionary<string, string> { ["segment.ms"] = "5", ["retention.bytes"] = "7", ["rpo.max"] = "5000ms" };
+        ledger.Do(new FederationCommand.NoteSettings("acme", "orders", "eu", ofClients));
+        var wish = new TenantWish
+        {
+            Name = "acme",
+            Topics = [new() { Name = "orders", Failover = "AUTO", Configs = new() { ["retention.ms"] = "1d", ["retention.bytes"] = "default", ["rpo.max"] = "5s" } }],
+        };
+        var changed = Plan(ledger, wish);
+        Assert.Equal(
+            [
+                ("add", "setting retention.ms of topic orders", null, "86400000"), ("remove", "setting retention.bytes of topic orders", "7", null),
+                ("change", "failover of topic orders", "manual", "auto"),
+            ],
+            changed.Changes.Select(c => (c.Action, c.What, c.Before, c.After)));
+        Do(ledger, Assert.Single(changed.Tenants));
+        Assert.Equal(["retention.ms", "rpo.max", "segment.ms"], ledger.Image.Topics["acme.orders"].Configs.Keys);
+        Assert.Empty(Plan(ledger, wish).Changes);
+    }
+
+    [Fact]
+    public void An_active_active_topic_gets_further_regions_and_mirrors()
+    {
+        var ledger = Accounts.Ledger();
+        ledger.Do(new FederationCommand.JoinRegion(new("ap")));
+        ledger.Do(new FederationCommand.JoinRegion(new("sa")));
+        Do(ledger, Assert.Single(Plan(ledger, new TenantWish { Name = "acme", Topics = [new() { Name = "sales", ActiveActive = ["eu", "us"], Mirrors = [] }] }).Tenants));
+        var wish = new TenantWish { Name = "acme", Topics = [new() { Name = "sales", ActiveActive = ["eu", "us", "ap"], Mirrors = ["sa"] }] };
+        Do(ledger, Assert.Single(Plan(ledger, wish).Tenants));
+        Assert.Equal([("sales.ap", 3), ("sales.eu", 3), ("sales.us", 3)], ledger.Image.Topics.Values.Select(topic => (topic.Name, topic.Mirrors.Length)));
+        Assert.Empty(Plan(ledger, wish).Changes);
+    }
+
+    [Theory]
+    [InlineData("topics:\n  orders:\n    configs:\n      retention.ms: soon", "acme.yaml:5: retention.ms: ")]
+    [InlineData("topics:\n  orders:\n    configs:\n      retention.ms: none", "acme.yaml:5: retention.ms: ")]
+    [InlineData("topics:\n  orders:\n    failover: always", "acme.yaml:4: `failover` is manual or auto")]
+    [InlineData("topics:\n  orders:\n    configs: { rpo.max: 0, rpo.regions: 2 }", "acme.yaml:4: with rpo.max, producers wait until 2 other regions")]
+    [InlineData("topics:\n  orders:\n    active-active: [eu, us]", "acme.yaml:4: topic orders has one home")]
+    [InlineData("topics:\n  new: { active-active: [eu, us], home: eu }", "acme.yaml:3: topic new is active-active")]
+    [InlineData("credentials:\n  - { name: app, principal: other }", "acme.yaml:3: credential app signs in as app")]
+    [InlineData("application-quotas:\n  - { produce: 1MB/s }", "acme.yaml:3: name an `application`")]
+    [InlineData("application-quotas:\n  - { application: app, prodce: 1MB/s }", "acme.yaml:3: 'prodce' cannot be limited")]
+    public void An_impossible_part_is_reported_with_its_line(string part, string says)
+    {
+        var ledger = Accounts.Ledger();
+        Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
+        var described = Assert.Single(TenantFile.ParseText("acme.yaml", $"tenant: acme\n{part}").Tenants);
+        var planner = Plan(ledger, described.Wish);
+        var problem = Assert.Single(planner.Problems);
+        Assert.StartsWith(says, described.Mistake(problem.Path, problem.Message).ToString(), StringComparison.Ordinal);
+        Assert.Empty(planner.Tenants);
+    }
+
+    internal static TenantPlanner Plan(FederationLedger ledger, params TenantWish[] wishes)
     {
         var planner = new TenantPlanner(ledger.Image, "eu", Now);
         for (var i = 0; i < wishes.Length; i++)
@@ -166,7 +227,7 @@ public sealed class TenantPlannerTests
     }
 
     /// <summary>Carries out a plan as the host does, but without waiting.</summary>
-    private static void Do(FederationLedger ledger, PlannedTenant planned)
+    internal static void Do(FederationLedger ledger, PlannedTenant planned)
     {
         foreach (var command in (planned.Start is { } start ? [start with { Coordinator = "eu" }] : Array.Empty<FederationCommand>()).Concat(planned.Commands).Concat(planned.Topics))
         {
@@ -178,9 +239,17 @@ public sealed class TenantPlannerTests
             ledger.Do(new FederationCommand.CreateTopic(planned.Name, topic.Name, topic.Partitions, topic.Home, topic.Mirrors, new Dictionary<string, string>()));
         }
 
-        foreach (var credential in planned.Credentials)
+        foreach (var settings in planned.Settings)
         {
-            ledger.Do(new FederationCommand.CreateCredential(planned.Name, credential, credential, Accounts.Secrets("secret")));
+            foreach (var topic in ActiveActiveTopic.TopicsOf(ledger.Image, planned.Name, settings.Topic))
+            {
+                ledger.Do(new FederationCommand.NoteSettings(planned.Name, topic.Name, topic.Home.Name, settings.Changes.ApplyTo(topic.Configs)));
+            }
+        }
+
+        foreach (var credential in planned.Start is null ? planned.Credentials : planned.Credentials.Append("admin"))
+        {
+            ledger.Do(new FederationCommand.CreateCredential(planned.Name, credential, planned.Principals?.GetValueOrDefault(credential) ?? credential, Secrets));
         }
     }
 }

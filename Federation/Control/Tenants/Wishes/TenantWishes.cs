@@ -26,17 +26,20 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             return Answer([], [new(MaxTenants, "", $"one request takes at most {MaxTenants} tenants")], [], []);
         }
 
-        var planner = new TenantPlanner(ledger.Image, region, clock.Now);
+        var planner = new TenantPlanner(ledger.Image, region, clock.Now) { WhyNotAutomatic = control.Failover.WhyNotAutomatic() };
         for (var i = 0; i < wishes.Length; i++)
         {
             planner.Plan(i, wishes[i]);
         }
 
+        var end = clock.Monotonic + Patience;
+        var checks = planner.Tenants.SelectMany(tenant => tenant.Settings.Select(settings => CheckAsync(tenant, settings, cancel)));
+        planner.Problems.AddRange((await Task.WhenAll(checks).ConfigureAwait(false)).OfType<ApplyProblem>());
+
         var pending = new List<string>();
         var credentials = new List<IssuedCredential>();
         if (!body.DryRun && planner.Problems.Count == 0)
         {
-            var end = clock.Monotonic + Patience;
             foreach (var tenant in planner.Tenants)
             {
                 try
@@ -56,6 +59,22 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
 
     private static ApplyResult Answer(List<ApplyChange> changes, List<ApplyProblem> problems, List<string> pending, List<IssuedCredential> credentials) =>
         new() { Changes = [.. changes], Problems = [.. problems], Pending = [.. pending], Credentials = [.. credentials] };
+
+    /// <summary>Only the home's cluster knows which settings and values it accepts. If it does not answer, the change fails later, as pending.</summary>
+    private async Task<ApplyProblem?> CheckAsync(PlannedTenant tenant, PlannedSettings settings, CancellationToken cancel)
+    {
+        try
+        {
+            var refusal = await (settings.NewTopic is { } topic
+                ? control.WhyRefusedAsync(topic, topic.Home, cancel)
+                : control.Settings.WhyInvalidAsync(tenant.Name, settings.Topic, settings.Changes, cancel)).ConfigureAwait(false);
+            return refusal is { Error: FederationError.Invalid, Message: { } why } ? new(tenant.Index, $"topics/{settings.Topic}/configs", why) : null;
+        }
+        catch (Exception e) when (e is IOException or SocketException)
+        {
+            return null;
+        }
+    }
 
     private async Task ApplyAsync(PlannedTenant tenant, List<string> pending, List<IssuedCredential> credentials, Instant end, CancellationToken cancel)
     {
@@ -81,7 +100,7 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             }
         }
 
-        foreach (var command in tenant.Commands.Where(static command => command is not FederationCommand.AddMirror))
+        foreach (var command in tenant.Commands.Where(static command => !NeedsRegions(command)))
         {
             Note(await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false), tenant, "change", pending);
         }
@@ -98,7 +117,7 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
 
         foreach (var name in tenant.Credentials)
         {
-            var made = await control.Tenants.CreateCredentialAsync(tenant.Name, name, null, cancel).ConfigureAwait(false);
+            var made = await control.Tenants.CreateCredentialAsync(tenant.Name, name, tenant.Principals?.GetValueOrDefault(name), cancel).ConfigureAwait(false);
             if (made.Value is { } credential)
             {
                 credentials.Add(credential);
@@ -109,17 +128,32 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             }
         }
 
-        // Create topics and mirrors in parallel: a region that does not answer delays each of them. Mirrors are not written to the ledger directly, because it would also
-        // accept one that its region can never have.
-        var creating = tenant.Topics.Select(topic => WaitAsync(
-            $"topic {topic.Name} of {topic.Tenant}", control.CreateTopicAsync(topic, adopt: true, cancel), end, cancel));
-        var mirroring = tenant.Commands.OfType<FederationCommand.AddMirror>().Select(add => WaitAsync(
-            $"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel), end, cancel));
-        var missing = await Task.WhenAll(creating.Concat(mirroring)).ConfigureAwait(false);
-        pending.AddRange(missing.OfType<string>());
+        // Each step needs the earlier ones: a region that begins to write also needs the new mirrors, and rpo.max and automatic failover need mirrors.
+        var commands = tenant.Commands;
+        await StepAsync(commands.OfType<FederationCommand.AddWriters>().Select(add => ($"topic {add.Name} of {add.Tenant}", control.ActiveActive.AddAsync(add, cancel))))
+            .ConfigureAwait(false);
+        await StepAsync(
+        [
+            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}", control.CreateTopicAsync(topic, adopt: true, cancel))),
+            .. commands.OfType<FederationCommand.JoinRegions>().Select(join => ($"topic {join.Name} of {join.Tenant}", control.ActiveActive.CreateAsync(join, cancel))),
+            .. commands.OfType<FederationCommand.AddMirror>().Select(add =>
+                ($"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel))),
+        ]).ConfigureAwait(false);
+        await StepAsync(tenant.Settings.Select(settings =>
+            ($"settings of topic {settings.Topic} of {tenant.Name}", control.Settings.AlterAsync(tenant.Name, settings.Topic, settings.Changes, cancel)))).ConfigureAwait(false);
+        await StepAsync(commands.OfType<FederationCommand.SetFailover>().Select(set =>
+            ($"failover of topic {set.Name} of {set.Tenant}", control.Failover.SetAsync(set.Tenant, set.Name, set.Mode, cancel)))).ConfigureAwait(false);
+
+        // The topics of one step are changed in parallel, because a region that does not answer delays each of them.
+        async Task StepAsync(IEnumerable<(string What, Task<ControlOutcome> Changing)> changes) =>
+            pending.AddRange((await Task.WhenAll(changes.Select(change => WaitAsync(change.What, change.Changing, end, cancel))).ConfigureAwait(false)).OfType<string>());
     }
 
-    /// <summary>Waits for a topic or a mirror. Returns null when its regions have it, or the problem if that fails or takes too long.</summary>
+    /// <summary>These commands are not written to the ledger directly, because it would also accept one that a region's cluster can never carry out.</summary>
+    private static bool NeedsRegions(FederationCommand command) =>
+        command is FederationCommand.AddMirror or FederationCommand.JoinRegions or FederationCommand.AddWriters or FederationCommand.SetFailover;
+
+    /// <summary>Waits for a change of a topic. Returns null when its regions have it, or the problem if that fails or takes too long.</summary>
     private async Task<string?> WaitAsync(string what, Task<ControlOutcome> creating, Instant end, CancellationToken cancel)
     {
         string missing;

@@ -1,0 +1,132 @@
+using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
+using Protocol.Contracts.Control;
+using QuotaService.Core.Quotas;
+
+namespace Federation.Control.Tenants.Wishes;
+
+/// <summary>Describes the ledger's tenants so that <see cref="TenantPlanner"/> finds no difference. It reads nothing of a credential but its name and principal. Pure.</summary>
+internal sealed class TenantExport
+{
+    private const string FirstCredential = Onboarding.TenantOnboarder.CredentialName;
+
+    // Moves of replicas set these for a time, with the ids of one cluster's brokers.
+    private static readonly string[] Temporary = ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas"];
+
+    private readonly FederationImage _image;
+    private readonly TenantAccount _account;
+    private readonly List<string> _notes;
+
+    private TenantExport(FederationImage image, TenantAccount account, List<string> notes) => (_image, _account, _notes) = (image, account, notes);
+
+    /// <summary>Describes one tenant, or all if <paramref name="tenant"/> is null. Deleted tenants are left out.</summary>
+    public static ExportResult Of(FederationImage image, string? tenant)
+    {
+        var notes = new List<string>();
+        var topics = image.Topics.Values.ToLookup(static topic => topic.Tenant);
+        var quotas = image.Quotas.Values.ToLookup(static quota => quota.Tenant);
+        var tenants = image.Tenants.Tenants.Values.Where(account => account.State != TenantState.Deleted && account.Id.Name == (tenant ?? account.Id.Name))
+            .Select(account => new TenantExport(image, account, notes).Describe(topics[account.Id], quotas[account.Id.Name])).ToArray();
+        return new(tenants, [.. notes]);
+    }
+
+    private TenantWish Describe(IEnumerable<FederatedTopic> federated, IEnumerable<Core.Quotas.FederatedQuota> quotas)
+    {
+        if (_account.State != TenantState.Active)
+        {
+            Note($"it is {(_account.State == TenantState.Suspended ? "suspended" : "read-only")}, but a tenant that is created from the file is active");
+        }
+
+        var plan = _account.Plan is { } name ? Plans.Find(name) : null;
+        if (plan is null && _account.Plan is not null)
+        {
+            Note($"its plan '{_account.Plan}' is left out, because there is no such plan");
+        }
+
+        // The schema registry creates its log itself.
+        var topics = federated.Where(static topic => !topic.IsSchemaLog).Select(topic => ActiveActiveTopic.WholeOf(_image, topic.Tenant, topic.Name) ?? topic.Name)
+            .Distinct().Order(StringComparer.Ordinal).Select(Topic).ToArray();
+        var limits = quotas.GroupBy(static quota => (quota.Application, quota.Client)).ToDictionary(
+            static entity => entity.Key,
+            static entity => entity.Select(static q => (q.Dimension, Text: QuotaPlanner.Amount(q.Dimension, q.Rate))).Where(static q => q.Text is not null)
+                .ToDictionary(static q => q.Dimension, static q => q.Text!));
+        return new()
+        {
+            Name = _account.Id.Name,
+            Plan = plan is null ? null : _account.Plan,
+            Regions = [.. _account.Regions],
+            Quotas = BesidePlan(limits.GetValueOrDefault(("", "")) ?? [], plan ?? []),
+            ApplicationQuotas =
+            [
+                .. limits.Where(static entity => entity.Key != ("", "")).Select(static entity => new ApplicationLimits(
+                    entity.Key.Application.Length > 0 ? entity.Key.Application : null, entity.Key.Client.Length > 0 ? entity.Key.Client : null, entity.Value)),
+            ],
+            Topics = topics,
+            Credentials = [.. _account.Credentials.Keys],
+            Principals = Principals(),
+            Acls = [.. AclEndpoints.ListOf(_account).Acls.Where(IsValid)],
+            Policies = PoliciesOf("") ?? [],
+            TopicPolicies = _account.Policies.Keys.Except(topics.Select(static topic => topic.Name!).Append("")).ToDictionary(static topic => topic, topic => PoliciesOf(topic)!),
+        };
+    }
+
+    /// <summary>The limits that differ from those of the plan.</summary>
+    private static Dictionary<string, string> BesidePlan(Dictionary<string, string> limits, IReadOnlyList<(QuotaDimension Dimension, long Rate)> plan)
+    {
+        foreach (var (dimension, rate) in plan)
+        {
+            var name = QuotaDimensions.NameOf(dimension);
+            if (!limits.TryAdd(name, "none") && limits[name] == QuotaPlanner.Amount(name, rate))
+            {
+                limits.Remove(name);
+            }
+        }
+
+        return limits;
+    }
+
+    private TopicWish Topic(string name)
+    {
+        var parts = ActiveActiveTopic.TopicsOf(_image, _account.Id.Name, name);
+        var configs = parts[0].Configs.RemoveRange(Temporary).Where(setting => parts.All(part => part.Configs.Contains(setting))).ToDictionary();
+        var topic = new TopicWish { Name = name, Partitions = parts.Max(static part => part.Partitions), Configs = configs, Policies = PoliciesOf(name) };
+        if (!_image.ActiveActive.TryGetValue($"{_account.Id}.{name}", out var whole))
+        {
+            return topic with { Home = parts[0].Home.Name, Mirrors = [.. parts[0].Mirrors.Select(static region => region.Name)], Failover = TopicPlanner.Text(parts[0].Failover) };
+        }
+
+        var mirrors = TopicPlanner.MirrorsOf(whole, parts);
+        if (parts.Any(part => part.Configs.RemoveRange(Temporary).Count != configs.Count || part.Mirrors.Length + 1 != whole.Regions.Length + mirrors.Length))
+        {
+            Note($"the regional topics of {name} differ in settings or mirrors, and only what all of them have is exported");
+        }
+
+        return topic with { ActiveActive = [.. whole.Regions.Select(static region => region.Name)], Mirrors = mirrors };
+    }
+
+    private Dictionary<string, string> Principals()
+    {
+        var principals = _account.Credentials.Values.Where(static c => c.Principal != c.Name).ToDictionary(static c => c.Name, static c => c.Principal);
+        if (principals.Remove(FirstCredential) || (!_account.Credentials.ContainsKey(FirstCredential) && _account.Id != Kernel.Ids.TenantId.Development))
+        {
+            Note($"a tenant that is created from the file also gets the credential {FirstCredential}, which signs in as {FirstCredential}");
+        }
+
+        return principals;
+    }
+
+    /// <summary>Kafka's tools can store ACLs that files cannot have, because they apply to nothing.</summary>
+    private bool IsValid(AclBody acl)
+    {
+        if (AclEndpoints.Read(acl, out var why) is null)
+        {
+            Note($"an ACL of {acl.Principal} is left out, so `fed apply` removes it: {why}");
+        }
+
+        return why is null;
+    }
+
+    private Dictionary<string, string>? PoliciesOf(string topic) => _account.Policies.TryGetValue(topic, out var policy) ? PolicyText.Describe(policy) : null;
+
+    private void Note(string text) => _notes.Add($"tenant {_account.Id}: {text}");
+}

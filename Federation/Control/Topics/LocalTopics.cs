@@ -1,0 +1,52 @@
+using Federation.Control.Ledger;
+using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Topics;
+
+/// <summary>Lists the tenants' topics that are not federated, because Kafka clients created them. Thread-safe; keeps no state.</summary>
+internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
+{
+    /// <summary>Queries all regions in parallel. The result has no federated topics, and names the regions that have not answered.</summary>
+    /// <param name="tenant">The tenant whose topics to list; null for all tenants.</param>
+    public async Task<TopicList> ListAsync(string? tenant, CancellationToken cancel)
+    {
+        var answers = await Task.WhenAll(options.Regions().Select(region => ReadAsync(region.Region, cancel))).ConfigureAwait(false);
+        var topics = answers.SelectMany(static answer => answer.Topics).Where(topic => tenant is null || topic.Tenant == tenant)
+            .OrderBy(static topic => $"{topic.Tenant}.{topic.Name}", StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
+        return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>()] };
+    }
+
+    private async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(RegionId region, CancellationToken cancel)
+    {
+        try
+        {
+            // A federated topic may be created or removed while the cluster answers.
+            var before = ledger.Image;
+            var present = await (options.PeerOf(region) ?? throw new IOException("no process of the region is known")).ListTopicsAsync(cancel).ConfigureAwait(false);
+            var image = ledger.Image;
+            var federated = NamesIn(region, before).Concat(NamesIn(region, image)).ToHashSet(StringComparer.Ordinal);
+            var topics = new List<LocalTopicResource>();
+            foreach (var (clusterName, partitions) in present)
+            {
+                // A tenant's name has no dot, so the first one ends the prefix.
+                if (!federated.Contains(clusterName) && clusterName.Split('.', 2) is [var tenant, var name] && image.Tenants.Find(tenant) is { State: not TenantState.Deleted })
+                {
+                    topics.Add(new(tenant, name, partitions, region.Name));
+                }
+            }
+
+            return (topics, null);
+        }
+        catch (IOException e)
+        {
+            return ([], new(region.Name, e.Message));
+        }
+    }
+
+    /// <summary>The names of the federated topics and of the forks that a region's cluster may have.</summary>
+    private static IEnumerable<string> NamesIn(RegionId region, FederationImage image) => image.Topics.Values.Concat(image.Leaving.Values).SelectMany(topic =>
+        topic.Forks.Where(fork => fork.Region == region).Select(fork => fork.ClusterNameOf(topic.Tenant)).Concat(topic.IsIn(region) ? [topic.ClusterName] : []));
+}

@@ -13,13 +13,23 @@ internal static class TextTable
     public static List<string> Lines(string[] columns, IReadOnlyList<string[]> rows, int width)
     {
         var widths = columns.Select((name, at) => Math.Max(name.Length, rows.Select(row => row[at].Length).DefaultIfEmpty().Max())).ToArray();
-        while (widths.Sum() + (Gap * (widths.Length - 1)) > width && widths.Max() > MinColumn)
-        {
-            widths[Array.IndexOf(widths, widths.Max())]--;
-        }
 
+        // Names and addresses are broken only if wrapping between words is not enough.
+        Narrow(widths, width, [.. columns.Select((_, at) => rows.Prepend(columns).Max(row => LongestWord(row[at])))]);
+        Narrow(widths, width, [.. columns.Select(static _ => MinColumn)]);
         return [.. rows.Prepend(columns).SelectMany(row => Row(row, widths))];
     }
+
+    /// <summary>Narrows the widest columns until the table fits, but none below its minimum.</summary>
+    private static void Narrow(int[] widths, int width, int[] minimums)
+    {
+        while (widths.Sum() + (Gap * (widths.Length - 1)) > width && widths.Index().Where(column => column.Item > minimums[column.Index]).ToList() is [_, ..] wider)
+        {
+            widths[wider.MaxBy(static column => column.Item).Index]--;
+        }
+    }
+
+    private static int LongestWord(string text) => text.Replace(",", ", ", StringComparison.Ordinal).Split(' ').Max(static word => word.Length);
 
     private static IEnumerable<string> Row(string[] cells, int[] widths)
     {
@@ -30,13 +40,13 @@ internal static class TextTable
         }
     }
 
-    /// <summary>Breaks at spaces, and within a word that is longer than the column.</summary>
+    /// <summary>Breaks at spaces and after commas, and within a word that is longer than the column.</summary>
     private static List<string> Wrap(string text, int width)
     {
         var lines = new List<string>();
         while (text.Length > width)
         {
-            var space = text.LastIndexOf(' ', width);
+            var space = Math.Max(text.LastIndexOf(' ', width), text.LastIndexOf(',', width - 1) + 1);
             var end = space > 0 ? space : width;
             lines.Add(text[..end]);
             text = text[end..].TrimStart();

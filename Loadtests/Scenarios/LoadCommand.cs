@@ -56,7 +56,7 @@ internal static class LoadCommand
             Console.Error.WriteLine($"load: {options.Rate}/s in region {target.Region}, {options.WarmUpSeconds} s to warm up and {options.Seconds} s measured");
             var run = await LoadRun.RunAsync(
                 scenario, options.Rate, TimeSpan.FromSeconds(options.WarmUpSeconds), TimeSpan.FromSeconds(options.Seconds), stop.Token).ConfigureAwait(false);
-            Console.Write(LoadReport.Text(arguments[0], run));
+            Console.Write(LoadReport.Text(arguments[0], run, isNarrow: !Console.IsOutputRedirected));
             if (options.ReportFile is { } file)
             {
                 await File.WriteAllTextAsync(file, LoadReport.Html(arguments[0], run), stop.Token).ConfigureAwait(false);
@@ -69,6 +69,11 @@ internal static class LoadCommand
             or TaskCanceledException { InnerException: TimeoutException })
         {
             Console.Error.WriteLine($"load: {e.Message}");
+            return CannotRun;
+        }
+        catch (DllNotFoundException e)
+        {
+            Console.Error.WriteLine($"load: this installation has no Kafka client for {RuntimeInformation.RuntimeIdentifier}. Build it on this machine. {e.Message}");
             return CannotRun;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -14,16 +14,20 @@ public static class LoadReport
     private const double LatePart = 0.01;
 
     /// <summary>One line for each step and result, with its promise.</summary>
-    public static string Text(string name, LoadRun run)
+    public static string Text(string name, LoadRun run) => Text(name, run, isNarrow: false);
+
+    /// <param name="isNarrow">Puts each promise on a line of its own, so that the table fits into a terminal of 80 columns.</param>
+    internal static string Text(string name, LoadRun run, bool isNarrow)
     {
+        var (header, beforePromise) = isNarrow ? ("", "\n  promise: ") : ("   promise", "   ");
         var text = new StringBuilder();
         text.Append(CultureInfo.InvariantCulture, $"{name}: {run.Duration.TotalSeconds:0} s\n");
-        text.Append(CultureInfo.InvariantCulture, $"{"step",-17}{"per second",12}{"failed",10}{"p50",10}{"p99",10}{"max",10}   promise\n");
+        text.Append(CultureInfo.InvariantCulture, $"{"step",-17}{"per second",12}{"failed",10}{"p50",10}{"p99",10}{"max",10}{header}\n");
         foreach (var (step, promise) in Rows(run))
         {
             text.Append(
                 CultureInfo.InvariantCulture,
-                $"{step.Step,-17} {step.Succeeded / run.Duration.TotalSeconds,11:0.0} {step.Failed,9} {Ms(step, 50),9} {Ms(step, 99),9} {Ms(step, 100),9}   {Verdict(step, promise)}\n");
+                $"{step.Step,-17} {step.Succeeded / run.Duration.TotalSeconds,11:0.0} {step.Failed,9} {Ms(step, 50),9} {Ms(step, 99),9} {Ms(step, 100),9}{beforePromise}{Verdict(step, promise)}\n");
             foreach (var (error, count) in step.Errors.OrderByDescending(e => e.Value))
             {
                 text.Append(CultureInfo.InvariantCulture, $"  {count} × {error}\n");
@@ -32,7 +36,7 @@ public static class LoadReport
 
         foreach (var finding in run.Findings)
         {
-            text.Append(CultureInfo.InvariantCulture, $"{finding.Name}: {Value(finding)}   {Verdict(finding)}\n");
+            text.Append(CultureInfo.InvariantCulture, $"{finding.Name}: {Value(finding)}{beforePromise}{Verdict(finding)}\n");
         }
 
         if (run.Unfinished > 0)

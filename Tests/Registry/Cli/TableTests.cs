@@ -42,6 +42,22 @@ public class TableTests
         Assert.All(rows[0][2].Split(' '), word => Assert.Contains(lines, line => line.Contains(word, StringComparison.Ordinal)));
     }
 
+    [Fact]
+    public void Words_wrap_before_an_address_or_a_list_item_is_broken()
+    {
+        string[] columns = ["REGION", "STATE", "RUNS", "KAFKA", "HTTP"];
+        string[][] rows = [["eu-west", "ready", "broker controller eu-west,us-east", "eu-west.example:9092", "https://eu-west.example:8443"]];
+        Assert.Equal(
+            [
+                "REGION   STATE  RUNS          KAFKA                 HTTP",
+                "eu-west  ready  broker        eu-west.example:9092  https://eu-west.example:8443",
+                "                controller",
+                "                eu-west,",
+                "                us-east",
+            ],
+            Output.ForTerminal(columns, rows, Width));
+    }
+
     private static MirrorResource Mirror(string topic, int partition, string region, string state, long lag, string? error = null) => new()
     {
         Tenant = "demo", Topic = topic, Partition = partition, Source = "eu", Region = region, State = state,

@@ -30,6 +30,7 @@ public sealed class LoadRunTests
         Assert.False(run.IsKept);
         Assert.False(run.HasNoFailure);
         Assert.Contains("BROKEN", LoadReport.Text("test", run), StringComparison.Ordinal);
+        Assert.Matches(@"step.{0,76}\n.{0,80}\n  promise: .{0,60}BROKEN\n", LoadReport.Text("test", run, isNarrow: true));
         Assert.Contains("promises broken", LoadReport.Html("test", run), StringComparison.Ordinal);
     }
 

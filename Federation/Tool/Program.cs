@@ -1,8 +1,8 @@
-// `fed` as a .NET tool, in one process: servers are one program, the command line is another.
-if (args is ["load", ..])
+// `fed` as a .NET tool, in one process: servers, load tests and the command line are three programs.
+var program = args switch
 {
-    await Console.Error.WriteLineAsync("fed: load tests need a clone of the repository, where `./fed load` runs them").ConfigureAwait(false);
-    return 2;
-}
-
-return AppDomain.CurrentDomain.ExecuteAssemblyByName(args is ["up" or "run" or "control", ..] ? "Federation.Standalone" : "Federation.Cli", args);
+    ["up" or "run" or "control", ..] => "Federation.Standalone",
+    ["load", ..] => "Loadtests",
+    _ => "Federation.Cli",
+};
+return AppDomain.CurrentDomain.ExecuteAssemblyByName(program, args);

@@ -35,7 +35,7 @@ public class FloorTests
         ["Federation.Cli"] = ["Protocol.Contracts", "Kernel"],
 
         // Puts both programs into one package.
-        ["Federation.Tool"] = ["Federation.Standalone", "Federation.Cli"],
+        ["Federation.Tool"] = ["Federation.Standalone", "Federation.Cli", "Loadtests"],
         ["Loadtests"] = ["Protocol.Wire", "Protocol.Transport", "Protocol.Contracts", "QuotaService.Core", "Kernel"],
 
         // Benchmarks internal code of these projects, so it may reference them, as their tests do.

@@ -11,7 +11,7 @@ public sealed class ToolTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task The_package_installs_a_program_that_runs_a_region_and_its_commands()
+    public async Task The_package_installs_a_program_that_runs_a_region_its_commands_and_load_tests()
     {
         // The folder of the tests has the name of the configuration in which everything was built.
         var configuration = Path.GetFileName(Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory));
@@ -25,6 +25,11 @@ public sealed class ToolTests : IDisposable
         await using var region = new ServerProcess(program, ["up", "--regions", "eu", "--data", Path.Combine(_folder, "data"), "--port-offset", $"{offset}"]);
         await region.UntilReadyAsync(url);
         Assert.Contains("flights", await Run.AsyncOk("dotnet", [program, "topic", "create", "flights", "--home", "eu", "--url", url]), StringComparison.Ordinal);
+
+        // The package has only this machine's build of the Kafka client.
+        Assert.InRange(Directory.GetFiles(Path.GetDirectoryName(program)!, "*librdkafka.*", SearchOption.AllDirectories).Length, 1, 2);
+        var report = await Run.AsyncOk("dotnet", [program, "load", "produce", "--rate", "20", "--seconds", "1", "--warmup", "0", "--partitions", "1", "--ignore-timing", "--url", url]);
+        Assert.Matches(@"\nproduce +20\.0 +0 ", report);
         Assert.Equal(0, await region.StopAsync());
     }
 }

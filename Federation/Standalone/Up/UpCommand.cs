@@ -86,12 +86,13 @@ internal static class UpCommand
             return UsageError;
         }
 
+        // Before the log lines of the start.
+        Console.Out.WriteLine(UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected));
         return await ServeCommand.RunAsync(
             "fed up",
             process,
             parsed.GetValue(Verbose),
-            ready => $"{UpRegions.Table(process.Regions)}{Environment.NewLine}"
-                + $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops",
+            ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops",
             cancel).ConfigureAwait(false);
     }
 

@@ -9,14 +9,18 @@ internal static class UpRegions
     public static IReadOnlyList<RegionOptions> Of(UpOptions options) => [.. options.Regions.Select((_, number) => Describe(options, number))];
 
     /// <summary>A table of the endpoints.</summary>
-    public static string Table(IReadOnlyList<RegionOptions> regions)
+    /// <param name="isNarrow">Leaves out `http://`, so that the table fits into a terminal of 80 columns. Scripts may expect whole URLs.</param>
+    public static string Table(UpOptions options, bool isNarrow)
     {
-        var lines = regions.Select(static r =>
-            $"{r.Region.Name,-11} {r.Gateways[0].Listeners[0].Address,-23} {r.Brokers[0].Listeners[0].Address,-19} {Url(r.Http!.Listener),-23} {Url(r.Registry!.Listener),-24}");
-        return string.Join(Environment.NewLine, lines.Prepend($"{"REGION",-12}{"KAFKA (tenant demo)",-24}{"BROKER",-20}{"HTTP",-24}{"SCHEMA REGISTRY",-24}"));
-    }
+        string[][] rows =
+        [
+            ["REGION", "KAFKA (tenant demo)", "BROKER", "HTTP", "SCHEMA REGISTRY"],
+            .. Of(options).Select(r => new[] { r.Region.Name, $"{r.Gateways[0].Listeners[0].Address}", $"{r.Brokers[0].Listeners[0].Address}", Url(r.Http!.Listener), Url(r.Registry!.Listener) }),
+        ];
+        return string.Join(Environment.NewLine, rows.Select(row => string.Join("  ", row.Select((cell, at) => cell.PadRight(rows.Max(other => other[at].Length)))).TrimEnd()));
 
-    private static string Url(ListenerOptions listener) => listener.Url.OriginalString;
+        string Url(ListenerOptions listener) => isNarrow ? $"{listener.Address}" : listener.Url.OriginalString;
+    }
 
     private static RegionOptions Describe(UpOptions options, int number)
     {

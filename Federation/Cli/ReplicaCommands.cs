@@ -25,11 +25,31 @@ internal static class ReplicaCommands
     public static Command BuildBalance()
     {
         var without = BrokerList("--without", "Brokers that lose all replicas, for example before you remove them, separated by commas");
+        var minInSync = new Option<int?>("--min-insync-replicas")
+        {
+            Description = "When all replicas have moved, set the cluster's min.insync.replicas to this. Use it after growing from one broker",
+            CustomParser = NumberOption.ReadIfSaid,
+        };
         return new Command("balance", "Moves replicas until all brokers have equally many, and elects the preferred leaders. Use it after adding a broker")
         {
-            without, Replicas, DryRun, Cancel,
-        }.Does((client, parsed, format, cancel) =>
-            RunAsync(client, parsed, new MoveReplicasBody { Without = parsed.GetValue(without) }, format, cancel));
+            without, Replicas, minInSync, DryRun, Cancel,
+        }.Does(async (client, parsed, format, cancel) =>
+        {
+            var minimum = parsed.GetValue(minInSync);
+            if (minimum is not null && (!(minimum >= 1 && minimum <= parsed.GetValue(Replicas)) || parsed.GetValue(Cancel)))
+            {
+                throw new CliException("--min-insync-replicas needs --replicas, takes 1 to that number, and cannot be used with --cancel", ExitCode.Usage);
+            }
+
+            var code = await RunAsync(client, parsed, new MoveReplicasBody { Without = parsed.GetValue(without) }, format, cancel).ConfigureAwait(false);
+            if (minimum is not null && !parsed.GetValue(DryRun))
+            {
+                await client.PostAsync($"/v1/cluster/min-insync-replicas?value={minimum}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
+                Output.Say($"Writes with acks=all wait for {minimum} replicas, unless their topic has a min.insync.replicas of its own.");
+            }
+
+            return code;
+        });
     }
 
     /// <summary>`fed topic reassign`.</summary>

@@ -35,6 +35,10 @@ internal static class ClusterEndpoints
             await mover.ElectAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false);
             return Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource);
         });
+        app.MapPost("/v1/cluster/min-insync-replicas", async (int value, CancellationToken cancel) =>
+            await mover.RequireInSyncAsync(value, cancel).ConfigureAwait(false) is { } refusal
+                ? Answer(refusal)
+                : Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource));
     }
 
     /// <summary>The topic's name on the region's cluster; null if no topic is named.</summary>

@@ -24,6 +24,8 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
 {
     private const short AlterVersion = 0;
     private const short ElectVersion = 2;
+    private const short ConfigsVersion = 1;
+    private const sbyte BrokerResource = 4;
 
     /// <summary>A cluster commits the changes of one request together, and limits their number.</summary>
     private const int MaxPartitionsPerRequest = 1000;
@@ -70,6 +72,36 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
         },
         Limit,
         cancel);
+
+    /// <summary>
+    /// Sets the cluster's min.insync.replicas. Returns null, or why it does not. It refuses while a partition has fewer replicas in sync: writes to it would fail now, or as
+    /// soon as it gets more replicas.
+    /// </summary>
+    public async Task<MoveOutcome?> RequireInSyncAsync(int replicas, CancellationToken cancel)
+    {
+        var outcome = replicas < 1
+            ? Refused(FederationError.Invalid, "min.insync.replicas is at least 1")
+            : await cluster.AskAsync((calls, within) => RequireInSyncAsync(calls, replicas, within), Limit, cancel).ConfigureAwait(false);
+        return outcome.Error == FederationError.None ? null : outcome;
+    }
+
+    private static async Task<MoveOutcome> RequireInSyncAsync(ClusterCalls calls, int replicas, CancellationToken cancel)
+    {
+        var topics = await ClusterInspector.TopicsAsync(calls, null, cancel).ConfigureAwait(false);
+        if (topics.Find(topic => topic.Partitions.Exists(partition => partition.IsrNodes.Count < replicas)) is { } behind)
+        {
+            return Refused(FederationError.Conflict, $"min.insync.replicas is not changed, because a partition of {behind.Name} has fewer than {replicas} replicas in sync");
+        }
+
+        var request = new IncrementalAlterConfigsRequest
+        {
+            Resources = [new() { ResourceType = BrokerResource, ResourceName = "", Configs = [new() { Name = "min.insync.replicas", Value = $"{replicas}" }] }],
+        };
+        var answer = await calls.AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(request, ConfigsVersion, cancel, Limit).ConfigureAwait(false);
+        return answer.Responses.Find(static result => result.ErrorCode != (short)ErrorCode.None) is { } refused
+            ? Refused(FederationError.Conflict, $"the cluster refuses min.insync.replicas: {refused.ErrorMessage ?? ((ErrorCode)refused.ErrorCode).ToString()}")
+            : new(FederationError.None, null, []);
+    }
 
     private static async Task<MoveOutcome> MoveAsync(ClusterCalls calls, MoveReplicasBody body, string? topic, int? atMost, CancellationToken cancel)
     {

@@ -28,6 +28,7 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind GatewayWithoutCluster = ClusterUnreachable with { Code = "gateway-without-cluster" };
     public static readonly FindingKind ClusterWithoutController = new(
         "cluster-without-controller", Severity.Critical, "Start a majority of the cluster's controllers with their data folders, or repair the network between them.");
+    public static readonly FindingKind ClusterNotGrown = new("cluster-not-grown", Severity.Notice, "Run `fed cluster balance --replicas 3 --min-insync-replicas 2` with the region's --url.");
     public static readonly FindingKind BrokerDown = new("broker-down", Severity.Warning, "Start the broker with its data folder.");
     public static readonly FindingKind BrokerStopped = new("broker-stopped", Severity.Critical, "Remove the cause, and start the broker's process again with its data folder.");
     public static readonly FindingKind BrokerDisk = new(

@@ -1,5 +1,6 @@
 using System.Text;
 using Broker.Core.Configs;
+using Broker.Core.Metadata;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
@@ -16,6 +17,7 @@ namespace Federation.Standalone.Parts;
 internal sealed class ClusterPart : IRegionPart
 {
     private const int MinReplicated = 3;
+    private const string MinInSync = "min.insync.replicas";
     private readonly IReadOnlyList<BrokerNode> _brokers;
     private readonly StartCheck _check;
 
@@ -41,7 +43,7 @@ internal sealed class ClusterPart : IRegionPart
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
             started.SetResult(brokers);
-            if (SingleReplicas.Describe(brokers[0].Metadata.Image.Topics.Values, brokers[0].Settings.Long("default.replication.factor")) is { } warning)
+            if (SingleReplicas.Describe(brokers[0].Metadata.Image.Topics.Values, ReplicasOf(brokers[0]), ConfiguredMinInSyncOf(brokers[0])) is { } warning)
             {
                 context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
             }
@@ -67,7 +69,14 @@ internal sealed class ClusterPart : IRegionPart
     /// <summary>Completes when one of the brokers has stopped by itself, with a readable description. Only a new process starts it again.</summary>
     public Task<string> UntilBrokerStopsAsync() => UntilOneStopsAsync(_brokers);
 
-    public IReadOnlyList<Finding> Findings() => [.. _brokers.SelectMany(static broker => broker.Problems().Select(problem => FindingOf(broker.Options.NodeId, problem)))];
+    public IReadOnlyList<Finding> Findings() =>
+    [
+        .. _brokers.SelectMany(static broker => broker.Problems().Select(problem => FindingOf(broker.Options.NodeId, problem))),
+
+        // Only the controller reports it, so that the region has it once.
+        .. _brokers.Where(static broker => broker.Metadata.ControllerId == broker.Options.NodeId)
+            .Select(static broker => SingleReplicas.Examine(ReplicasOf(broker), ConfiguredMinInSyncOf(broker), broker.Settings.Long(MinInSync))).OfType<Finding>(),
+    ];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -91,6 +100,10 @@ internal sealed class ClusterPart : IRegionPart
         // A stopped broker has no other trouble.
         return brokers.First(static broker => broker.StoppedItself.IsCompletedSuccessfully).Troubles()[0];
     }
+
+    private static long ReplicasOf(BrokerNode broker) => broker.Settings.Long("default.replication.factor");
+
+    private static long ConfiguredMinInSyncOf(BrokerNode broker) => new BrokerConfigView(broker.Metadata.Configs, ClusterImage.Empty).Long(MinInSync);
 
     private static Finding FindingOf(int broker, BrokerProblem problem) => problem.Kind switch
     {
@@ -143,7 +156,7 @@ internal sealed class ClusterPart : IRegionPart
     {
         var all = new Dictionary<string, string>(properties, StringComparer.Ordinal);
         all.TryAdd("default.replication.factor", "3");
-        all.TryAdd("min.insync.replicas", "2");
+        all.TryAdd(MinInSync, "2");
         return all;
     }
 }

@@ -87,6 +87,23 @@ public sealed class ClusterCommandsTests
         Assert.Equal("/v1/cluster/leaders?topic=orders", server.Requests.Last().Target);
     }
 
+    [Theory]
+    [InlineData("--replicas 3 --min-insync-replicas 2", 0, "/v1/cluster/min-insync-replicas?value=2")]
+    [InlineData("--replicas 3 --min-insync-replicas 2 --dry-run", 0, "/v1/cluster/moves?atMost=1000")]
+    [InlineData("--replicas 3 --min-insync-replicas 4", 2, null)]
+    [InlineData("--min-insync-replicas 2", 2, null)]
+    public async Task Balance_raises_the_minimum_of_replicas_in_sync_at_the_end(string options, int code, string? last)
+    {
+        await using var server = await Fed.ServerAsync(200, Json, "");
+        server.Handler = http =>
+        {
+            http.Response.ContentType = Json;
+            return http.Response.WriteAsync(http.Request.Path == "/v1/cluster/moves" ? TwoMoves : Cluster());
+        };
+        var run = await Fed.RunAsync(["cluster", "balance", .. options.Split(' '), "--url", $"{server.Url}"]);
+        Assert.Equal((code, last), (run.Code, server.Requests.Select(static request => request.Target).LastOrDefault()));
+    }
+
     /// <summary>An answer of `GET /v1/cluster`.</summary>
     /// <param name="more">Further members of the object.</param>
     private static string Cluster(string offline = None, string underMinIsr = None, string underReplicated = None, string more = "") =>

@@ -109,6 +109,11 @@ public class ClusterInspectorTests
         var after = await inspector.DescribeAsync(CancellationToken.None);
         Assert.Equal([(1, 2), (1, 2), (1, 2)], after.Brokers.Select(b => (b.Leads, b.Replicas)));
         Assert.Null(after.Moves);
+        Assert.Equal(FederationError.Invalid, (await mover.RequireInSyncAsync(0, CancellationToken.None))?.Error);
+        Assert.Equal(FederationError.Conflict, (await mover.RequireInSyncAsync(3, CancellationToken.None))?.Error);
+        Assert.Equal(1, metadata.Settings.Int("min.insync.replicas"));
+        Assert.Null(await mover.RequireInSyncAsync(2, CancellationToken.None));
+        await Wait.UntilAsync(() => metadata.Settings.Int("min.insync.replicas") == 2, "min.insync.replicas does not change");
         Assert.Equal([0, 1, 2], (await inspector.PartitionsAsync("t", CancellationToken.None))!.Partitions.Select(p => p.Partition));
     }
 

@@ -61,6 +61,7 @@ internal static class CommandTree
             ExportTenantsCommand.Build(),
             SchemaCommands.Build(),
             StatusCommand.Build(),
+            InitCommand.Build(),
             CertCommand.Build(),
             OperatorCommand.Build(),
             CompletionCommand.Build(),

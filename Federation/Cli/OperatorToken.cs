@@ -30,11 +30,18 @@ internal static class OperatorToken
     }
 
     /// <summary>
-    /// A handler with the operator's certificate, if there is one, for servers that ask for it. Throws <see cref="InvalidDataException"/> if the files cannot be used.
+    /// A handler with the operator's certificate, if there is one, for servers that ask for it. If FED_AUTHORITY names a file, it trusts only the CA certificates in that file.
+    /// Throws <see cref="InvalidDataException"/> if the files cannot be used.
     /// </summary>
-    public static SocketsHttpHandler NewHandler() => Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 } file
-        ? NewHandler(file, Environment.GetEnvironmentVariable("FED_KEY") is { Length: > 0 } key ? key : file)
-        : new();
+    public static SocketsHttpHandler NewHandler()
+    {
+        var trust = Environment.GetEnvironmentVariable("FED_AUTHORITY") is { Length: > 0 } authority ? TrustIn(authority) : null;
+        var handler = Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 } file
+            ? NewHandler(file, Environment.GetEnvironmentVariable("FED_KEY") is { Length: > 0 } key ? key : file)
+            : new();
+        handler.SslOptions.CertificateChainPolicy = trust;
+        return handler;
+    }
 
     /// <summary>A handler with a certificate and the intermediate certificates in its file. Throws <see cref="InvalidDataException"/> if the files cannot be used.</summary>
     /// <param name="key">The file with the key, which may be the certificate's file.</param>
@@ -53,6 +60,20 @@ internal static class OperatorToken
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)
         {
             throw new InvalidDataException($"FED_CERTIFICATE names {file}, which cannot be used with the key in FED_KEY: {e.Message}", e);
+        }
+    }
+
+    private static X509ChainPolicy TrustIn(string file)
+    {
+        try
+        {
+            var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            trust.CustomTrustStore.ImportFromPemFile(file);
+            return trust.CustomTrustStore.Count > 0 ? trust : throw new CryptographicException("it has no certificate in PEM format");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            throw new InvalidDataException($"FED_AUTHORITY names {file}, which cannot be used: {e.Message}", e);
         }
     }
 

@@ -14,4 +14,11 @@ internal static class SecretFile
 
         return new FileStream(path, options);
     }
+
+    /// <summary>Writes a text into such a file.</summary>
+    public static void Write(string path, string text)
+    {
+        using var writer = new StreamWriter(Create(path));
+        writer.Write(text);
+    }
 }

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Regions;
+using Federation.Standalone.Parts;
 using Kernel.Ids;
 
 namespace Federation.Standalone;
@@ -10,7 +11,7 @@ namespace Federation.Standalone;
 /// </summary>
 internal sealed class AddressBook(FederationOptions options, IFederationView ledger)
 {
-    private readonly Dictionary<RegionId, RegionAddresses> _here = options.Regions.ToDictionary(static region => region.Region, static region => region.Addresses);
+    private readonly Dictionary<RegionId, RegionAddresses> _here = options.Regions.ToDictionary(static region => region.Region, HttpPart.AddressesOf);
     private volatile Entry? _newest;
 
     public IReadOnlyList<RegionAddresses> Regions

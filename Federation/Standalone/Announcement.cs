@@ -58,7 +58,7 @@ internal sealed partial class Announcement : IAsyncDisposable
     }
 
     private static Dictionary<string, string> AddressesOf(RegionOptions region) =>
-        new(region.Addresses.ToDictionary().Concat(GatewayPart.AnnouncementOf(region)), StringComparer.Ordinal);
+        new(HttpPart.AddressesOf(region).ToDictionary().Concat(GatewayPart.AnnouncementOf(region)), StringComparer.Ordinal);
 
     /// <summary>Returns null, or the reason why the ledger does not have the addresses.</summary>
     private async Task<string?> TryAsync(FederationCommand command, CancellationToken cancel)

@@ -25,11 +25,7 @@ internal static class CertCommand
 
     private static int Create(string folder, int days, string[] also, string[] hosts)
     {
-        if (days is < 1 or > 3650)
-        {
-            throw new CliException("--days takes 1 to 3650", ExitCode.Usage);
-        }
-
+        var valid = DevelopmentAuthority.ValidityOf(days);
         if (hosts.Concat(also.Where(static name => !IsWildcard(name))).FirstOrDefault(static host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong)
         {
             throw new CliException($"'{wrong}' is not a host name or an IP address", ExitCode.Usage);
@@ -41,7 +37,7 @@ internal static class CertCommand
             foreach (var host in hosts)
             {
                 var machine = Path.Combine(folder, host.Replace(':', '_'));
-                var until = authority.Issue(machine, host, TimeSpan.FromDays(days), also);
+                var until = authority.Issue(machine, host, valid, also);
                 Console.Out.WriteLine($"{machine}: certificate.pem, key.pem and authority.pem for {string.Join(", ", also.Prepend(host))}, valid until {until:yyyy-MM-dd}");
             }
         }

@@ -18,6 +18,9 @@ internal sealed class DevelopmentAuthority : IDisposable
 
     private DevelopmentAuthority(X509Certificate2 certificate) => _certificate = certificate;
 
+    /// <summary>Reads the option --days. Throws <see cref="CliException"/> if certificates cannot be valid for that long.</summary>
+    public static TimeSpan ValidityOf(int days) => days is < 1 or > 3650 ? throw new CliException("--days takes 1 to 3650", ExitCode.Usage) : TimeSpan.FromDays(days);
+
     public static DevelopmentAuthority OpenOrCreate(string folder)
     {
         var (certificate, key) = (Path.Combine(folder, CertificateFile), Path.Combine(folder, KeyFile));
@@ -30,7 +33,7 @@ internal sealed class DevelopmentAuthority : IDisposable
             request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
             request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
             using var created = request.CreateSelfSigned(DateTimeOffset.UtcNow - Before, DateTimeOffset.UtcNow.AddYears(10));
-            WriteSecret(key, pair.ExportPkcs8PrivateKeyPem() + "\n");
+            SecretFile.Write(key, pair.ExportPkcs8PrivateKeyPem() + "\n");
             File.WriteAllText(certificate, created.ExportCertificatePem() + "\n");
         }
 
@@ -67,17 +70,11 @@ internal sealed class DevelopmentAuthority : IDisposable
         var until = wanted < _certificate.NotAfter ? wanted : new DateTimeOffset(_certificate.NotAfter);
         using var issued = request.Create(_certificate, since, until, RandomNumberGenerator.GetBytes(16));
         Directory.CreateDirectory(folder);
-        WriteSecret(Path.Combine(folder, "key.pem"), pair.ExportPkcs8PrivateKeyPem() + "\n");
+        SecretFile.Write(Path.Combine(folder, "key.pem"), pair.ExportPkcs8PrivateKeyPem() + "\n");
         File.WriteAllText(Path.Combine(folder, "certificate.pem"), issued.ExportCertificatePem() + "\n");
         File.WriteAllText(Path.Combine(folder, CertificateFile), _certificate.ExportCertificatePem() + "\n");
         return until;
     }
 
     public void Dispose() => _certificate.Dispose();
-
-    private static void WriteSecret(string path, string text)
-    {
-        using var writer = new StreamWriter(SecretFile.Create(path));
-        writer.Write(text);
-    }
 }

@@ -23,20 +23,32 @@ internal static class OperatorCommand
             .Runs((parsed, _) => Task.FromResult(Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, parsed.GetValue(File)!, parsed.GetValue(Certificate))));
     }
 
-    private static int Add(string name, string role, string file, string? certificate)
+    /// <summary>Throws <see cref="CliException"/> if an operator cannot have the name.</summary>
+    public static void CheckName(string name)
     {
         if (name.Length is 0 or > 64 || name.StartsWith('#') || name.Any(char.IsWhiteSpace))
         {
             throw new CliException("an operator's name has 1 to 64 characters without blanks, and does not begin with #", ExitCode.Usage);
         }
+    }
 
-        var token = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(24));
-        var proof = certificate is null ? SHA256.HashData(Encoding.UTF8.GetBytes(token)) : FingerprintOf(certificate);
+    public static string NewToken() => Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(24));
+
+    /// <summary>The line of an operator with a token, for the file of operators.</summary>
+    public static string LineOf(string name, string role, string token) => LineOf(name, role, SHA256.HashData(Encoding.UTF8.GetBytes(token)));
+
+    private static string LineOf(string name, string role, byte[] proof) => $"{name} {role} {Convert.ToHexStringLower(proof)}\n";
+
+    private static int Add(string name, string role, string file, string? certificate)
+    {
+        CheckName(name);
+        var token = NewToken();
+        var line = certificate is null ? LineOf(name, role, token) : LineOf(name, role, FingerprintOf(certificate));
         try
         {
             // Some editors leave the last line without a line break.
             var isLineOpen = System.IO.File.Exists(file) && System.IO.File.ReadAllText(file) is { Length: > 0 } lines && !lines.EndsWith('\n');
-            System.IO.File.AppendAllText(file, $"{(isLineOpen ? "\n" : "")}{name} {role} {Convert.ToHexStringLower(proof)}\n");
+            System.IO.File.AppendAllText(file, isLineOpen ? $"\n{line}" : line);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

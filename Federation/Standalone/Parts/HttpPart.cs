@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.Regions;
 using Federation.Gateway.Http;
 using Federation.Gateway.Quotas;
 using Federation.Standalone.Regions;
@@ -56,6 +57,15 @@ internal sealed class HttpPart : IRegionPart
         string? TenantOf(string host, string target, string? authorization) =>
             RequestPath.Parse(target) is { } path && context.Federation.Tenants.Find(new(host, path.Tenant, authorization)) is { Status: 200, Tenant: var tenant } ? tenant : null;
     }
+
+    /// <summary>
+    /// A region's addresses for clients and other machines. If they cannot connect to the HTTP address without TLS, and no proxy is advertised in its place, they get the one with TLS.
+    /// </summary>
+    public static RegionAddresses AddressesOf(RegionOptions region) =>
+        region.Http is { Listener: var plain, Https: { } https } && IPAddress.IsLoopback(plain.Bind.Address) && !IPAddress.IsLoopback(https.Bind.Address)
+        && plain.Advertised.Host == https.Advertised.Host && plain.Advertised.Port == plain.Bind.Port
+            ? region.Addresses with { Http = https.Url, HttpInside = https.InsideAddress is { } inside ? new($"https://{inside}") : null }
+            : region.Addresses;
 
     /// <summary>Checks the health of all schema registries now, so that the next request goes to a healthy one.</summary>
     public Task ProbeAsync(CancellationToken cancel) => _http.ProbeAsync(cancel);

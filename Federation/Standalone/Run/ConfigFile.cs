@@ -28,7 +28,8 @@ internal sealed partial class ConfigFile
     private const string Prefix = "FED_";
 
     /// <summary>Variables of the command line tool. They are not mistakes if a server has them too.</summary>
-    private static readonly HashSet<string> Others = ["FED_URL", "FED_TOKEN", "FED_TOKEN_FILE", "FED_CERTIFICATE", "FED_KEY", "FED_REGISTRY", "FED_REGISTRY_USER", "FED_REGISTRY_TOKEN"];
+    private static readonly HashSet<string> Others =
+        ["FED_URL", "FED_TOKEN", "FED_TOKEN_FILE", "FED_CERTIFICATE", "FED_KEY", "FED_AUTHORITY", "FED_REGISTRY", "FED_REGISTRY_USER", "FED_REGISTRY_TOKEN"];
 
     private readonly string _name;
     private readonly Dictionary<string, string> _variables;
@@ -49,6 +50,9 @@ internal sealed partial class ConfigFile
     /// <summary>The top of the file; null if the file has no settings that can be read.</summary>
     public ConfigNode? Root { get; private set; }
 
+    /// <summary>The folder that has the file; null for a text from elsewhere.</summary>
+    public string? Folder { get; private set; }
+
     /// <summary>Whether all users of the machine can read the file.</summary>
     public bool IsPublic { get; }
 
@@ -67,7 +71,9 @@ internal sealed partial class ConfigFile
                 return Failed(name, 0, $"the file has {length} bytes, but a region's configuration has at most {MaxBytes}");
             }
 
-            return Parse(name, File.ReadAllText(path), environment, !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead));
+            var file = Parse(name, File.ReadAllText(path), environment, !OperatingSystem.IsWindows() && File.GetUnixFileMode(path).HasFlag(UnixFileMode.OtherRead));
+            file.Folder = Path.GetDirectoryName(path);
+            return file;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -76,13 +76,20 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
     /// <summary>Whether a setting with this name belongs to this section. Valid when the settings of the section have been read.</summary>
     public bool Has(string name) => _read.Contains(name);
 
-    /// <summary>The full path of a file; null if the setting is missing. It is a mistake if the file does not exist or cannot be used.</summary>
+    /// <summary>
+    /// The full path of a file in the working directory, or else beside the configuration; null if the setting is missing. It is a mistake if the file does not exist or cannot be used.
+    /// </summary>
     /// <param name="open">Reads the file. Throws <see cref="InvalidDataException"/> or <see cref="IOException"/> with the reason if that is not possible.</param>
     public string? ExistingFile(string name, Action<string>? open = null)
     {
         if (Text(name) is not { } named)
         {
             return null;
+        }
+
+        if (!File.Exists(named) && file.Folder is { } folder && File.Exists(Path.Combine(folder, named)))
+        {
+            named = Path.Combine(folder, named);
         }
 
         if (!File.Exists(named))

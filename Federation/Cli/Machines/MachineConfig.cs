@@ -1,0 +1,135 @@
+using System.Net;
+
+namespace Federation.Cli.Machines;
+
+/// <summary>The configuration of a machine of a new federation. Other machines can connect only to listeners with TLS. Pure.</summary>
+/// <param name="portOffset">Is added to all ports.</param>
+internal sealed class MachineConfig(FederationLayout layout, PlannedMachine machine, int portOffset)
+{
+    public const string FileName = "region.yaml";
+    public const string OperatorsFile = "operators";
+    public const string RegistryTenantsFile = "registry-tenants.json";
+
+    /// <summary>Without a tenants file, every client could use the schemas of the tenant demo without a credential.</summary>
+    public const string RegistryTenants = """{ "tenants": [ { "name": "demo" } ] }""" + "\n";
+
+    public const int TenantsPort = 9093;
+    public const int HttpsPort = 8443;
+    public const int LinkPort = 18080;
+    public const int PeersPort = 18082;
+    public const int BrokerPort = 19092;
+    public const int ApiPort = 8082;
+    public const int RegistryPort = 8081;
+    public const int QuotaPort = 8083;
+    public const int HttpPort = 8080;
+    public const int MetricsPort = 9464;
+
+    /// <summary>The highest offset with which all ports exist.</summary>
+    public const int MaxPortOffset = IPEndPoint.MaxPort - BrokerPort;
+
+    // The address of the listeners to which other machines connect, and of those to which only this machine does.
+    private readonly string _outside = LoopbackOf(machine) ?? (machine.Host.Contains(':', StringComparison.Ordinal) ? "[::]" : "*");
+    private readonly string _inside = LoopbackOf(machine) ?? "127.0.0.1";
+
+    private bool IsAlone => machine.Region.Hosts.Count == 1;
+
+    /// <summary>The text of <see cref="FileName"/>. Names are in quotes, because YAML gives some words another meaning.</summary>
+    public override string ToString()
+    {
+        string[] sections = machine.IsWitness ? [Machine(), Control()]
+            : machine.HasAllRoles ? [Machine(), Broker(), Gateway(), Quota(), Control(), Services()]
+            : [Machine(), Broker(), Gateway(), Quota()];
+        return string.Join("\n\n", sections).ReplaceLineEndings("\n") + "\n";
+    }
+
+    private static string? LoopbackOf(PlannedMachine machine) =>
+        FederationLayout.LoopbackOf(machine.Host)?.ToString() is not { } address ? null : address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;
+
+    private string Machine() => $$"""
+        # Machine {{machine.Name}}. `fed run --check` finds mistakes; docs/settings.md explains the settings.
+        region: "{{machine.Region.Name}}"
+        node: "{{machine.Name}}"
+        roles: [{{(machine.IsWitness ? "witness" : machine.HasAllRoles ? "broker, controller, gateway, control, link, registry, http, quota" : "broker, gateway, quota")}}]
+
+        # How other machines reach this one, and on which of its addresses it listens.
+        host: "{{machine.Host}}"
+        bind: "{{_outside}}"
+
+        # Health and metrics, without TLS. For Prometheus on another machine, write "*:{{MetricsPort + portOffset}}".
+        metrics: "{{_inside}}:{{MetricsPort + portOffset}}"
+
+        # Mutual TLS between the machines of the federation. Changed files are used without a restart.
+        tls: { certificate: certificate.pem, key: key.pem, authority: authority.pem }
+
+        # These machines keep the control ledger. Changes need a majority of them. The list is the same on all machines.
+        control-nodes:
+        {{string.Join('\n', layout.ControlNodes.Select(node => $"  \"{node.Name}\": \"{node.At(PeersPort + portOffset)}\""))}}
+        """;
+
+    private string Broker()
+    {
+        var controllers = layout.Machines.Where(other => other.Region == machine.Region && other.HasAllRoles).Select(other => $"\"{other.Number}@{other.At(BrokerPort + portOffset)}\"");
+        var cluster = IsAlone
+            ? "# This is the region's only broker, so topics have one replica."
+            : $"# Topics have three replicas, and a write with acks=all waits for two of them.\n  controllers: [{string.Join(", ", controllers)}]";
+        return $"""
+            broker:
+              id: {machine.Number}
+              {cluster}
+              listeners:
+                internal: {Listener(BrokerPort, "mtls")}
+            """;
+    }
+
+    private string Gateway() => $"""
+        # Kafka clients connect with TLS, and with a credential that `fed tenant create` prints.
+        gateway:
+          number: {machine.Number - 1}
+          listeners:
+            tenants: {Listener(TenantsPort, "sasl")}
+        """;
+
+    private string Quota() => $"""
+        quota:
+          # {(IsAlone ? "With several gateways, quotas need a Redis." : "Name the region's Redis on all its machines before you set quotas: the gateways share them through it.")}
+          # store: "rediss://:PASSWORD@redis.example:6379"
+          listeners:
+            quota: {Listener(QuotaPort, "mtls")}
+        """;
+
+    private string Control() => machine.IsWitness
+        ? $"""
+            control:
+              listeners:
+                peers: {Listener(PeersPort)}
+            """
+        : $"""
+            control:
+              standby: {(machine.Number > 1 ? "true" : "false")}
+              operators: {OperatorsFile}
+              listeners:
+                api: {Listener(ApiPort, "mtls")}
+                peers: {Listener(PeersPort)}
+            """;
+
+    private string Services() => $$"""
+        link:
+          listeners:
+            link: {{Listener(LinkPort)}}
+
+        registry:
+          # With this file, schema clients need a credential.
+          tenants: {{RegistryTenantsFile}}
+          listeners:
+            registry: {{Listener(RegistryPort, "mtls")}}
+
+        # Operators and schema clients connect with TLS. The address without TLS is only for this machine.
+        http:
+          listeners:
+            https: {{Listener(HttpsPort)}}
+            http: { bind: "{{_inside}}:{{HttpPort + portOffset}}" }
+        """;
+
+    /// <param name="security">Null for a listener that always has TLS.</param>
+    private string Listener(int port, string? security = null) => $"{{ bind: \"{_outside}:{port + portOffset}\"{(security is null ? "" : $", security: {security}")} }}";
+}

@@ -39,7 +39,7 @@ public sealed class RegionLossScenario(LoadTarget target, LoadOptions options) :
         var other = target.Other ?? throw new LoadException("there is one region only: start two on machines or in processes of their own");
         if (options.LossCommand is null)
         {
-            throw new LoadException($"--lose needs the command that stops region {other}, for example --lose 'docker compose -f compose.regions.yml stop {other}'");
+            throw new LoadException($"--lose needs the command that stops region {other}, for example --lose 'docker compose -f compose.regions.yml stop {other} {other}-2 {other}-3'");
         }
 
         await target.CreateTopicAsync(_topic, options.Partitions, [other], cancel).ConfigureAwait(false);

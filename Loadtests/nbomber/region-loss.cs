@@ -2,7 +2,7 @@
 //
 //   docker compose -f compose.regions.yml up -d --build
 //   export FED_TOKEN=development
-//   dotnet run Loadtests/nbomber/region-loss.cs -- --rate 500 --seconds 60 --lose 'docker compose -f compose.regions.yml stop us-east' --region eu-west --other us-east
+//   dotnet run Loadtests/nbomber/region-loss.cs -- --rate 500 --seconds 60 --lose 'docker compose -f compose.regions.yml stop us-east us-east-2 us-east-3' --region eu-west --other us-east
 //
 // Options are those of `fed load`, which runs the same scenario without NBomber, except for --report.
 // NBomber writes reports of its own. Its options, such as --license and --config, may follow.

@@ -7,18 +7,110 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Three regions as containers. One is cut off, and regions are killed and restarted, while applications write to all of them and read from all of them.
-/// CUT_SECONDS sets how long the region is cut off at least (default 0: until all regions have noticed it), and RESTARTS how often each region is
-/// killed and stopped (default 0: only the control leader is killed). In another test, a home is cut off, and other regions take over its topics. Only one class may use containers at a time: podman has one
-/// name server for all networks, and it can stop answering for a minute when a container leaves a network.
+/// The regions of compose.regions.yml as containers. Only the first test runs without CONTAINERS=1. Only one class may use containers at a time: podman has one name server
+/// for all networks, and it can stop answering for a minute when a container leaves a network.
 /// </summary>
 public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper output) : IClassFixture<RegionImage>
 {
+    private const int Partitions = RegionsLoad.Partitions;
     private static readonly IReadOnlyList<string> All = RegionTrio.Names;
 
+    /// <summary>Under load, the active machine of each region is killed, then all Redis servers, and then a region, which is failed over.</summary>
+    [Fact]
+    public async Task Machines_Redis_and_a_region_are_killed_and_no_record_is_lost_outside_the_loss_report()
+    {
+        const string moved = "moved";
+        const string kept = "kept";
+        var (eu, lost, ap) = (All[0], All[1], All[2]);
+        var since = Stopwatch.GetTimestamp();
+        void Note(string step) => output.WriteLine($"{Stopwatch.GetElapsedTime(since).TotalSeconds:F0} s: {step}");
+        await using var regions = await RegionContainers.StartAsync(image);
+        Note("all machines run");
+        await Task.WhenAll(regions.CreateTopicAsync(eu, moved, lost), regions.CreateTopicAsync(eu, kept, ap), regions.FedAsync(eu, "quota", "set", "demo", "produce=100MB/s"));
+        await regions.WithAllTopicsAsync(eu);
+
+        await using var forwarded = LightWriter(regions, eu, moved, id: 1);
+        await using var local = LightWriter(regions, ap, kept, id: 2);
+        Task ContinueAsync() => Task.WhenAll(forwarded.LongestWaitAsync(Stopwatch.GetTimestamp(), regions.Logs), local.LongestWaitAsync(Stopwatch.GetTimestamp(), regions.Logs));
+        Task RedisAsync(int isUp) => regions.UntilAsync(
+            ap, "/metrics", text => text.Contains($"fed_quota_store_up{{region=\"{ap}\"}} {isUp}", StringComparison.Ordinal), $"showed fed_quota_store_up {isUp}");
+        await ContinueAsync();
+
+        await regions.KillServicesAsync(await Task.WhenAll(All.Select(regions.ActiveAsync)));
+        Note("a machine of each region is killed");
+        await ContinueAsync();
+        var mirrored = forwarded.Written;
+        await Replicas.FollowAsync(regions.Gateway(lost), regions.Gateway(eu), moved, Partitions, regions.Logs);
+        await RedisAsync(isUp: 1);
+
+        await regions.KillServicesAsync([.. All.Select(RegionContainers.RedisOf)]);
+        Note("Redis is killed");
+
+        // Changes need five of the nine control nodes, so one machine has to return before a region can be failed over.
+        await Task.WhenAll(RedisAsync(isUp: 0), regions.StartAsync(eu));
+        await ContinueAsync();
+
+        await regions.KillAsync(lost);
+        Note($"{lost} is killed");
+        await regions.ControlLeaderAsync(eu, lost);
+        await regions.FailOverAsync(eu, moved, lost);
+        await ContinueAsync();
+        await Task.WhenAll(forwarded.StopAsync(), local.StopAsync());
+        Note("the writers have continued after the failover");
+
+        var move = await regions.WaitForMoveAsync(eu, moved, static move => move.Loss is not null);
+        var records = Replicas.ReadAll(regions.Gateway(move.To), moved, Partitions);
+        var values = records.Select(static record => record.Value).ToHashSet();
+        var missing = forwarded.Written.Where(record => !values.Contains(record.Value)).ToList();
+        Note($"{missing.Count} of {forwarded.Written.Count} records of {moved} are missing; loss: {move.Loss}");
+        Assert.Equal(records.Count, values.Count);
+        Assert.Empty(missing.Intersect(mirrored));
+        Assert.All(missing, record => Assert.Contains(move.AtRisk ?? [], range => range.Partition == record.Partition && record.Offset >= range.From));
+        foreach (var region in (string[])[eu, ap])
+        {
+            Assert.Equal(records, Replicas.ReadAll(regions.Gateway(region), moved, Partitions, records.Count));
+            SteadyWriter.Check([local], Replicas.ReadAll(regions.Gateway(region), kept, Partitions, local.Written.Count));
+        }
+    }
+
+    /// <summary>The volumes of regions with one machine each, as the manual describes it. EARLIER_RELEASE names the folder of the program that writes them.</summary>
+    [Fact]
+    public async Task Volumes_of_single_machines_grow_to_three_and_their_records_outlive_the_first_machines()
+    {
+        const string topic = "old";
+        SkipInShortRuns();
+        await using var regions = await RegionContainers.StartAsync(image, isEarlier: true);
+        await regions.CreateTopicAsync(All[0], topic, All[0]);
+        await regions.WithAllTopicsAsync(All[0]);
+        await using var before = LightWriter(regions, All[1], topic, id: 1);
+        await before.ContinuesAsync(30, regions.Logs);
+        await before.StopAsync();
+
+        await regions.UpgradeAsync();
+        await using var after = LightWriter(regions, All[1], topic, id: 2);
+        Task FindingAsync(bool isShown) => regions.UntilAsync(
+            All[0], "/v1/status", text => text.Contains("cluster-not-grown", StringComparison.Ordinal) == isShown, $"showed cluster-not-grown: {isShown}");
+        await FindingAsync(isShown: true);
+        await Task.WhenAll(All.Select(region => regions.FedAsync(region, "cluster", "balance", "--replicas", "3", "--min-insync-replicas", "2")));
+        await FindingAsync(isShown: false);
+
+        await regions.KillServicesAsync([.. All]);
+        await after.LongestWaitAsync(Stopwatch.GetTimestamp(), regions.Logs);
+        await after.StopAsync();
+        foreach (var region in All)
+        {
+            SteadyWriter.Check([before, after], Replicas.ReadAll(regions.Gateway(region), topic, Partitions, before.Written.Count + after.Written.Count));
+        }
+    }
+
+    /// <summary>
+    /// One region is cut off, and regions are killed and restarted, while applications write to all of them and read from all of them. CUT_SECONDS sets how long the region is
+    /// cut off at least (default 0: until all regions have noticed it), and RESTARTS how often each region is killed and stopped (default 0: only that of the control leader is killed).
+    /// </summary>
     [Fact(Timeout = 2_700_000)]
     public async Task Three_regions_lose_each_machine_and_no_record()
     {
+        SkipInShortRuns();
         await using var regions = await RegionContainers.StartAsync(image);
         await CheckTenantAsync(regions);
 
@@ -96,6 +188,7 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
         const string manual = "manual";
         const string automatic = "automatic";
         var (old, other) = (All[0], All[1]);
+        SkipInShortRuns();
         await using var regions = await RegionContainers.StartAsync(image);
         await regions.CreateTopicAsync(other, manual, old);
         await regions.CreateTopicAsync(other, automatic, old, failover: "auto");
@@ -170,6 +263,11 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
         return values;
     }
 
+    private static void SkipInShortRuns() => Assert.SkipUnless(TestSettings.Number("CONTAINERS", 0) == 1, "nine servers in containers take minutes: .ci/long runs this test, with CONTAINERS=1");
+
+    private static DotNetWriter LightWriter(RegionContainers regions, string region, string topic, int id) =>
+        new($"the application in {region} for topic {topic}", regions.Gateway(region), topic, Partitions, id, isDisturbed: true, isLight: true);
+
     private static IReadOnlyList<string> Except(string region) => [.. All.Where(other => other != region)];
 
     private static async Task RecoveredAsync(RegionContainers regions)
@@ -196,7 +294,9 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
                 SaslPassword = tenant.Password,
                 SslCaPem = tenant.Ca,
             }).Build();
-            Assert.Equal(bootstrap, admin.GetMetadata(Wait.Limit).Brokers.Select(static broker => $"{broker.Host}:{broker.Port}").Single());
+            Assert.Equal(3, bootstrap.Split(',').Length);
+            await Wait.UntilClientSeesAsync(
+                () => admin.GetMetadata(Wait.Limit).Brokers.Select(static broker => $"{broker.Host}:{broker.Port}").ToHashSet().SetEquals(bootstrap.Split(',')), regions.Logs);
         }
     }
 }

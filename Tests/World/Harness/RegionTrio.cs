@@ -19,13 +19,16 @@ internal abstract class RegionTrio : IAsyncDisposable
 
     public static IReadOnlyList<string> Names { get; } = ["eu-west", "us-east", "ap-south"];
 
+    /// <summary>How many control nodes vote when all run.</summary>
+    protected virtual int Voters => Names.Count;
+
     /// <summary>Where a region's Kafka clients connect.</summary>
     public abstract string Gateway(string region);
 
     /// <summary>A region's HTTP address.</summary>
     public abstract string Url(string region);
 
-    /// <summary>kill -9 of a region's process, with everything in it.</summary>
+    /// <summary>kill -9 of all of a region's processes.</summary>
     public abstract Task KillAsync(string region);
 
     /// <summary>Starts a region that was killed or stopped. Returns when it is ready.</summary>
@@ -128,7 +131,7 @@ internal abstract class RegionTrio : IAsyncDisposable
     public Task WithAllVotersAsync(string seenFrom) => UntilAsync(
         seenFrom,
         "/v1/control",
-        static text => JsonSerializer.Deserialize(text, QuorumJson.Default.QuorumResource)!.Nodes.Count(static node => node.Role != "observer") == Names.Count,
+        text => JsonSerializer.Deserialize(text, QuorumJson.Default.QuorumResource)!.Nodes.Count(static node => node.Role != "observer") == Voters,
         "saw all regions vote");
 
     /// <summary>Waits until a region has noticed that there is no control leader that it can reach.</summary>
@@ -136,7 +139,10 @@ internal abstract class RegionTrio : IAsyncDisposable
 
     /// <summary>Waits until a region's control API gives the expected answer.</summary>
     /// <param name="what">What the region never did if the wait fails, for the message.</param>
-    public async Task UntilAsync(string region, string path, Func<string, bool> holds, string what)
+    public Task UntilAsync(string region, string path, Func<string, bool> holds, string what) => UntilAtAsync(Url(region), path, holds, $"{region} never {what}");
+
+    /// <summary>The same for any HTTP address.</summary>
+    protected async Task UntilAtAsync(string url, string path, Func<string, bool> holds, string otherwise)
     {
         var last = "nothing";
         await Wait.UntilAsync(
@@ -144,7 +150,7 @@ internal abstract class RegionTrio : IAsyncDisposable
             {
                 try
                 {
-                    using var answer = await Http.GetAsync(Url(region) + path);
+                    using var answer = await Http.GetAsync(url + path);
                     last = await answer.Content.ReadAsStringAsync();
                     return answer.IsSuccessStatusCode && holds(last);
                 }
@@ -154,7 +160,7 @@ internal abstract class RegionTrio : IAsyncDisposable
                     return false;
                 }
             },
-            () => $"{region} never {what}; {path} gave {last}\n{Logs()}");
+            () => $"{otherwise}; {path} gave {last}\n{Logs()}");
     }
 
     private async Task CheckAcceptedAsync(HttpResponseMessage answer, string what)
@@ -165,5 +171,7 @@ internal abstract class RegionTrio : IAsyncDisposable
         }
     }
 
-    private static string? LeaderIn(string text) => JsonSerializer.Deserialize(text, QuorumJson.Default.QuorumResource)!.Leader;
+    /// <summary>The leader's region. The names of a region's machines begin with its name.</summary>
+    private static string? LeaderIn(string text) =>
+        JsonSerializer.Deserialize(text, QuorumJson.Default.QuorumResource)!.Leader is { } leader ? Names.FirstOrDefault(region => leader.StartsWith(region, StringComparison.Ordinal)) ?? leader : null;
 }

@@ -9,7 +9,8 @@ namespace Tests.World.Harness;
 
 /// <summary>An acknowledged record.</summary>
 /// <param name="At">When the application got the acknowledgement, as a timestamp of <see cref="Stopwatch"/>.</param>
-internal readonly record struct WrittenRecord(int Partition, string Value, long At);
+/// <param name="Offset">Negative if the application does not know it.</param>
+internal readonly record struct WrittenRecord(int Partition, string Value, long At, long Offset);
 
 /// <summary>
 /// An application that writes about 100 records a second to each partition of a topic, until it is stopped. Each value is the number of the application, a dot, and the
@@ -98,11 +99,11 @@ internal abstract class SteadyWriter(string name, int partitions) : IAsyncDispos
 
     protected abstract Task EndAsync();
 
-    protected void OnWritten(int partition, string value)
+    protected void OnWritten(int partition, string value, long offset = -1)
     {
         lock (_gate)
         {
-            _written.Add(new(partition, value, Stopwatch.GetTimestamp()));
+            _written.Add(new(partition, value, Stopwatch.GetTimestamp(), offset));
         }
     }
 
@@ -131,15 +132,18 @@ internal sealed class DotNetWriter : SteadyWriter
 
     /// <param name="id">The number of the application, with which the values begin.</param>
     /// <param name="isDisturbed">Whether the test kills regions. The producer may then lose connections, and only its fatal errors fail the test.</param>
-    public DotNetWriter(string name, string bootstrap, string topic, int partitions, int id, bool isDisturbed = false)
+    /// <param name="isLight">
+    /// Whether it writes five records a second to each partition, each after the last one is acknowledged. With a backlog, librdkafka uses a whole processor.
+    /// </param>
+    public DotNetWriter(string name, string bootstrap, string topic, int partitions, int id, bool isDisturbed = false, bool isLight = false)
         : base(name, partitions) =>
-        _running = Task.Factory.StartNew(() => Write(bootstrap, topic, partitions, id, isDisturbed), TaskCreationOptions.LongRunning);
+        _running = Task.Factory.StartNew(() => Write(bootstrap, topic, partitions, id, isDisturbed, isLight), TaskCreationOptions.LongRunning);
 
     public override ValueTask DisposeAsync() => _stop.AbandonAsync(_running);
 
     protected override Task EndAsync() => _stop.StopAsync(_running);
 
-    private void Write(string bootstrap, string topic, int partitions, int id, bool isDisturbed)
+    private void Write(string bootstrap, string topic, int partitions, int id, bool isDisturbed, bool isLight)
     {
         using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true })
             .SetLogHandler(static (_, _) => { })
@@ -160,12 +164,16 @@ internal sealed class DotNetWriter : SteadyWriter
                 }
                 else
                 {
-                    OnWritten(report.Partition.Value, report.Value);
+                    OnWritten(report.Partition.Value, report.Value, report.Offset.Value);
                 }
             });
             if (n % partitions == partitions - 1)
             {
-                _stop.Token.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(10));
+                _stop.Token.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(isLight ? 200 : 10));
+                while (isLight && producer.Flush(TimeSpan.Zero) > 0 && !_stop.Token.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(50)))
+                {
+                    // The last records are not acknowledged yet.
+                }
             }
         }
 

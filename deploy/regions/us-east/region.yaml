@@ -1,15 +1,29 @@
-# Region us-east: one process with all roles. `fed run --check --config FILE` finds mistakes; docs/settings.md explains the settings.
+# Region us-east: three machines that each run all roles, so the region continues without any one of them. `fed run --check --config FILE` finds mistakes;
+# docs/settings.md explains the settings. `fed init` writes such a file for each of your machines.
+#
+# These are the settings of the first machine. The second and the third have another host, broker.id, gateway.number, certificate and advertised addresses, and
+# `control.standby: true`. compose.regions.yml sets them with variables.
 region: us-east
 
 # How other machines reach this one, and on which of its addresses it listens.
 host: us-east
 bind: "*"
 
-# The control nodes replicate the federation's ledger. With three, the loss of any one is tolerated. The list is the same in all regions.
+# Health and metrics of this process.
+metrics: "*:9464"
+
+# The control nodes replicate the federation's ledger. Changes need five of these nine, so a machine of each region can be lost, or a whole region and one more
+# machine. The list is the same on all machines.
 control-nodes:
   eu-west: eu-west
+  eu-west-2: eu-west-2
+  eu-west-3: eu-west-3
   us-east: us-east
+  us-east-2: us-east-2
+  us-east-3: us-east-3
   ap-south: ap-south
+  ap-south-2: ap-south-2
+  ap-south-3: ap-south-3
 
 # Files for mutual TLS between the machines of the federation. `fed cert` creates them. Changed files are used without a restart.
 tls:
@@ -17,28 +31,39 @@ tls:
   key: /certs/us-east/key.pem
   authority: /certs/us-east/authority.pem
 
-# Who may use the control API: a file that `fed operator` writes, or one token in FED_CONTROL_ADMIN_TOKEN, as compose.regions.yml has it.
-# control:
-#   operators: /etc/federation/operators
-
-# Only this process uses its broker, so no other machine can connect to it. If the region gets brokers or gateways on other machines, replace both addresses with
-# `security: mtls`.
+# With three controllers, topics have three replicas, and a write with acks=all waits for two of them.
 broker:
-  listeners:
-    internal:
-      bind: 127.0.0.1:19092
-      advertise: 127.0.0.1:19092
+  id: 1
+  controllers: ["1@us-east:19092", "2@us-east-2:19092", "3@us-east-3:19092"]
+  listeners: { internal: { security: mtls } }
 
 gateway:
+  number: 0
   listeners:
+    # Clients of the tenant demo, without TLS and without a credential. Remove this listener if machines that you do not trust can connect.
     # Clients of these regions run on this machine, so they receive the address at which the port is published.
-    # FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE replaces it.
     clients:
       advertise: 127.0.0.1:9192
 
     # Clients of all tenants, with TLS and a credential that `fed tenant create` prints. The certificate is the one under `tls`, which has to be valid for the
-    # advertised name. FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE replaces it.
+    # advertised name.
     tenants:
       bind: "*:9093"
       advertise: 127.0.0.1:9193
       security: sasl
+
+# Operators and schema clients connect to port 8080, or with TLS to port 8443. If other machines can connect, add `http: { bind: "127.0.0.1:8080" }` to these listeners.
+http:
+  listeners: { https: {} }
+
+control:
+  # Who may use the control API: a file that `fed operator` writes, or one token in FED_CONTROL_ADMIN_TOKEN, as compose.regions.yml has it.
+  # operators: /etc/federation/operators
+  listeners: { api: { security: mtls } }
+
+registry:
+  listeners: { registry: { security: mtls } }
+
+# The gateways share the tenants' quotas through the region's Redis. Its address has a password, so it is in FED_QUOTA_STORE.
+quota:
+  listeners: { quota: { security: mtls } }

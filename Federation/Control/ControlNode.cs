@@ -108,6 +108,10 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         return FederationStatus.Describe(seenFrom.Name, [.. regions.Zip(reports)], control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs);
     }
 
+    /// <summary>The findings that `fed status` shows in a region.</summary>
+    public async Task<IReadOnlyList<FindingResource>> FindingsAsync(RegionId seenFrom, CancellationToken cancel) =>
+        (await StatusAsync(seenFrom, Quorum.QuorumEndpoint.Describe(ledger as Quorum.QuorumLedger), cancel).ConfigureAwait(false)).Findings ?? [];
+
     /// <summary>What a tenant stores in each region; null if it has no quota for storage.</summary>
     public async Task<StoredResource[]?> StoredAsync(string tenant, CancellationToken cancel)
     {

@@ -36,6 +36,7 @@ internal static class ControlEntry
         ("onboardingStarted", typeof(FederationRecord.OnboardingStarted)),
         ("regionVerified", typeof(FederationRecord.RegionVerified)),
         ("onboardingCompleted", typeof(FederationRecord.OnboardingCompleted)),
+        ("events", typeof(FederationRecord.OfEvents)),
         ("leaseRenewed", typeof(FederationRecord.LeaseRenewed)),
         ("tenantsUsed", typeof(FederationRecord.TenantsUsed)),
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
@@ -146,6 +147,7 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.OnboardingStarted))]
 [JsonSerializable(typeof(FederationRecord.RegionVerified))]
 [JsonSerializable(typeof(FederationRecord.OnboardingCompleted))]
+[JsonSerializable(typeof(FederationRecord.OfEvents))]
 [JsonSerializable(typeof(FederationRecord.LeaseRenewed))]
 [JsonSerializable(typeof(FederationRecord.TenantsUsed))]
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]

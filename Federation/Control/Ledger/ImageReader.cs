@@ -75,6 +75,9 @@ internal static class ImageReader
                 case nameof(FederationImage.ActiveActive):
                     image = image with { ActiveActive = ReadPart(ref reader, image.ActiveActive) };
                     break;
+                case nameof(FederationImage.Events):
+                    image = image with { Events = ReadPart(ref reader, image.Events) };
+                    break;
                 case nameof(FederationImage.Leases):
                     image = image with { Leases = ReadPart(ref reader, image.Leases) };
                     break;

@@ -61,7 +61,9 @@ internal static class OnboardingEndpoints
         });
     }
 
-    private static (FederationCommand.StartOnboarding? Start, string? Why) Read(OnboardTenantBody body, string here, IEnumerable<string> all)
+    /// <summary>The command for a body, or why the body is invalid.</summary>
+    /// <param name="here">The home of topics that name none, if the tenant may use this region.</param>
+    internal static (FederationCommand.StartOnboarding? Start, string? Why) Read(OnboardTenantBody body, string here, IEnumerable<string> all)
     {
         if (body.Name is null)
         {

@@ -91,6 +91,18 @@ public sealed class TenantOnboarder : IAsyncDisposable
         }
     }
 
+    /// <summary>Returns when the ledger has a new tenant, and sets it up in the background. No request waits for a credential, so the tenant has none afterwards.</summary>
+    public async Task<FederationReply> BeginAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
+    {
+        var reply = await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
+        if (reply.Error == FederationError.None)
+        {
+            await _bus.SendAsync(new ContinueOnboarding(start.Tenant), cancel).ConfigureAwait(false);
+        }
+
+        return reply;
+    }
+
     /// <summary>
     /// Tests the credential of a result at the schema registries of the tenant's regions, and adds them to the result. If that is cancelled, the next request gets the
     /// credential.
@@ -296,6 +308,13 @@ public sealed class TenantOnboarder : IAsyncDisposable
                 }
 
                 _problems.TryRemove(tenant, out _);
+                if (!HasCaller(tenant) && !_credentials.Has(tenant))
+                {
+                    // No request will ask for the result.
+                    _steps.TryRemove(tenant, out _);
+                    _tested.TryRemove(tenant, out _);
+                }
+
                 _options.Logger.LogInformation("tenant {Tenant} works in {Regions}", tenant, string.Join(", ", onboarding.Verified));
                 break;
         }

@@ -20,13 +20,17 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which homes that lack records, diverged mirrors and an old ledger are repaired, and loss reports can be closed.</summary>
     public const int Repairs = 9;
 
-    public int Level => Repairs;
+    /// <summary>The first feature level at which the ledger keeps events for other systems.</summary>
+    public const int Events = 11;
+
+    public int Level => Events;
 
     public int LevelOf(FederationRecord record) => record switch
     {
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
         FederationRecord.RolesClaimed => Standbys,
+        FederationRecord.OfEvents => Events,
 
         // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,

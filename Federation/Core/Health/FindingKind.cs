@@ -92,6 +92,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Traces and events.
     public static readonly FindingKind TracesNotExported = new(
         "traces-not-exported", Severity.Warning, "Start the collector or repair the network to it, or correct the settings `traces.otlp` and `traces.protocol`.");
+    public static readonly FindingKind EventsNotPublished = new(
+        "events-not-published", Severity.Warning, "Start RabbitMQ or repair the network to it, or correct the settings under `events`. The events that wait are then published.");
 
     /// <summary>A finding of this kind.</summary>
     /// <param name="remedy">Replaces the usual remedy.</param>

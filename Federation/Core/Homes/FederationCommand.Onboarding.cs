@@ -16,6 +16,12 @@ public abstract partial record FederationCommand
     {
         /// <summary>ACLs that the tenant has from the beginning.</summary>
         public IReadOnlyList<Acl> Acls { get; init; } = [];
+
+        /// <summary>
+        /// Identifies the message that asks for the tenant; null for a request that waits for a credential. With it, the command only creates a tenant: it changes nothing if
+        /// this message has created the tenant already, and is refused if the tenant exists otherwise.
+        /// </summary>
+        public Guid? Request { get; init; }
     }
 
     /// <summary>A test record was produced and consumed through the gateway of a region as this tenant.</summary>

@@ -57,6 +57,9 @@ public sealed record FederationImage
     /// <summary>For each region, how often it has renewed its lease.</summary>
     public ImmutableSortedDictionary<string, long> Leases { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
+    /// <summary>The events that wait to be published.</summary>
+    public Core.Events.EventOutbox Events { get; init; } = Core.Events.EventOutbox.Empty;
+
     /// <summary>The last commands that were carried out, newest last.</summary>
     public ImmutableArray<CompletedCommand> CompletedCommands { get; init; } = [];
 

@@ -40,10 +40,10 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Decides a command. Never changes anything.</summary>
     public Decision<FederationRecord, FederationReply> Decide(FederationCommand command, Now now)
     {
-        var decision = Quotas.PartitionQuota.Check(Image, DecideOnce(command, now));
+        var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, DecideOnce(command, now)), now);
 
-        // Commands about homes, leases and uses are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
-        if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses
+        // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
+        if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -87,6 +87,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.NoteVerified verified => Onboarding.OnboardingRules.Decide(Image, verified),
         FederationCommand.WithdrawCredential withdraw => Onboarding.OnboardingRules.Decide(Image, withdraw),
         FederationCommand.CompleteOnboarding complete => Onboarding.OnboardingRules.Decide(Image, complete),
+        FederationCommand.OfEvents events => Events.EventRules.Decide(Image, events, now),
         FederationCommand.NoteSettings note => SettingsRules.Decide(Image, note),
         FederationCommand.SetQuotas set => Quotas.QuotaRules.Decide(Image, set),
         FederationCommand.RenewLease renew => LeaseRules.Decide(Image, renew),
@@ -123,6 +124,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.OnboardingStarted started => Onboarding.OnboardingRules.Apply(image, started),
             FederationRecord.RegionVerified verified => Onboarding.OnboardingRules.Apply(image, verified),
             FederationRecord.OnboardingCompleted completed => Onboarding.OnboardingRules.Apply(image, completed),
+            FederationRecord.OfEvents events => image with { Events = Events.EventRules.Apply(image.Events, events) },
             FederationRecord.SettingsChanged changed => SettingsRules.Apply(image, changed),
             FederationRecord.QuotaChanged changed => Quotas.QuotaRules.Apply(image, changed),
             FederationRecord.LeaseRenewed renewed => LeaseRules.Apply(image, renewed),

@@ -11,7 +11,12 @@ internal static class OnboardingRules
 {
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.StartOnboarding start, Now now)
     {
-        if (image.Onboardings.TryGetValue(start.Tenant, out var present) && image.Tenants.Find(start.Tenant) is { State: TenantState.Active } account)
+        if (start.Request is { } request && image.Onboardings.GetValueOrDefault(start.Tenant)?.Request == request)
+        {
+            return Accept();
+        }
+
+        if (start.Request is null && image.Onboardings.TryGetValue(start.Tenant, out var present) && image.Tenants.Find(start.Tenant) is { State: TenantState.Active } account)
         {
             if (!present.IsComplete)
             {
@@ -72,7 +77,7 @@ internal static class OnboardingRules
             acls = decided.Records;
         }
 
-        return Accept([.. tenant.Records, .. quotas, .. acls, new FederationRecord.OnboardingStarted(start.Tenant, start.Coordinator, start.Topics)]);
+        return Accept([.. tenant.Records, .. quotas, .. acls, new FederationRecord.OnboardingStarted(start.Tenant, start.Coordinator, start.Topics) { Request = start.Request }]);
     }
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.NoteVerified verified) =>
@@ -108,6 +113,7 @@ internal static class OnboardingRules
     public static FederationImage Apply(FederationImage image, FederationRecord.OnboardingStarted started) =>
         With(image, new TenantOnboarding(started.Tenant, started.Coordinator, [.. started.Topics])
         {
+            Request = started.Request ?? image.Onboardings.GetValueOrDefault(started.Tenant)?.Request,
             Verified = image.Onboardings.GetValueOrDefault(started.Tenant) is { IsComplete: false } present
                 ? present.Verified
                 : ImmutableSortedSet.Create<string>(StringComparer.Ordinal),

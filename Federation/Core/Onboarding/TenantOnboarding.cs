@@ -22,6 +22,9 @@ public sealed record TenantOnboarding(string Tenant, string Coordinator, Immutab
     /// <summary>Regions in which a test record was produced and consumed through the gateway.</summary>
     public ImmutableSortedSet<string> Verified { get; init; } = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
+    /// <summary>The message that has asked for the tenant; null if none has.</summary>
+    public Guid? Request { get; init; }
+
     /// <summary>Whether all steps are done.</summary>
     public bool IsComplete { get; init; }
 

@@ -1,4 +1,5 @@
 using Federation.Control.Clusters;
+using Federation.Control.Events;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Onboarding;
@@ -16,12 +17,13 @@ using SchemaRegistry.Service.Tenants;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>The region's control node: the control API, and the set-up of tenants. Standbys run it too.</summary>
+/// <summary>The region's control node: the control API, the set-up of tenants, and events. Standbys run it too.</summary>
 internal sealed class ControlPart : IRegionPart
 {
     private readonly LocalRegion _region;
     private TenantOnboarder? _onboarder;
     private readonly RegionContext _context;
+    private EventRelay? _events;
     private RegionHttp? _http;
 
     private ControlPart(LocalRegion region, RegionContext context) => (_region, _context) = (region, context);
@@ -54,6 +56,17 @@ internal sealed class ControlPart : IRegionPart
                 Clock = context.Clock,
                 Logger = context.Logger("onboarding"),
             });
+            var events = new EventOptions
+            {
+                Region = context.Region,
+                Node = context.NodeName,
+                Ledger = context.Ledger,
+                Examine = token => context.Federation.Control.FindingsAsync(context.Region, token),
+                Answers = part.Answers,
+                Clock = context.Clock,
+                Logger = context.Logger("events"),
+            };
+            part._events = EventRelay.Start(events, role.Events, part._onboarder, context.Federation.Loggers.CreateLogger("audit"));
             part._http = await RegionHttp.StartAsync(OptionsOf(context, role, host) with { Onboarder = part._onboarder }, cancel).ConfigureAwait(false);
             return part;
         }
@@ -64,7 +77,8 @@ internal sealed class ControlPart : IRegionPart
         }
     }
 
-    public IReadOnlyList<Finding> Findings() => Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : [];
+    public IReadOnlyList<Finding> Findings() =>
+        [.. Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : Array.Empty<Finding>(), .. _events?.Findings() ?? []];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -88,6 +102,11 @@ internal sealed class ControlPart : IRegionPart
         if (_http is { } http)
         {
             await http.DisposeAsync().ConfigureAwait(false);
+        }
+
+        if (_events is { } events)
+        {
+            await events.DisposeAsync().ConfigureAwait(false);
         }
 
         if (_onboarder is { } onboarder)

@@ -1,5 +1,6 @@
 using System.Net;
 using Broker.Node;
+using Federation.Control.Events;
 using Federation.Control.Peers;
 using Federation.Core.Regions;
 using Federation.Gateway;
@@ -166,7 +167,11 @@ public sealed record LinkRole(ListenerOptions Listener);
 
 /// <summary>The region's control API, and the reconcilers that apply the ledger to the region's cluster.</summary>
 /// <param name="Peers">The listener for control nodes and other processes on other machines; null if there are none.</param>
-public sealed record ControlRole(ListenerOptions Api, ListenerOptions? Peers = null);
+public sealed record ControlRole(ListenerOptions Api, ListenerOptions? Peers = null)
+{
+    /// <summary>Where the control node publishes events and receives commands; null: it does neither.</summary>
+    public RabbitMqOptions? Events { get; init; }
+}
 
 /// <summary>The schema registry.</summary>
 /// <param name="DataFolder">The folder for snapshots of the schema logs.</param>

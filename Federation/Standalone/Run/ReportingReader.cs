@@ -1,5 +1,8 @@
 using System.Collections;
+using Federation.Control.Events;
+using Federation.Standalone.Regions;
 using Federation.Standalone.Telemetry;
+using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
 
@@ -13,6 +16,7 @@ internal static class ReportingReader
     {
         LogFormat = root.Section("log").Choice("format", LogFormat.Text, ("text", LogFormat.Text), ("json", LogFormat.Json)),
         Traces = ReadTraces(root.Section("traces")),
+        Regions = [WithEvents(options.Regions[0], ReadEvents(root.Section("events"))), .. options.Regions.Skip(1)],
     };
 
     /// <summary>The same for `fed up`, which has no file. The options are null after a mistake.</summary>
@@ -21,6 +25,32 @@ internal static class ReportingReader
         var variables = ConfigFile.OfVariables(environment);
         options = Read(variables.Root!, options);
         return (variables.Mistakes.Count == 0 ? options : null, variables.Mistakes);
+    }
+
+    /// <summary>Processes without the role control ignore the settings, so that all processes of a region can have the same environment.</summary>
+    private static RegionOptions WithEvents(RegionOptions region, RabbitMqOptions? events) =>
+        region.Control is { } control ? region with { Control = control with { Events = events } } : region;
+
+    private static RabbitMqOptions? ReadEvents(ConfigNode events)
+    {
+        var (authority, senders) = (events.ExistingFile("authority", static path => TrustedAuthorities.Read(path)), events.List("senders"));
+        if (events.Secret("rabbitmq") is not { } text)
+        {
+            return null;
+        }
+
+        if (RabbitMqOptions.Parse(text) is not { } options)
+        {
+            events.Mistake("rabbitmq", "is not the URL of RabbitMQ; write it as amqps://user:password@host:5671/virtual-host, or with amqp for no TLS, and percent-encode special characters");
+            return null;
+        }
+
+        if (authority is not null && !options.HasTls)
+        {
+            events.Mistake("authority", "has no effect without TLS; begin the URL in `events.rabbitmq` with amqps, or remove this setting");
+        }
+
+        return options with { Authority = authority, Senders = senders };
     }
 
     private static TraceOptions? ReadTraces(ConfigNode traces)

@@ -24,9 +24,10 @@ public sealed class TraceSettingsTests
     [InlineData("FED_TRACES_OTLP", "http://user:secret@collector")]
     [InlineData("FED_TRACES_PROTOCOL", "udp")]
     [InlineData("FED_LOG_FORMAT", "xml")]
+    [InlineData("FED_EVENTS_RABBITMQ", "http://user:secret@rabbitmq")]
     public void A_wrong_value_prevents_the_start(string variable, string value)
     {
-        var (options, mistakes) = ReportingReader.Read(new Hashtable { [variable] = value }, new() { DataFolder = "", Regions = [] });
+        var (options, mistakes) = ReportingReader.Read(new Hashtable { [variable] = value }, new() { DataFolder = "", Regions = [new() { Region = new("eu"), Cluster = [] }] });
         Assert.Null(options);
         Assert.Equal(variable, Assert.Single(mistakes).Place);
         Assert.DoesNotContain("secret", mistakes[0].Message, StringComparison.Ordinal);

@@ -1,0 +1,187 @@
+using System.Net.Mime;
+using System.Security.Authentication;
+using System.Text.Json;
+using Federation.Core.Events;
+using Hosting;
+using MassTransit;
+using MassTransit.Serialization;
+using Protocol.Transport;
+
+namespace Federation.Control.Events;
+
+/// <summary>
+/// A MassTransit bus on RabbitMQ, with the exchanges and queues of docs/events.md. It connects in the background, and again when it has lost the connection. Messages are
+/// plain JSON without MassTransit's envelope, so that any client can use them.
+/// </summary>
+internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposable
+{
+    private const string Events = "federation.events";
+    private const string Commands = "federation.onboard";
+    private const string Answers = "federation.answers";
+    private const string RefusedCommands = "federation.refused";
+    private static readonly ContentType Json = new(MediaTypeNames.Application.Json);
+    private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+
+    /// <summary>After this time, a command returns to its queue, because another control node may reach the ledger.</summary>
+    private static readonly TimeSpan MaxCommandWait = TimeSpan.FromMinutes(2);
+
+    private readonly OnboardCommands _commands;
+    private readonly Clock _clock;
+    private readonly IBusControl _bus;
+    private readonly Task _started;
+    private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Not disposed, because a bus that does not reach RabbitMQ stops in the background.
+    private readonly CancellationTokenSource _stop = new();
+    private volatile string? _lastFailure;
+
+    public RabbitMqSession(RabbitMqOptions options, OnboardCommands commands, Clock clock)
+    {
+        (_commands, _clock) = (commands, clock);
+        var authorities = options.HasTls ? TrustedAuthorities.Read(options.Authority) : null;
+        _bus = Bus.Factory.CreateUsingRabbitMq(bus =>
+        {
+            bus.Host(options.Host, (ushort)options.Port, options.VirtualHost, "federation", host => SignIn(host, options, authorities));
+            bus.ClearSerialization();
+            bus.AddSerializer(new UnreadBodies());
+            bus.AddDeserializer(new UnreadBodies(), isDefault: true);
+            bus.DeployPublishTopology = true;
+            Declare<EventMessage>(bus, Events);
+            Declare<AnswerMessage>(bus, Answers);
+            Declare<CommandMessage>(bus, RefusedCommands);
+            bus.ReceiveEndpoint(Commands, queue =>
+            {
+                queue.SetQuorumQueue();
+                (queue.PrefetchCount, queue.ConfigureConsumeTopology, queue.PublishFaults) = (1, false, false);
+
+                // Each command gets an answer. If that fails, the command stays in its queue.
+                queue.RethrowFaultedMessages();
+                queue.Handler<CommandMessage>(AnswerAsync);
+            });
+        });
+        _bus.ConnectReceiveEndpointObserver(this);
+        _started = _bus.StartAsync(_stop.Token);
+    }
+
+    /// <summary>Why there is no connection; null if there is one.</summary>
+    public string? Problem => _started.IsCompletedSuccessfully && _bus.CheckHealth().Status == BusHealthStatus.Healthy ? null : _lastFailure ?? "the connection is lost";
+
+    /// <summary>Returns when the first attempt to connect has ended. Throws if there will be no further attempt.</summary>
+    public Task UntilTriedAsync(CancellationToken cancel) => Task.WhenAny(_started, _failed.Task).Unwrap().WaitAsync(cancel);
+
+    /// <summary>Returns when a queue has the event.</summary>
+    public Task PublishAsync(FederationEvent published, CancellationToken cancel) => PublishAsync<EventMessage>(EventBody.Write(published), published.Type, published.Id, cancel);
+
+    public async ValueTask DisposeAsync()
+    {
+        var isConnected = Problem is null;
+        var stopped = Task.Run(StopAsync);
+        await stopped.WaitAsync(isConnected ? StopTimeout : TimeSpan.Zero, _clock.Provider).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    Task IReceiveEndpointObserver.Faulted(ReceiveEndpointFaulted faulted)
+    {
+        _lastFailure = faulted.Exception?.GetBaseException().Message;
+        _failed.TrySetResult();
+        return Task.CompletedTask;
+    }
+
+    Task IReceiveEndpointObserver.Ready(ReceiveEndpointReady ready)
+    {
+        _lastFailure = null;
+        return Task.CompletedTask;
+    }
+
+    Task IReceiveEndpointObserver.Stopping(ReceiveEndpointStopping stopping) => Task.CompletedTask;
+
+    Task IReceiveEndpointObserver.Completed(ReceiveEndpointCompleted completed) => Task.CompletedTask;
+
+    private static void SignIn(IRabbitMqHostConfigurator host, RabbitMqOptions options, TrustedAuthorities? authorities)
+    {
+        host.Username(options.User);
+        host.Password(options.Password);
+        host.Heartbeat(Heartbeat);
+        host.PublisherConfirmation = true;
+        if (authorities is not null)
+        {
+            host.UseSsl(tls =>
+            {
+                (tls.Protocol, tls.ServerName) = (SslProtocols.Tls12 | SslProtocols.Tls13, options.Host);
+
+                // By default, MassTransit accepts a certificate that no trusted authority has signed.
+                tls.CertificateValidationCallback = authorities.CheckServer;
+            });
+        }
+    }
+
+    /// <summary>Declares an exchange with a queue of the same name, so that messages are kept although no consumer has connected yet.</summary>
+    private static void Declare<T>(IRabbitMqBusFactoryConfigurator bus, string name)
+        where T : class
+    {
+        bus.Message<T>(message => message.SetEntityName(name));
+        bus.Publish<T>(exchange =>
+        {
+            // By default, the exchange of an internal type is temporary.
+            (exchange.ExchangeType, exchange.Durable, exchange.AutoDelete) = (RabbitMQ.Client.ExchangeType.Topic, true, false);
+            exchange.BindQueue(name, name, static queue =>
+            {
+                (queue.ExchangeType, queue.RoutingKey) = (RabbitMQ.Client.ExchangeType.Topic, "#");
+                queue.SetQuorumQueue();
+            });
+        });
+    }
+
+    private async Task StopAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _bus.StopAsync(CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private Task PublishAsync<T>(byte[] body, string routingKey, Guid? id, CancellationToken cancel)
+        where T : class, new() => _bus.Publish(
+        new T(),
+        Pipe.Execute<PublishContext<T>>(message =>
+        {
+            (message.Serializer, message.MessageId, message.Mandatory, message.Durable) = (new CopyBodySerializer(Json, new BytesMessageBody(body)), id ?? message.MessageId, true, true);
+            message.SetRoutingKey(routingKey);
+        }),
+        cancel);
+
+    private async Task AnswerAsync(ConsumeContext<CommandMessage> received)
+    {
+        var (body, sender) = (received.ReceiveContext.Body.GetBytes(), received.GetPayload<RabbitMqBasicConsumeContext>().Properties.UserId);
+        using var span = Spans.Receive("onboard tenant", received.ReceiveContext.TransportHeaders.TryGetHeader("traceparent", out var parent) ? parent as string : null);
+        using var late = new CancellationTokenSource(MaxCommandWait, _clock.Provider);
+        using var all = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _stop.Token, received.CancellationToken);
+        CommandAnswer? answer = null;
+        while (true)
+        {
+            try
+            {
+                answer ??= await _commands.HandleAsync(body, sender, all.Token).ConfigureAwait(false);
+                if (answer.Status == OnboardCommands.Refused)
+                {
+                    await PublishAsync<CommandMessage>(body, answer.Error!, null, all.Token).ConfigureAwait(false);
+                }
+
+                await PublishAsync<AnswerMessage>(JsonSerializer.SerializeToUtf8Bytes(answer, EventJson.Default.CommandAnswer), answer.Status, null, all.Token).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception) when (!all.IsCancellationRequested)
+            {
+                // The ledger or RabbitMQ is unavailable, and each has a finding. RabbitMQ may drop a message that returns to its queue too often, so wait here.
+                await Task.Delay(RetryDelay, _clock.Provider, all.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // MassTransit chooses exchanges and handlers by the type of a message.
+    internal sealed class EventMessage;
+
+    internal sealed class AnswerMessage;
+
+    internal sealed class CommandMessage;
+}

@@ -1,0 +1,156 @@
+using System.Net.Http.Json;
+using System.Text;
+using System.Text.Json;
+using RabbitMQ.Client;
+using RabbitMQ.Client.Exceptions;
+using Xunit;
+
+namespace Tests.World;
+
+/// <summary>A portal that knows only AMQP and docs/events.md uses a federation of three regions through a real RabbitMQ.</summary>
+public sealed class EventsTests : IDisposable
+{
+    private static readonly HttpClient Http = new() { Timeout = Wait.Limit };
+    private readonly string _folder = Directory.CreateTempSubdirectory("events-").FullName;
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Fact]
+    public async Task Commands_are_answered_and_no_event_is_missing_after_RabbitMQ_and_the_control_leader_were_killed()
+    {
+        await Run.AsyncOk("dotnet", [Run.Fed, "cert", "--out", _folder, "127.0.0.1"]);
+        var certificates = Path.Combine(_folder, "127.0.0.1");
+        await using var rabbitMq = new RabbitMqServer(certificates);
+        await using var federation = new TestFederation([.. ((string[])["ap", "eu", "us"]).Select(static name => new RegionPlan(name, "broker gateway control link http"))]) { HasTls = false };
+        foreach (var machine in federation.Machines)
+        {
+            machine.Variables["FED_EVENTS_RABBITMQ"] = rabbitMq.TlsUrl;
+            machine.Variables["FED_EVENTS_SENDERS"] = RabbitMqServer.User;
+
+            // Region us does not trust RabbitMQ's certificate.
+            machine.Variables["FED_EVENTS_AUTHORITY"] = machine.Region == "us" ? "" : Path.Combine(certificates, "authority.pem");
+        }
+
+        await rabbitMq.StartAsync();
+        await federation.StartAsync();
+        await federation.UntilAllVoteAsync();
+        await UntilFindingAsync(federation, "us", "not signed by an authority");
+
+        var portal = new Portal(rabbitMq.Url, () => federation.Output);
+        const string Acme = """{"id": "1", "tenant": {"name": "acme", "topics": [{"name": "orders", "home": "eu"}]}}""";
+        Assert.Equal("""{"id":"1","tenant":"acme","status":"accepted"}""", await portal.AskAsync(Acme));
+        await portal.UntilEventsAsync("tenant.ready acme");
+        Assert.Equal("""{"id":"1","tenant":"acme","status":"ready"}""", await portal.AskAsync(Acme));
+        Assert.Contains("\"error\":\"invalid\"", await portal.AskAsync("no JSON"), StringComparison.Ordinal);
+        Assert.Equal("no JSON", await portal.TakeAsync("federation.refused"));
+        Assert.Contains("\"error\":\"forbidden\"", await portal.AskAsync("""{"id": "2", "tenant": {"name": "other"}}""", user: null), StringComparison.Ordinal);
+
+        await rabbitMq.KillAsync();
+        var leader = (await Http.GetFromJsonAsync<JsonElement>($"{federation.Url("eu")}/v1/control")).GetProperty("leader").GetString()!;
+        var survivor = leader == "eu" ? "ap" : "eu";
+        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "before" });
+        await UntilFindingAsync(federation, survivor, "RabbitMQ 127.0.0.1");
+        await federation[leader].KillAsync();
+        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "after" });
+        await ChangeAsync(federation, survivor, HttpMethod.Delete, "tenants/before");
+        await rabbitMq.StartAsync();
+        await portal.UntilEventsAsync("tenant.ready acme", "tenant.ready before", "tenant.ready after", "tenant.deleted before", $"finding.raised region-unreachable {leader}");
+
+        // Repetitions are equal, and without them the numbers have no gap.
+        var events = portal.Events.Distinct().Select(static text => JsonElement.Parse(text)).ToList();
+        Assert.Equal(Enumerable.Range(1, events.Count), events.Select(static each => each.GetProperty("sequence").GetInt32()));
+        Assert.Contains("\"status\":\"accepted\"", await portal.AskAsync("""{"id": "3", "tenant": {"name": "later"}}""", id: "3"), StringComparison.Ordinal);
+        Assert.Equal(0, await federation[survivor][1].StopAsync());
+        Assert.Contains("RabbitMQ user \"portal\": onboard id=\"1\" tenant=\"acme\" answered accepted", federation.Output, StringComparison.Ordinal);
+        Assert.DoesNotMatch("se(/|%2F)cret", federation.Output);
+    }
+
+    private static Task UntilFindingAsync(TestFederation federation, string region, string evidence) => Wait.UntilAsync(
+        async () => (await Http.GetFromJsonAsync<JsonElement>($"{federation.Url(region)}/v1/status")).GetProperty("findings").EnumerateArray().Any(finding =>
+            finding.GetProperty("code").GetString() == "events-not-published" && finding.GetProperty("region").GetString() == region
+            && finding.GetProperty("evidence").GetString()!.Contains(evidence, StringComparison.Ordinal)),
+        () => federation.Output);
+
+    /// <summary>Repeats a request while the ledger has no leader. The events show whether it has worked.</summary>
+    private static Task ChangeAsync(TestFederation federation, string region, HttpMethod method, string path, object? body = null) => Wait.UntilAsync(
+        async () =>
+        {
+            using var request = new HttpRequestMessage(method, $"{federation.Url(region)}/v1/{path}") { Content = body is null ? null : JsonContent.Create(body) };
+            using var answer = await Http.SendAsync(request);
+            return (int)answer.StatusCode < 500;
+        },
+        () => federation.Output);
+
+    private sealed class Portal(string url, Func<string> output)
+    {
+        private readonly ConnectionFactory _connections = new() { Uri = new(url), AutomaticRecoveryEnabled = false };
+
+        public List<string> Events { get; } = [];
+
+        /// <summary>Sends a command, and returns the next answer.</summary>
+        /// <param name="id">Skips the answers to other commands, which a killed RabbitMQ delivers again.</param>
+        public async Task<string> AskAsync(string command, string? user = RabbitMqServer.User, string? id = null)
+        {
+            await UntilAsync(async channel =>
+            {
+                await channel.QueueDeclarePassiveAsync("federation.onboard");
+                await channel.BasicPublishAsync("", "federation.onboard", mandatory: true, new BasicProperties { UserId = user, Persistent = true }, Encoding.UTF8.GetBytes(command));
+                return true;
+            });
+            while (true)
+            {
+                var answer = await TakeAsync("federation.answers");
+                if (id is null || answer.Contains($"\"id\":\"{id}\"", StringComparison.Ordinal))
+                {
+                    return answer;
+                }
+            }
+        }
+
+        public async Task<string> TakeAsync(string queue)
+        {
+            string? text = null;
+            await UntilAsync(async channel => (text = await channel.BasicGetAsync(queue, autoAck: true) is { } message ? Encoding.UTF8.GetString(message.Body.Span) : null) is not null);
+            return text!;
+        }
+
+        /// <summary>Reads events until these have arrived, each given by its type and what it is about.</summary>
+        public Task UntilEventsAsync(params string[] expected) => UntilAsync(async channel =>
+        {
+            while (await channel.BasicGetAsync("federation.events", autoAck: true) is { } message)
+            {
+                Events.Add(Encoding.UTF8.GetString(message.Body.Span));
+                var json = JsonElement.Parse(Events[^1]);
+                Assert.Equal(
+                    (json.GetProperty("type").GetString(), json.GetProperty("id").GetString(), "application/json", true),
+                    (message.RoutingKey, message.BasicProperties.MessageId, message.BasicProperties.ContentType, message.BasicProperties.Persistent));
+            }
+
+            return !expected.Except(Events.Select(static text => Summarize(JsonElement.Parse(text)))).Any();
+        });
+
+        private static string Summarize(JsonElement each) => each.TryGetProperty("finding", out var finding)
+            ? $"{each.GetProperty("type")} {finding.GetProperty("code")} {finding.GetProperty("subject").GetProperty("name")}"
+            : $"{each.GetProperty("type")} {each.GetProperty("tenant")}";
+
+        private async Task UntilAsync(Func<IChannel, Task<bool>> condition)
+        {
+            await using var connection = await _connections.CreateConnectionAsync();
+            await Wait.UntilAsync(
+                async () =>
+                {
+                    await using var channel = await connection.CreateChannelAsync(new(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true));
+                    try
+                    {
+                        return await condition(channel);
+                    }
+                    catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.NotFound)
+                    {
+                        // Control has not declared the queue yet.
+                        return false;
+                    }
+                },
+                () => $"{string.Join('\n', Events)}\n{output()}");
+        }
+    }
+}

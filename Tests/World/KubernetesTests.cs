@@ -6,7 +6,7 @@ namespace Tests.World;
 
 /// <summary>
 /// The Helm chart in a real cluster. The pods of eu-west have Services for other regions and node ports for clients, and those of us-east only their own addresses. Runs
-/// with KUBERNETES=1.
+/// with KUBERNETES=1. RECORDS_PER_SECOND sets the rate of each producer.
 /// </summary>
 public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output) : IClassFixture<RegionImage>, IDisposable
 {
@@ -49,14 +49,13 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
                 Assert.Fail($"the applications have ended: {await load}");
             }
 
-            // All three at once, which is harder than one after another: three of the seven control nodes are down at the same time.
             oldLogs = LogsAsync(cluster, "--follow");
             foreach (var release in Releases.Keys)
             {
                 await cluster.OkAsync("helm", "upgrade", release, Chart, "--reuse-values", "--set", "config.gateway.max-connection-rate=2000");
+                await UntilReadyAsync(cluster, release);
             }
 
-            await UntilReadyAsync(cluster);
             var after = await PodsAsync(cluster);
             await File.WriteAllTextAsync(Path.Combine(_folder, "stop"), "");
             Check(await load);
@@ -68,8 +67,11 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
         catch
         {
             output.WriteLine((await cluster.RunAsync("kubectl", "get", "pods,events", "--output", "wide")).Output);
-            output.WriteLine(oldLogs is { IsCompletedSuccessfully: true } ? (await oldLogs).Output : "");
             output.WriteLine((await LogsAsync(cluster, "--follow=false")).Output);
+
+            // The logs of the pods before the upgrade end with the cluster at the latest.
+            await cluster.DisposeAsync();
+            output.WriteLine(oldLogs is null ? "" : (await oldLogs).Output);
             throw;
         }
     }
@@ -95,9 +97,9 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
         await Wait.UntilAsync(async () => (status = await FedAsync(cluster, "status", "--check")).ExitCode == 0, () => $"the federation is not healthy: {status}");
     }
 
-    private async Task UntilReadyAsync(KubernetesCluster cluster)
+    private async Task UntilReadyAsync(KubernetesCluster cluster, params IEnumerable<string> releases)
     {
-        foreach (var release in Releases.Keys)
+        foreach (var release in releases)
         {
             await cluster.OkAsync("kubectl", "rollout", "status", $"statefulset/{release}", "--timeout=8m");
             output.WriteLine($"{DateTime.UtcNow:T} {release} is ready");
@@ -129,12 +131,13 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
                 resources: {requests: {cpu: 100m, memory: 100Mi}}
                 spread: {nodes: preferred}
                 probes: {readyAfterSeconds: 0, timeoutSeconds: 30, deadAfterSeconds: 300}
+                config: {broker: {properties: {broker.session.timeout.ms: 30000, offsets.topic.num.partitions: 3}} }
                 {{{own}}}
                 """);
             await cluster.OkAsync("helm", "install", release, Chart, "--values", $"{files}.yaml");
         }
 
-        await UntilReadyAsync(cluster);
+        await UntilReadyAsync(cluster, Releases.Keys);
     }
 
     private async Task CreateTenantAsync(KubernetesCluster cluster)

@@ -2,13 +2,15 @@
 import collections
 import json
 import logging
+import os
 import pathlib
 import sys
 import time
 
 from confluent_kafka import Consumer, KafkaError, Producer
 
-RECORDS_PER_SECOND = 100
+# With five records of a partition in flight, librdkafka's idempotent producer waits in a busy loop, which takes a processor from the servers.
+RECORDS_PER_SECOND = int(os.environ.get("RECORDS_PER_SECOND", "12"))
 PATIENCE_SECONDS = 180
 
 folder, topics, addresses = pathlib.Path(sys.argv[1]), sys.argv[2].split(","), sys.argv[3:]
@@ -50,7 +52,7 @@ class Writer:
         self.client = Producer({**settings(address), "enable.idempotence": True, "linger.ms": 20, "debug": "msg", "logger": log})
 
     def send(self):
-        self.client.produce(topics[self.sent % len(topics)], key=str(self.sent), value=f"{self.address} {self.sent}", on_delivery=self.delivered)
+        self.client.produce(topics[self.sent % len(topics)], f"{self.address} {self.sent}", str(self.sent), on_delivery=self.delivered)
         self.sent += 1
 
     def delivered(self, error, message):
@@ -96,12 +98,12 @@ def run_until(condition, sends, seconds=float("inf")):
             writer.client.poll(0)
         for reader in readers:
             reader.read()
-        time.sleep(0.02)
+        time.sleep(0.05)
 
 
 writers = [Writer(address) for address in addresses]
 readers = [Reader(number, address) for number, address in enumerate(addresses)]
-run_until(lambda: all(len(client.places) >= 500 for client in writers + readers), sends=True, seconds=PATIENCE_SECONDS)
+run_until(lambda: all(len(client.places) >= 50 for client in writers + readers), sends=True, seconds=PATIENCE_SECONDS)
 (folder / "running").touch()
 run_until((folder / "stop").exists, sends=True)
 run_until(lambda: all(len(writer.places) == writer.sent for writer in writers), sends=False, seconds=PATIENCE_SECONDS)

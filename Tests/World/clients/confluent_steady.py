@@ -1,5 +1,6 @@
 """python3-confluent-kafka (librdkafka): FOLDER TOPIC,TOPIC BOOTSTRAP... An idempotent producer and a consumer at each address; README.md here describes it."""
 import collections
+import itertools
 import json
 import logging
 import os
@@ -9,8 +10,10 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, Producer
 
-# With five records of a partition in flight, librdkafka's idempotent producer waits in a busy loop, which takes a processor from the servers.
 RECORDS_PER_SECOND = int(os.environ.get("RECORDS_PER_SECOND", "12"))
+PARTITIONS = 3
+# With more records of a partition under way, librdkafka's idempotent producer waits in a busy loop, which takes a processor from the servers.
+MAX_UNANSWERED = 4
 PATIENCE_SECONDS = 180
 
 folder, topics, addresses = pathlib.Path(sys.argv[1]), sys.argv[2].split(","), sys.argv[3:]
@@ -49,13 +52,18 @@ class Writer:
         log = logging.Logger(address, logging.DEBUG)
         log.addHandler(Answers())
         self.address, self.sent, self.places, self.slowest = address, 0, {}, 0
-        self.client = Producer({**settings(address), "enable.idempotence": True, "linger.ms": 20, "debug": "msg", "logger": log})
+        self.turns, self.unanswered = itertools.cycle(itertools.product(topics, range(PARTITIONS))), collections.Counter()
+        self.client = Producer({**settings(address), "enable.idempotence": True, "linger.ms": 0, "debug": "msg", "logger": log})
 
     def send(self):
-        self.client.produce(topics[self.sent % len(topics)], f"{self.address} {self.sent}", str(self.sent), on_delivery=self.delivered)
-        self.sent += 1
+        topic, partition = next(self.turns)
+        if self.unanswered[topic, partition] < MAX_UNANSWERED:
+            self.client.produce(topic, f"{self.address} {self.sent}", partition=partition, on_delivery=self.delivered)
+            self.unanswered[topic, partition] += 1
+            self.sent += 1
 
     def delivered(self, error, message):
+        self.unanswered[message.topic(), message.partition()] -= 1
         if error is None:
             self.places[(message.topic(), message.partition(), message.offset())] = message.value()
             self.slowest = max(self.slowest, message.latency() or 0)
@@ -66,7 +74,7 @@ class Writer:
 class Reader:
     def __init__(self, number, address):
         self.places = {}
-        self.client = Consumer({**settings(address), "group.id": f"steady-{number}", "auto.offset.reset": "earliest"})
+        self.client = Consumer({**settings(address), "group.id": f"steady-{number}", "auto.offset.reset": "earliest", "fetch.min.bytes": 1000})
         self.client.subscribe(topics)
 
     def read(self):

@@ -1,9 +1,15 @@
-# The whole program in one image: `fed run` with the roles that its configuration names, and the command line tool `fed`.
+# The whole program in one image: `fed run` with the roles that its configuration names, the command line tool `fed`, and `fed load`.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
+# The load tests have their own folder, because Garnet has another HdrHistogram.dll than theirs.
+# Packages bring native libraries for many platforms, and only this one's stay. On x64, the Kafka client uses centos8-librdkafka.so, which needs no other library.
 RUN dotnet publish Federation/Standalone -c Release -o /app --no-self-contained -p:DebugType=none \
  && dotnet publish Federation/Cli -c Release -o /app --no-self-contained -p:DebugType=none \
+ && dotnet publish Loadtests -c Release -o /app/load --no-self-contained -p:DebugType=none \
+ && platform=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') \
+ && find /app/runtimes /app/load/runtimes -mindepth 1 -maxdepth 1 ! -name "$platform" ! -name linux ! -name unix -exec rm -r {} + \
+ && rm -f /app/load/runtimes/*/native/alpine-librdkafka.so /app/load/runtimes/linux-x64/native/librdkafka.so \
  && mkdir -p /data
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0

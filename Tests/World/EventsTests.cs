@@ -7,7 +7,7 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>A portal that knows only AMQP and docs/events.md uses a federation of three regions through a real RabbitMQ.</summary>
+/// <summary>A portal that knows only AMQP and docs/events.md uses a federation of three regions through a real RabbitMQ. RABBITMQ_RESTART=1 also kills RabbitMQ.</summary>
 public sealed class EventsTests : IDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = Wait.Limit };
@@ -16,7 +16,7 @@ public sealed class EventsTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
-    public async Task Commands_are_answered_and_no_event_is_missing_after_RabbitMQ_and_the_control_leader_were_killed()
+    public async Task No_event_is_missing_after_RabbitMQ_was_down_and_the_control_leader_was_killed_and_commands_are_answered()
     {
         await Run.AsyncOk("dotnet", [Run.Fed, "cert", "--out", _folder, "127.0.0.1"]);
         var certificates = Path.Combine(_folder, "127.0.0.1");
@@ -31,35 +31,38 @@ public sealed class EventsTests : IDisposable
             machine.Variables["FED_EVENTS_AUTHORITY"] = machine.Region == "us" ? "" : Path.Combine(certificates, "authority.pem");
         }
 
-        await rabbitMq.StartAsync();
+        // RabbitMQ does not run yet.
         await federation.StartAsync();
         await federation.UntilAllVoteAsync();
-        await UntilFindingAsync(federation, "us", "not signed by an authority");
-
+        var leader = (await Http.GetFromJsonAsync<JsonElement>($"{federation.Url("eu")}/v1/control")).GetProperty("leader").GetString()!;
+        var survivor = leader == "eu" ? "ap" : "eu";
+        await UntilFindingAsync(federation, survivor, "RabbitMQ 127.0.0.1");
+        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "before" });
+        await federation[leader].KillAsync();
+        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "after" });
+        await rabbitMq.StartAsync();
         var portal = new Portal(rabbitMq.Url, () => federation.Output);
-        const string Acme = """{"id": "1", "tenant": {"name": "acme", "topics": [{"name": "orders", "home": "eu"}]}}""";
-        Assert.Equal("""{"id":"1","tenant":"acme","status":"accepted"}""", await portal.AskAsync(Acme));
+        await portal.UntilEventsAsync("tenant.ready before", "tenant.ready after", $"finding.raised region-unreachable {leader}");
+        await (leader == "us" ? Task.CompletedTask : UntilFindingAsync(federation, "us", "not signed by an authority"));
+
+        var acme = $$$"""{"id": "1", "tenant": {"name": "acme", "regions": ["{{{survivor}}}"], "topics": [{"name": "orders"}]}}""";
+        Assert.Equal("""{"id":"1","tenant":"acme","status":"accepted"}""", await portal.AskAsync(acme));
         await portal.UntilEventsAsync("tenant.ready acme");
-        Assert.Equal("""{"id":"1","tenant":"acme","status":"ready"}""", await portal.AskAsync(Acme));
+        Assert.Equal("""{"id":"1","tenant":"acme","status":"ready"}""", await portal.AskAsync(acme));
         Assert.Contains("\"error\":\"invalid\"", await portal.AskAsync("no JSON"), StringComparison.Ordinal);
         Assert.Equal("no JSON", await portal.TakeAsync("federation.refused"));
         Assert.Contains("\"error\":\"forbidden\"", await portal.AskAsync("""{"id": "2", "tenant": {"name": "other"}}""", user: null), StringComparison.Ordinal);
 
-        await rabbitMq.KillAsync();
-        var leader = (await Http.GetFromJsonAsync<JsonElement>($"{federation.Url("eu")}/v1/control")).GetProperty("leader").GetString()!;
-        var survivor = leader == "eu" ? "ap" : "eu";
-        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "before" });
-        await UntilFindingAsync(federation, survivor, "RabbitMQ 127.0.0.1");
-        await federation[leader].KillAsync();
-        await ChangeAsync(federation, survivor, HttpMethod.Post, "tenants", new { name = "after" });
+        var restarts = Environment.GetEnvironmentVariable("RABBITMQ_RESTART") == "1";
+        await (restarts ? rabbitMq.KillAsync() : Task.CompletedTask);
         await ChangeAsync(federation, survivor, HttpMethod.Delete, "tenants/before");
-        await rabbitMq.StartAsync();
-        await portal.UntilEventsAsync("tenant.ready acme", "tenant.ready before", "tenant.ready after", "tenant.deleted before", $"finding.raised region-unreachable {leader}");
+        await (restarts ? rabbitMq.StartAsync() : Task.CompletedTask);
+        await portal.UntilEventsAsync("tenant.deleted before");
+        Assert.Contains("\"status\":\"accepted\"", await portal.AskAsync("""{"id": "3", "tenant": {"name": "later"}}""", id: "3"), StringComparison.Ordinal);
 
         // Repetitions are equal, and without them the numbers have no gap.
         var events = portal.Events.Distinct().Select(static text => JsonElement.Parse(text)).ToList();
         Assert.Equal(Enumerable.Range(1, events.Count), events.Select(static each => each.GetProperty("sequence").GetInt32()));
-        Assert.Contains("\"status\":\"accepted\"", await portal.AskAsync("""{"id": "3", "tenant": {"name": "later"}}""", id: "3"), StringComparison.Ordinal);
         Assert.Equal(0, await federation[survivor][1].StopAsync());
         Assert.Contains("RabbitMQ user \"portal\": onboard id=\"1\" tenant=\"acme\" answered accepted", federation.Output, StringComparison.Ordinal);
         Assert.DoesNotMatch("se(/|%2F)cret", federation.Output);

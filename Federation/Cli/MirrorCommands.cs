@@ -42,7 +42,7 @@ internal static class MirrorCommands
             Output.SayIfEmpty(parsed, mirrors.Mirrors, "No region reports a mirror. `fed topic list` shows which topics have mirrors, and `fed status` which regions answer.");
             return code;
         });
-        var mirror = new Command("mirror", "Mirrors of topics in other regions") { status, VerifyCommand.Build() };
+        var mirror = new Command("mirror", "Mirrors of topics in other regions") { status, VerifyCommand.Build(), RemovalCommands.BuildMirror() };
         mirror.Aliases.Add("mirrors");
         return mirror;
     }

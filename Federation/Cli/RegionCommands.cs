@@ -18,7 +18,7 @@ internal static class RegionCommands
                 regions.Regions.Select(r => new[] { r.Name, r.Kafka, r.Broker, r.Http, r.Ready ? "ready" : "degraded" }));
             return code;
         });
-        var region = new Command("region", "Regions") { list, BuildNodes(), BuildForget(), MoveCommands.BuildDrain() };
+        var region = new Command("region", "Regions") { list, BuildNodes(), BuildForget(), MoveCommands.BuildDrain(), RemovalCommands.BuildRegion(), RemovalCommands.BuildAddRegion() };
         region.Aliases.Add("regions");
         return region;
     }

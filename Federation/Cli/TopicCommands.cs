@@ -22,6 +22,7 @@ internal static class TopicCommands
         topic.Add(Alter());
         topic.Add(Delete());
         topic.Add(MoveCommands.BuildMove());
+        topic.Add(RemovalCommands.BuildWriter());
         topic.Add(ReplicaCommands.BuildReassign(Name, Tenant));
         return topic;
     }

@@ -55,6 +55,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Adds mirrors to existing topics.</summary>
     public TopicMirrors Mirrors => field ??= new(this, ledger);
 
+    /// <summary>Removes mirrors and regions.</summary>
+    internal Removal.RemovalRequests Removals { get; } = new(ledger, options);
+
     /// <summary>Compares mirrors with their homes.</summary>
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 

@@ -81,8 +81,16 @@ internal sealed class GatewayListener
         new(services, signIn.Bind, signIn.AdvertisedHost, signIn.AdvertisedPort, signIn);
 
     /// <summary>The tenant as clients of this listener see it.</summary>
-    public Tenant TenantOf(TenantId tenant) => _tenants.TryGetValue(tenant.Name, out var known) ? known
-        : _tenants.GetOrAdd(tenant.Name, _ => _services.TenantOf(tenant, SignsIn ? null : _services.Options.ClusterId, _host, _port, _signIn?.Name ?? _services.Options.ListenerName));
+    public Tenant TenantOf(TenantId tenant)
+    {
+        // The gateway may learn of a deletion and of a new tenant with the same name at once.
+        if (_tenants.TryGetValue(tenant.Name, out var known) && known.Incarnation != (_services.Directory.Find(tenant.Name)?.Incarnation ?? 0))
+        {
+            Forget(tenant.Name, known);
+        }
+
+        return _tenants.GetOrAdd(tenant.Name, _ => _services.TenantOf(tenant, SignsIn ? null : _services.Options.ClusterId, _host, _port, _signIn?.Name ?? _services.Options.ListenerName));
+    }
 
     /// <summary>
     /// Closes connections whose credential was revoked or rotated, and those that did not sign in in time. Forgets tenants that may not connect any more.
@@ -93,20 +101,25 @@ internal sealed class GatewayListener
         {
             var context = _services.SignInContext();
             _server.CloseWhere(handler => handler is SignInConnection connection && connection.HasEnded(context));
-            foreach (var (name, _) in _tenants)
+            foreach (var (name, tenant) in _tenants)
             {
                 if (context.Directory.Find(name) is not { } account || account.WhyRefused(context.Region) is not null)
                 {
-                    _tenants.TryRemove(name, out _);
-                    _services.ForgetTopicIds(name);
-                    _services.Schemas.Forget(name);
-                    _services.Metrics.Forget(name);
+                    Forget(name, tenant);
                 }
             }
         }
     }
 
     public Task StopAsync(TimeSpan drain) => _server.StopAsync(drain);
+
+    private void Forget(string name, Tenant tenant)
+    {
+        _tenants.TryRemove(KeyValuePair.Create(name, tenant));
+        _services.ForgetTopicIds(name, tenant.Incarnation);
+        _services.Schemas.Forget(name);
+        _services.Metrics.Forget(name);
+    }
 
     private IConnectionHandler Accept(AcceptedConnection accepted) =>
         !_isOpen ? TooEarly.Instance

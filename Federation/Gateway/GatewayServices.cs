@@ -18,7 +18,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     /// <summary>The memory that this process may use: that of the machine, or the runtime's limit.</summary>
     private static readonly long ProcessBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes is > 0 and var bytes ? bytes : long.MaxValue;
 
-    private readonly ConcurrentDictionary<string, TopicIdTable> _topicIds = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Tenant, int Incarnation), TopicIdTable> _topicIds = new();
     private readonly FrameMemory _requests = new(ProcessBytes / 4);
     private readonly FrameMemory _answers = new(ProcessBytes / 4);
 
@@ -63,12 +63,15 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     /// <param name="listener">The listener's name.</param>
     public Tenant TenantOf(TenantId tenant, string? clusterId, string host, int port, string listener)
     {
+        var account = Directory.Find(tenant.Name) ?? new(tenant);
+        var secret = account.SecretOf(options.Secret);
         var view = new TenantView(
-            new TenantNames(tenant, name => RegionalNameOf(tenant, name)), clusterId ?? TenantView.ClusterIdOf(options.Secret.Span, tenant), options.NodeId, host, port, options.Region);
-        var topicIds = _topicIds.GetOrAdd(tenant.Name, _ => new TopicIdTable(new TopicIdCipher(options.Secret.Span, tenant)));
+            new TenantNames(tenant, name => RegionalNameOf(tenant, name)), clusterId ?? TenantView.ClusterIdOf(secret.Span, tenant), options.NodeId, host, port, options.Region);
+        var topicIds = _topicIds.GetOrAdd((tenant.Name, account.Incarnation), _ => new TopicIdTable(new TopicIdCipher(secret.Span, tenant)));
         return new Tenant(view, topicIds, options.IsFederated, options.HomeOfCopy, Peers, listener)
         {
-            ProducerIds = new(options.Secret.Span, tenant, options.RegionSlot),
+            Incarnation = account.Incarnation,
+            ProducerIds = new(secret.Span, tenant, options.RegionSlot),
             Requests = new(ProcessBytes / 8, _requests),
             Answers = new(ProcessBytes / 8, _answers),
             Refusals = new(options.Clock),
@@ -76,7 +79,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     }
 
     /// <summary>Drops the table of a tenant's topic ids. Requests that are still in progress may use it, so it is not disposed.</summary>
-    public void ForgetTopicIds(string tenant) => _topicIds.TryRemove(tenant, out _);
+    public void ForgetTopicIds(string tenant, int incarnation) => _topicIds.TryRemove((tenant, incarnation), out _);
 
     /// <summary>
     /// The other name of a tenant's topic in this region: the regional name for a plain name, or the plain name for a regional one. Null for a topic with one

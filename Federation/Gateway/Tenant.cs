@@ -24,6 +24,9 @@ internal sealed class Tenant(
 
     public TopicIdTable TopicIds => topicIds;
 
+    /// <summary>How many deleted tenants had the same name.</summary>
+    public int Incarnation { get; init; }
+
     /// <summary>The ids of the tenant's producers.</summary>
     public required TenantProducerIds ProducerIds { get; init; }
 

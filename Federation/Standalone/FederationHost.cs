@@ -68,14 +68,19 @@ public sealed class FederationHost : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until a broker in this process has stopped by itself, and returns a readable description. Returns null if the caller cancels first. The other parts continue, but
+    /// Waits until a broker in this process has stopped by itself, or its region was removed, and returns a readable description. Returns null if the caller cancels first. The other parts continue, but
     /// only a new process starts the broker again.
     /// </summary>
     public async Task<string?> UntilBrokerStopsAsync(CancellationToken cancel)
     {
         var clusters = _regions.Select(static region => region.Find<ClusterPart>()).OfType<ClusterPart>();
         Task[] ends = [Task.Delay(Timeout.Infinite, cancel), .. clusters.Select(static cluster => cluster.UntilBrokerStopsAsync())];
-        return await Task.WhenAny(ends).ConfigureAwait(false) is Task<string> stopped ? await stopped.ConfigureAwait(false) : null;
+        if (_options.Node is not null && _parts.OfType<LedgerAccess>().FirstOrDefault() is { } access)
+        {
+            ends = [.. ends, RegionExit.UntilRemovedAsync(access.Ledger, _options.Regions[0].Region, Clock.System, cancel)];
+        }
+
+        return await Task.WhenAny(ends).ConfigureAwait(false) is Task<string> { IsCanceled: false } stopped ? await stopped.ConfigureAwait(false) : null;
     }
 
     public async ValueTask DisposeAsync()

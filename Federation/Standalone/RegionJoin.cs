@@ -24,7 +24,7 @@ internal static class RegionJoin
             try
             {
                 var reply = await ledger.ExecuteAsync(new FederationCommand.JoinRegion(region), cancel).ConfigureAwait(false);
-                return reply.Error == FederationError.None ? reply.Slot : throw new FederationStartException(reply.Message!);
+                return reply.Error == FederationError.None ? reply.Slot : throw new FederationStartException(reply.Message!) { IsWrongOption = reply.Error == FederationError.Conflict };
             }
             catch (IOException e) when (ledger is not ControlStore)
             {

@@ -24,6 +24,8 @@ internal static class TenantCommands
         }));
         tenant.Add(Change("suspend", "Closes the tenant's connections and refuses its credentials; topics and groups stay"));
         tenant.Add(Change("resume", "Ends a suspension, and accepts writes again after an interrupted `fed tenant delete`"));
+        tenant.Add(RemovalCommands.BuildAddTenantRegion());
+        tenant.Add(RemovalCommands.BuildTenantRegion());
         tenant.Add(Delete());
         return tenant;
     }
@@ -194,7 +196,7 @@ internal static class TenantCommands
     private static Command Delete()
     {
         var yes = new Option<bool>("--yes") { Description = "Do not ask" };
-        const string Description = "Deletes a tenant for good, with its topics, records and groups in all regions, credentials, ACLs and quotas. Its name cannot be used again. "
+        const string Description = "Deletes a tenant for good, with its topics, records and groups in all regions, credentials, ACLs and quotas. Its name is free when all regions have done that. "
             + "Asks before it refuses the tenant's writes, shows who uses the tenant, and asks again before it deletes anything";
         return new Command("delete", Description)
         {

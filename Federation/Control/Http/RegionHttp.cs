@@ -76,6 +76,7 @@ public sealed class RegionHttp : IAsyncDisposable
         TopicEndpoints.Map(app, options);
         MirrorEndpoints.Map(app, options);
         TenantEndpoints.Map(app, options.Control);
+        Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);
         GroupEndpoints.Map(app, options.Control.Groups);
         Quotas.QuotaEndpoints.Map(app, options);

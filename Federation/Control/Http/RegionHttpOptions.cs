@@ -22,6 +22,9 @@ public sealed record RegionHttpOptions
     /// <summary>Whether a tenant with this name exists. Called for each request, from any thread; must not block.</summary>
     public required Func<string, bool> IsTenant { get; init; }
 
+    /// <summary>Whether the registries of all regions serve a tenant, whichever regions it may use, because their tenants file has it.</summary>
+    public Func<string, bool> HasSchemasEverywhere { get; init; } = static _ => false;
+
     /// <summary>Writes the region's metrics in Prometheus' text format.</summary>
     public required Action<TextWriter> WriteMetrics { get; init; }
 

@@ -41,6 +41,7 @@ internal static class ControlEntry
         ("tenantsUsed", typeof(FederationRecord.TenantsUsed)),
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
+        ("removal", typeof(FederationRecord.OfRemoval)),
     ];
 
     private static ReadOnlySpan<byte> ImageStart => """{"image":"""u8;
@@ -152,4 +153,5 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.TenantsUsed))]
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
+[JsonSerializable(typeof(FederationRecord.OfRemoval))]
 internal sealed partial class ControlEntryJson : JsonSerializerContext;

@@ -21,10 +21,11 @@ public sealed class ControlStore : IControlLedger, IDisposable
     internal static readonly RaftSettings Fetches = new() { MaxFetchWait = TimeSpan.FromSeconds(3), RequestTimeout = TimeSpan.FromSeconds(10) };
 
     private readonly Host _host;
+    private readonly string _node;
 
-    private ControlStore(Host host)
+    private ControlStore(Host host, string node)
     {
-        _host = host;
+        (_host, _node) = (host, node);
         host.Changed += () => Changed?.Invoke();
     }
 
@@ -87,7 +88,7 @@ public sealed class ControlStore : IControlLedger, IDisposable
                 StoredCopy.DeleteReplicas(folder);
             }
 
-            return new ControlStore(host);
+            return new ControlStore(host, node);
         }
         catch
         {
@@ -101,7 +102,9 @@ public sealed class ControlStore : IControlLedger, IDisposable
 
     /// <inheritdoc/>
     public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default) =>
-        (await _host.ExecuteAsync(command, cancel).ConfigureAwait(false)).Value;
+        command is FederationCommand.RemoveRegion { Region: var region } && (region == _node || Image.Nodes.ContainsKey(Core.Regions.RegionNode.KeyOf(region, _node)))
+            ? new(FederationError.Conflict, $"{region} keeps the control ledger: name another region first in the `control-nodes` of all configurations, and restart the processes")
+            : (await _host.ExecuteAsync(command, cancel).ConfigureAwait(false)).Value;
 
     public void Dispose() => _host.Dispose();
 

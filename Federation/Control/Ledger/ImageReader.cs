@@ -48,6 +48,9 @@ internal static class ImageReader
                 case nameof(FederationImage.Regions):
                     image = image with { Regions = ReadPart(ref reader, image.Regions) };
                     break;
+                case nameof(FederationImage.RemovedRegions):
+                    image = image with { RemovedRegions = ReadPart(ref reader, image.RemovedRegions) };
+                    break;
                 case nameof(FederationImage.Clusters):
                     image = image with { Clusters = ReadPart(ref reader, image.Clusters) };
                     break;

@@ -7,10 +7,11 @@ using Microsoft.Extensions.Logging;
 
 namespace Federation.Control.Moves;
 
-/// <summary>Runs <see cref="HomeTasks"/> and <see cref="ReplicaChecks"/> for one region: makes its cluster the home or a mirror of each topic, as the ledger says.</summary>
+/// <summary>Runs <see cref="HomeTasks"/>, <see cref="ReplicaChecks"/> and <see cref="MirrorDeletions"/> for one region: makes its cluster the home or a mirror of each topic, as the ledger says.</summary>
 public sealed class HomeReconciler : IAsyncDisposable
 {
     private readonly HomeTasks _tasks;
+    private readonly MirrorDeletions _deletions;
     private readonly RegionDriver _driver;
 
     /// <param name="peerOf">Returns another region; null if no process of it is known. Without this function, logs are neither compared nor copied.</param>
@@ -19,12 +20,16 @@ public sealed class HomeReconciler : IAsyncDisposable
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _tasks = new(machine, compares: peerOf is not null);
         _ = new ReplicaChecks(machine, _tasks);
+        _deletions = new(machine);
         peerOf ??= static _ => null;
         _driver = new(machine, new(ledger, clock) { Cluster = cluster, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
     }
 
     /// <summary>The problem that blocks a topic's move in this region, by the topic's name on the clusters.</summary>
     public IReadOnlyDictionary<string, string> Troubles => _tasks.Problems;
+
+    /// <summary>Why the replica of a removed mirror is not deleted yet, by the topic's name on the clusters.</summary>
+    public IReadOnlyDictionary<string, string> KeptMirrors => _deletions.Problems;
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

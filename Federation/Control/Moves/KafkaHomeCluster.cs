@@ -139,12 +139,14 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             }
         });
 
-    public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
+    public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => DeleteAsync(fork.IdOf(topic), cancel);
+
+    public Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
     {
         var calls = new ClusterCalls(broker, clock);
         await using (calls.ConfigureAwait(false))
         {
-            var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = fork.IdOf(topic) }] };
+            var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = topicId }] };
             var result = (await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false)).Responses[0];
             return (ErrorCode)result.ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId ? null : result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
         }

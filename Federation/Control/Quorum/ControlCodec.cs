@@ -20,6 +20,9 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which homes that lack records, diverged mirrors and an old ledger are repaired, and loss reports can be closed.</summary>
     public const int Repairs = 9;
 
+    /// <summary>The first feature level at which mirrors and regions can be removed, and a deleted tenant's name can be used again.</summary>
+    public const int Removals = 10;
+
     /// <summary>The first feature level at which the ledger keeps events for other systems.</summary>
     public const int Events = 11;
 
@@ -29,6 +32,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     {
         FederationRecord.EpochRaised or FederationRecord.LossClosed or FederationRecord.HomeMoved { IsFailover: true, AtRisk: null, Cause: not null } => Repairs,
         FederationRecord.ClusterLostData or FederationRecord.ForkMissing => Repairs,
+        FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
 

@@ -153,7 +153,7 @@ public sealed partial class QuorumLedger
 
     /// <summary>
     /// On the leader: makes one of the configured nodes a voter if it follows the ledger and is none yet. Removes the old voter of a node that returned with another disk, and
-    /// voters that were taken out of the configuration. Returns the pause before the next check.
+    /// voters that were taken out of the configuration or whose region was removed. Returns the pause before the next check.
     /// </summary>
     private async Task<TimeSpan> KeepVotersAsync(CancellationToken cancel)
     {
@@ -162,7 +162,15 @@ public sealed partial class QuorumLedger
             return CheckDelay;
         }
 
-        var configured = _options.Voters.ToDictionary(static v => QuorumOptions.IdOf(v.Key), static v => v.Value.ToString());
+        var removed = Core.Removal.RegionRemovalRules.RemovedNodes(Image).Select(QuorumOptions.IdOf).ToHashSet();
+        if (status.Voters.Any(v => removed.Contains(v.Key.Id)) && status.Voters.First(v => removed.Contains(v.Key.Id)) is var former
+            && await _host.RemoveVoterAsync(former.Key, cancel).ConfigureAwait(false) is null)
+        {
+            LogVoter(_logger, NameOf(former.Key.Id), "belongs to a removed region: its vote is removed");
+            return CheckDelay;
+        }
+
+        var configured = _options.Voters.Where(v => !removed.Contains(QuorumOptions.IdOf(v.Key))).ToDictionary(static v => QuorumOptions.IdOf(v.Key), static v => v.Value.ToString());
         if (VoterChange.Next(status, configured, SilenceLimit, _options.FormerVoterLimit) is { } change
             && await _host.ChangeVoterAsync(change, cancel).ConfigureAwait(false) is null)
         {

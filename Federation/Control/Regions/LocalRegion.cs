@@ -168,7 +168,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         // A region compares its log with the home's one batch at a time.
         var replica = _ledger.Image.Topics.GetValueOrDefault(fork);
         var isHome = replica?.Home == Region;
-        if (replica?.IsIn(Region) != true
+        if (!isHome && replica?.Replicas().Contains(Region) != true
             && !_ledger.Image.Topics.Values.Any(topic => topic.Forks.Any(known => known.Region == Region && known.ClusterNameOf(topic.Tenant) == fork)))
         {
             throw new IOException($"{Region} has neither a fork {fork}, nor a federated topic {fork}");

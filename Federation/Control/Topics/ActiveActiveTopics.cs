@@ -46,7 +46,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
             var writers = command.Regions.Select(static region => new RegionId(region)).Except(whole.Regions).ToList();
             var parts = whole.RegionalNames.Concat(writers.Select(region => ActiveActiveTopic.RegionalName(name, region.Name))).ToList();
             var missing = first.Mirrors.Add(first.Home)
-                .SelectMany(region => parts.Where(part => before.Topics.GetValueOrDefault($"{tenant}.{part}")?.IsIn(region) != true).Select(part => (Name: part, Region: region)))
+                .SelectMany(region => parts.Where(part => !Has(before.Topics.GetValueOrDefault($"{tenant}.{part}"), region)).Select(part => (Name: part, Region: region)))
                 .Concat(writers.Select(region => (Name: name, Region: region)));
             var checks = missing.Select(topic => control.WhyRefusedAsync(first with { Name = topic.Name }, topic.Region, cancel))
                 .Append(control.WhyNotMirroredAsync(first with { Home = whole.Regions[0], Mirrors = [.. writers] }, cancel));
@@ -78,7 +78,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
             return null;
         }
 
-        var parts = topic.RegionalNames.Select(part => ledger.Image.Topics.GetValueOrDefault($"{tenant}.{part}")).OfType<FederatedTopic>().ToList();
+        var parts = topic.AllNames().Select(part => ledger.Image.Topics.GetValueOrDefault($"{tenant}.{part}")).OfType<FederatedTopic>().ToList();
         var reply = await ledger.ExecuteAsync(new FederationCommand.PartRegions(tenant, name), cancel).ConfigureAwait(false);
         return reply.Error != FederationError.None || parts.Count == 0
             ? new(reply.Error, reply.Message, null, true)
@@ -87,6 +87,8 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
 
     /// <summary>The topic's real name in a region. It differs from the given name only for active-active topics.</summary>
     public string NameIn(RegionId region, string tenant, string name) => ActiveActiveTopic.NameIn(region, ledger.Image, new(tenant), name) ?? name;
+
+    private static bool Has(FederatedTopic? topic, RegionId region) => topic is not null && (topic.Home == region || topic.Replicas().Contains(region));
 
     /// <summary>The outcome for the caller: that of an incomplete part if there is one. If there are several parts, its topic lists all of them.</summary>
     internal static ControlOutcome First(ControlOutcome[] outcomes)

@@ -117,6 +117,14 @@ public sealed partial class SchemaLogs(
 
         if (ledger.Image.Topics.TryGetValue(name, out var topic) && !topic.IsIn(region))
         {
+            // A registry that still runs must not undo the removal of its region, which waits for other mirrors too, or that of the tenant from the region.
+            var image = ledger.Image;
+            if (topic.FormerMirrorIn(region) is not null && (image.Topics.Values.Any(other => other.FormerMirrorIn(region)?.HasReplica() == true)
+                || (isFirstUse && image.Tenants.Find(tenant)?.WhyRefused(region) is not null)))
+            {
+                return "its mirror was removed";
+            }
+
             if (await control.WhyNotMirroredAsync(topic with { Mirrors = [region] }, cancel).ConfigureAwait(false) is { } refusal)
             {
                 return refusal.Message;

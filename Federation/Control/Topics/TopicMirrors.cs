@@ -50,7 +50,7 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
         }
 
         var region = new RegionId(add.Region);
-        return ledger.Image.Topics.GetValueOrDefault(topic.ClusterName)?.IsIn(region) == true ? null
+        return ledger.Image.Topics.GetValueOrDefault(topic.ClusterName) is { } present && (present.Home == region || present.Replicas().Contains(region)) ? null
             : await control.WhyRefusedAsync(topic, region, cancel).ConfigureAwait(false)
                 ?? await control.WhyNotMirroredAsync(topic with { Mirrors = [region] }, cancel).ConfigureAwait(false);
     }

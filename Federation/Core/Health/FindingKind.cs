@@ -61,6 +61,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind MirrorMissing = new(
         "mirror-missing", Severity.Critical, "Restart the region's process with the role link, or wait for the topic's next record. The link then copies the topic from its home again.");
     public static readonly FindingKind MirrorDiffers = MirrorDiverged with { Code = "mirror-differs" };
+    public static readonly FindingKind MirrorRemovalWaiting = new(
+        "mirror-removal-waiting",
+        Severity.Warning,
+        "Start the topic's home and its other mirrors. The region then deletes the mirror by itself. If the home is lost, add the mirror again with `fed topic alter --mirror`, and use `fed failover`.");
     public static readonly FindingKind RpoWaiting = new(
         "rpo-waiting", Severity.Critical, "Repair the topic's mirrors. To accept writes without them, raise or remove the topic's rpo.max: a failover can then lose records.");
 

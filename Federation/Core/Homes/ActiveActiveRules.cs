@@ -63,13 +63,24 @@ internal static class ActiveActiveRules
         }
 
         var places = present.SelectMany(static part => part.Mirrors.Prepend(part.Home)).Select(static region => region.Name).Union(added).ToList();
-        var parts = added.ConvertAll(region => new FederationCommand.CreateTopic(
+
+        // A region that has written before continues its regional topic.
+        var continued = added.Where(region => whole.FormerRegions.Contains(new(region))).Select(region => image.Topics[$"{add.Tenant}.{ActiveActiveTopic.RegionalName(add.Name, region)}"]).ToList();
+        var parts = added.FindAll(region => !whole.FormerRegions.Contains(new(region))).ConvertAll(region => new FederationCommand.CreateTopic(
             add.Tenant,
             ActiveActiveTopic.RegionalName(add.Name, region),
             present.Max(static part => part.Partitions),
             region,
             [.. places.Where(other => other != region)],
             present[0].Configs));
+        var mirrors = present.SelectMany(part => added.Select(region => (Topic: part, Region: new RegionId(region))))
+            .Concat(continued.SelectMany(part => places.Select(region => (Topic: part, Region: new RegionId(region))))).Where(static mirror => !mirror.Topic.IsIn(mirror.Region)).ToList();
+        if (mirrors.Select(mirror => PlacementRules.Decide(image, new FederationCommand.AddMirror(add.Tenant, mirror.Topic.Name, mirror.Region.Name)).Reply)
+            .FirstOrDefault(static reply => reply.Error != FederationError.None) is { } refused)
+        {
+            return new([], refused);
+        }
+
         if (parts.Select(part => FederationLedger.WhyIllegal(image, part)).FirstOrDefault(static why => why is not null) is { } illegal)
         {
             return Refuse(FederationError.Invalid, illegal);
@@ -84,9 +95,23 @@ internal static class ActiveActiveRules
             [
                 new FederationRecord.RegionsJoined(add.Tenant, add.Name, [.. whole.Regions.Select(static region => region.Name), .. added]),
                 .. parts.Select(Created),
-                .. present.SelectMany(part => added.Where(region => !part.IsIn(new(region))).Select(region => new FederationRecord.MirrorAdded(add.Tenant, part.Name, region))),
+                .. mirrors.Select(mirror => new FederationRecord.MirrorAdded(add.Tenant, mirror.Topic.Name, mirror.Region.Name)),
             ],
-            new FederationReply(FederationError.None, Topic: FederationLedger.TopicOf(Created(parts[0]))));
+            new FederationReply(FederationError.None, Topic: parts.Count == 0 ? continued[0] : FederationLedger.TopicOf(Created(parts[0]))));
+    }
+
+    public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RemoveWriter remove)
+    {
+        if (!image.ActiveActive.TryGetValue($"{remove.Tenant}.{remove.Name}", out var whole))
+        {
+            return Refuse(FederationError.NotFound, $"tenant {remove.Tenant} has no active-active topic {remove.Name}");
+        }
+
+        var region = new RegionId(remove.Region);
+        return whole.FormerRegions.Contains(region) ? new([], new FederationReply(FederationError.None))
+            : !whole.Regions.Contains(region) ? Refuse(FederationError.NotFound, $"{region} does not write to topic {remove.Name}; these regions do: {string.Join(", ", whole.Regions)}")
+            : whole.Regions.Length == 1 ? Refuse(FederationError.Conflict, $"{region} is the last region that writes to topic {remove.Name}: add another one first, or delete the topic")
+            : new([new FederationRecord.WriterRemoved(remove.Tenant, remove.Name, remove.Region)], new FederationReply(FederationError.None));
     }
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.PartRegions part)
@@ -96,7 +121,7 @@ internal static class ActiveActiveRules
             return Refuse(FederationError.NotFound, $"tenant {part.Tenant} has no active-active topic {part.Name}");
         }
 
-        var parts = topic.RegionalNames.Where(name => image.Topics.ContainsKey($"{part.Tenant}.{name}")).ToList();
+        var parts = topic.AllNames().Where(name => image.Topics.ContainsKey($"{part.Tenant}.{name}")).ToList();
         if (parts.Select(name => ForkRules.WhyKept(image.Topics[$"{part.Tenant}.{name}"])).FirstOrDefault(static why => why is not null) is { } forked)
         {
             return Refuse(FederationError.Conflict, forked);
@@ -112,11 +137,26 @@ internal static class ActiveActiveRules
         FederationRecord.RegionsJoined joined => image with
         {
             ActiveActive = image.ActiveActive.SetItem(
-                $"{joined.Tenant}.{joined.Name}", new(new TenantId(joined.Tenant), joined.Name, [.. joined.Regions.Select(region => new RegionId(region))])),
+                $"{joined.Tenant}.{joined.Name}",
+                new(new TenantId(joined.Tenant), joined.Name, [.. joined.Regions.Select(region => new RegionId(region))])
+                {
+                    FormerRegions = image.ActiveActive.GetValueOrDefault($"{joined.Tenant}.{joined.Name}")?.FormerRegions.RemoveAll(former => joined.Regions.Contains(former.Name)) ?? [],
+                }),
         },
         FederationRecord.RegionsParted parted => image with { ActiveActive = image.ActiveActive.Remove($"{parted.Tenant}.{parted.Name}") },
         _ => image,
     };
+
+    public static FederationImage Apply(FederationImage image, FederationRecord.WriterRemoved removed) =>
+        image.ActiveActive.TryGetValue($"{removed.Tenant}.{removed.Name}", out var whole) && new RegionId(removed.Region) is var region && whole.Regions.Contains(region)
+            ? With(image, whole with { Regions = whole.Regions.Remove(region), FormerRegions = whole.FormerRegions.Add(region) })
+            : image;
+
+    /// <summary>Forgets a region that no longer writes, if this deleted topic was its regional topic.</summary>
+    public static FederationImage Without(FederationImage image, FederatedTopic deleted) =>
+        ActiveActiveTopic.WholeOf(image, deleted.Tenant, deleted.Name) is { } name && image.ActiveActive[$"{deleted.Tenant}.{name}"] is var whole
+            ? With(image, whole with { FormerRegions = whole.FormerRegions.RemoveAll(region => ActiveActiveTopic.RegionalName(name, region.Name) == deleted.Name) })
+            : image;
 
     /// <summary>The reason why an active-active topic makes this name unavailable; null if it is available.</summary>
     public static string? WhyTaken(FederationImage image, string tenant, string name) =>
@@ -126,7 +166,10 @@ internal static class ActiveActiveRules
 
     /// <summary>The reason why this topic cannot be deleted alone; null if it can.</summary>
     public static string? WhyKept(FederationImage image, string tenant, string name) =>
-        ActiveActiveTopic.WholeOf(image, new(tenant), name) is { } whole ? $"topic {name} is a region's part of the active-active topic {whole}" : null;
+        ActiveActiveTopic.WholeOf(image, new(tenant), name) is { } whole && image.ActiveActive[$"{tenant}.{whole}"].RegionalNames.Contains(name)
+            ? $"topic {name} is a region's part of the active-active topic {whole}" : null;
+
+    private static FederationImage With(FederationImage image, ActiveActiveTopic topic) => image with { ActiveActive = image.ActiveActive.SetItem($"{topic.Tenant}.{topic.Name}", topic) };
 
     /// <summary>The reason why an active-active topic cannot use this name; null if it can. Another topic with the name would be confused with it.</summary>
     private static string? WhyNotFree(FederationImage image, string tenant, string name, string whole) =>

@@ -17,6 +17,12 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
     /// <summary>The tenant's names for the topics of all regions.</summary>
     public IEnumerable<string> RegionalNames => Regions.Select(region => RegionalName(Name, region.Name));
 
+    /// <summary>The regions that no longer write. Their regional topics stay until an operator deletes them.</summary>
+    public ImmutableArray<RegionId> FormerRegions { get; init; } = [];
+
+    /// <summary>The tenant's names for the topics of the regions that write or have written.</summary>
+    public IEnumerable<string> AllNames() => Regions.Concat(FormerRegions).Select(region => RegionalName(Name, region.Name));
+
     /// <summary>
     /// The regional topic that a plain name means in a region. In a region that only replicates, this is the first region's topic, and writes are forwarded
     /// to that region. Null if the name is not an active-active topic, or if the region has no replica.
@@ -44,7 +50,8 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
     {
         // Region names contain no dot, so the plain name ends at the last dot.
         var dot = image.ActiveActive.IsEmpty ? -1 : regional.LastIndexOf('.');
-        return dot > 0 && image.ActiveActive.TryGetValue($"{tenant.Name}.{regional[..dot]}", out var topic) && topic.Regions.Contains(new(regional[(dot + 1)..]))
+        return dot > 0 && image.ActiveActive.TryGetValue($"{tenant.Name}.{regional[..dot]}", out var topic)
+            && new RegionId(regional[(dot + 1)..]) is var region && (topic.Regions.Contains(region) || topic.FormerRegions.Contains(region))
             ? topic.Name
             : null;
     }

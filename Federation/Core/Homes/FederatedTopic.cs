@@ -29,6 +29,16 @@ public sealed record FederatedTopic(
     /// <summary>Whether a region is the home or has a mirror.</summary>
     public bool IsIn(RegionId region) => Home == region || Mirrors.Contains(region);
 
+    /// <summary>The mirrors that were removed and not added again.</summary>
+    public ImmutableArray<FormerMirror> FormerMirrors { get; init; } = [];
+
+    /// <summary>The removed mirror of a region; null if there is none.</summary>
+    public FormerMirror? FormerMirrorIn(RegionId region) => FormerMirrors.FirstOrDefault(former => former.Region == region);
+
+    /// <summary>The regions besides the home that may have records of the topic: its mirrors, and removed mirrors that are not deleted yet.</summary>
+    public ImmutableArray<RegionId> Replicas() =>
+        FormerMirrors.IsEmpty ? Mirrors : Mirrors.AddRange(FormerMirrors.Where(static former => former.HasReplica()).Select(static former => former.Region));
+
     /// <summary>The topic id that the home's cluster gave it; null until the topic was made there. A home without that topic lost its records.</summary>
     public Guid? HomeId { get; init; }
 

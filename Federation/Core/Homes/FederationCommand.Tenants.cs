@@ -12,6 +12,7 @@ public abstract partial record FederationCommand
     [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
     [JsonDerivedType(typeof(CreateTenant), "create")]
     [JsonDerivedType(typeof(ChangeTenant), "change")]
+    [JsonDerivedType(typeof(AddTenantRegion), "addRegion")]
     [JsonDerivedType(typeof(SuspendTenant), "suspend")]
     [JsonDerivedType(typeof(ResumeTenant), "resume")]
     [JsonDerivedType(typeof(RefuseWrites), "refuseWrites")]
@@ -31,6 +32,9 @@ public abstract partial record FederationCommand
 
     /// <summary>Changes a tenant's regions or plan. Clients are disconnected in regions that the tenant may no longer use. Changing the plan does not change the limits.</summary>
     public sealed record ChangeTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);
+
+    /// <summary>Lets a tenant use one more region. Changes nothing if it may use it already.</summary>
+    public sealed record AddTenantRegion(string Tenant, string Region) : OfTenant(Tenant);
 
     /// <summary>Stops all credentials of a tenant from working until it is resumed.</summary>
     public sealed record SuspendTenant(string Tenant) : OfTenant(Tenant);

@@ -17,6 +17,9 @@ public sealed record FederationImage
     /// <summary>The regions that take part, with their slots. A slot is never given twice: it is the high part of a region's producer ids.</summary>
     public ImmutableSortedDictionary<string, int> Regions { get; init; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
+    /// <summary>The regions that were removed and have not joined again.</summary>
+    public ImmutableSortedDictionary<string, Removal.RemovedRegion> RemovedRegions { get; init; } = ImmutableSortedDictionary.Create<string, Removal.RemovedRegion>(StringComparer.Ordinal);
+
     /// <summary>The clusters that are not in their first incarnation, by name. See <see cref="ClusterOf"/>.</summary>
     public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
 

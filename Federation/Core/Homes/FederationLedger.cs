@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Regions;
+using Federation.Core.Removal;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Kernel;
@@ -78,6 +79,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.AddWriters add => ActiveActiveRules.Decide(Image, add),
         FederationCommand.PartRegions part => ActiveActiveRules.Decide(Image, part),
         FederationCommand.AddMirror add => PlacementRules.Decide(Image, add),
+        FederationCommand.RemoveMirror remove => MirrorRemovalRules.Decide(Image, remove),
+        FederationCommand.RemoveWriter remove => ActiveActiveRules.Decide(Image, remove),
+        FederationCommand.RemoveTenantRegion remove => RegionRemovalRules.Decide(Image, remove),
+        FederationCommand.RemoveRegion remove => RegionRemovalRules.Decide(Image, remove),
+        FederationCommand.AllowRegion allow => RegionRemovalRules.Decide(Image, allow),
         FederationCommand.AddPartitions add => PartitionRules.Decide(Image, add),
         FederationCommand.NoteRemoved removed => PlacementRules.Decide(Image, removed),
         FederationCommand.AnnounceNode announce => RegionRules.Decide(Image, announce),
@@ -104,7 +110,12 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         };
         Image = record switch
         {
-            FederationRecord.RegionJoined joined => image with { Regions = image.Regions.SetItem(joined.Region, joined.Slot) },
+            FederationRecord.RegionJoined joined => RegionRemovalRules.Apply(image, joined),
+            FederationRecord.RegionRemoved removed => RegionRemovalRules.Apply(image, removed),
+            FederationRecord.RegionAllowed allowed => RegionRemovalRules.Apply(image, allowed),
+            FederationRecord.MirrorRemoved removed => MirrorRemovalRules.Apply(image, removed),
+            FederationRecord.FormerMirrorChanged changed => MirrorRemovalRules.Apply(image, changed),
+            FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
             FederationRecord.ClusterLostData lost => image with { Clusters = image.Clusters.SetItem(lost.Cluster, new(lost.Cluster, new(lost.Region), lost.Incarnation)) },
             FederationRecord.TopicCreated created => With(image, created),
             FederationRecord.HomeMade made => WithHome(image, made),
@@ -145,7 +156,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private static FederationImage Without(FederationImage image, string clusterName) =>
         image.Topics.TryGetValue(clusterName, out var topic)
-            ? image with { Topics = image.Topics.Remove(clusterName), Leaving = image.Leaving.SetItem(clusterName, topic) }
+            ? ActiveActiveRules.Without(image, topic) with { Topics = image.Topics.Remove(clusterName), Leaving = image.Leaving.SetItem(clusterName, MirrorRemovalRules.AsLeaving(image, topic)) }
             : image;
 
     internal static FederatedTopic TopicOf(FederationRecord.TopicCreated created) => new(
@@ -169,10 +180,15 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return new([], new FederationReply(FederationError.None, Slot: slot));
         }
 
-        slot = Image.Regions.Count;
+        if (RegionRemovalRules.WhyExcluded(Image, join.Region) is { } excluded)
+        {
+            return Refuse(FederationError.Conflict, excluded);
+        }
+
+        slot = Image.RemovedRegions.GetValueOrDefault(join.Region.Name)?.Slot ?? (Image.Regions.Count + Image.RemovedRegions.Count);
         return slot < Limits.MaxRegions
             ? new([new FederationRecord.RegionJoined(join.Region.Name, slot)], new FederationReply(FederationError.None, Slot: slot))
-            : Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} regions");
+            : Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} regions, including those that were removed");
     }
 
     private Decision<FederationRecord, FederationReply> Create(FederationCommand.CreateTopic create, Now now)
@@ -290,6 +306,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             if (region is null || !image.Regions.ContainsKey(region))
             {
                 return image.UnknownRegion(region);
+            }
+
+            if (image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) is { } notSwept)
+            {
+                return notSwept;
             }
         }
 

@@ -22,7 +22,12 @@ public abstract partial record FederationRecord
     public abstract record OfTenant(string Tenant) : FederationRecord;
 
     /// <summary>A tenant was created.</summary>
-    public sealed record TenantCreated(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);
+    public sealed record TenantCreated(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant)
+    {
+        /// <inheritdoc cref="TenantAccount.CreatedMs"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public long CreatedMs { get; init; }
+    }
 
     /// <summary>A tenant may use other regions, or has another plan.</summary>
     public sealed record TenantChanged(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);

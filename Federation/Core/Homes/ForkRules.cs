@@ -131,7 +131,7 @@ public static class ForkRules
     private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) => topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
 
     /// <summary>A fork that is still being copied does not count: its region may never return, and until then it cannot be discarded.</summary>
-    private static bool IsWaiting(FederatedTopic topic, TopicFork fork) => fork.Waiting().Count > 0 && !IsBeingCopied(topic, fork);
+    internal static bool IsWaiting(FederatedTopic topic, TopicFork fork) => fork.Waiting().Count > 0 && !IsBeingCopied(topic, fork);
 
     private static FederatedTopic With(FederatedTopic topic, string name, Func<TopicFork, TopicFork> change) =>
         Find(topic, name) is { } fork ? topic with { Forks = topic.Forks.Replace(fork, change(fork)) } : topic;

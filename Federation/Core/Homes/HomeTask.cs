@@ -37,7 +37,8 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
             new(topic.Home, topic.FencingEpoch, HomeStep.Rejoined, []) { Cut = cut },
 
         // An old home that was down during a failover accepts writes until it gets this task.
-        _ when topic.Home != region && topic.FencingEpoch > 1 && topic.Mirrors.Contains(region) => new(topic.Home, topic.FencingEpoch, HomeStep.None, []),
+        _ when topic.Home != region && topic.FencingEpoch > 1 && (topic.Mirrors.Contains(region) || topic.FormerMirrorIn(region) is not null) =>
+            new(topic.Home, topic.FencingEpoch, HomeStep.None, []),
         _ => null,
     };
 

@@ -65,7 +65,7 @@ public static class LossRules
         {
             // If several homes were lost, it is not known which one had these records.
             Skipped = last.LostBefore.IsEmpty ? last.Skipped : [],
-            HasReturned = topic.IsIn(lost.Region) && (topic.CutOf(lost.Region) is not { } cut || (last.FencingEpoch > 0 && cut.FencingEpoch > epoch)),
+            HasReturned = (topic.CutOf(lost.Region) ?? topic.FormerMirrorIn(lost.Region)?.Cut) is not { } cut || (last.FencingEpoch > 0 && cut.FencingEpoch > epoch),
             Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch),
             IsClosed = last.Closed.Contains(lost.Region),
         });

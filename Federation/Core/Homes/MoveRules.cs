@@ -40,6 +40,7 @@ internal static class MoveRules
                     ? image.ClusterOf(returned.Region).HasLostData(Unchanged(topic)) : Unchanged(topic),
                 FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command),
                 FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
+                FederationCommand.NoteFormerMirror former => Removal.MirrorRemovalRules.Decide(topic, former),
                 FederationCommand.CloseLoss close => LossRules.Decide(topic, close),
                 FederationCommand.NoteSkipped skipped => SkippedRules.Decide(topic, skipped),
                 FederationCommand.NoteRejoined back => !IsCut(topic, back.Region, back.FencingEpoch) ? Unchanged(topic)
@@ -91,6 +92,11 @@ internal static class MoveRules
                 LostBefore = topic.Move.LostBefore,
             },
             Cuts = topic.Move.IsFailover && topic.Bug != PlantedBug.NoCutAfterFailover ? CutsAfter(topic, StartOf(topic, ended)) : topic.Cuts,
+            FormerMirrors =
+            [
+                .. topic.FormerMirrors.Select(former => topic.Move.IsFailover && former.State == FormerMirrorState.Abandoned
+                    ? former with { Cut = CutAfter(topic, former.Region, former.Cut, StartOf(topic, ended)) } : former),
+            ],
         },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
         FederationRecord.ForkSettled or FederationRecord.ForkReconciled or FederationRecord.ForkMissing => ForkRules.Apply(topic, record),
@@ -117,14 +123,10 @@ internal static class MoveRules
     /// to the lower of the two homes' start offsets.
     /// </summary>
     private static ImmutableArray<ReplicaCut> CutsAfter(FederatedTopic topic, IReadOnlyList<long> start) =>
-    [
-        .. topic.Mirrors.Select(region => new ReplicaCut(
-            region,
-            topic.FencingEpoch,
-            topic.Cuts.FirstOrDefault(cut => cut.Region == region) is { } earlier
-                ? [.. start.Select((offset, i) => i < earlier.Offsets.Length ? Math.Min(offset, earlier.Offsets[i]) : 0)]
-                : [.. start])),
-    ];
+        [.. topic.Replicas().Select(region => CutAfter(topic, region, topic.CutOf(region), start))];
+
+    private static ReplicaCut CutAfter(FederatedTopic topic, RegionId region, ReplicaCut? earlier, IReadOnlyList<long> start) =>
+        new(region, topic.FencingEpoch, [.. start.Select((offset, i) => Math.Min(offset, earlier?.At(i) ?? offset))]);
 
     /// <summary>Adds a fork. A region that was interrupted reports its fork again, without the partitions that it has already truncated: their ranges are kept.</summary>
     private static ImmutableArray<TopicFork> With(ImmutableArray<TopicFork> forks, TopicFork added)

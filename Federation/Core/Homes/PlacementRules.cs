@@ -23,11 +23,11 @@ internal static class PlacementRules
         }
 
         var region = new RegionId(add.Region);
-        return topic.Home == region || topic.Mirrors.Contains(region)
-            ? new([], new FederationReply(FederationError.None, Topic: topic))
+        return topic.IsIn(region) ? new([], new FederationReply(FederationError.None, Topic: topic))
+            : Removal.MirrorRemovalRules.WhyNotAdded(image, topic, region) is { } why ? Refuse(FederationError.Conflict, why)
             : new(
                 [new FederationRecord.MirrorAdded(add.Tenant, add.Name, add.Region)],
-                new FederationReply(FederationError.None, Topic: topic with { Mirrors = topic.Mirrors.Add(region) }));
+                new FederationReply(FederationError.None, Topic: WithMirror(topic, region)));
     }
 
     /// <summary>The report of the last region frees the topic's name.</summary>
@@ -48,7 +48,7 @@ internal static class PlacementRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorAdded added) =>
         image.Topics.TryGetValue($"{added.Tenant}.{added.Name}", out var topic) && !topic.Mirrors.Contains(new(added.Region))
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { Mirrors = topic.Mirrors.Add(new(added.Region)) }) }
+            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, WithMirror(topic, new(added.Region))) }
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.TopicRemoved removed) =>
@@ -69,6 +69,9 @@ internal static class PlacementRules
         var known = topic.HomeId is null ? topic with { HomeId = made.TopicId } : topic with { OtherIds = topic.OtherIds.Add(made.TopicId) };
         return image with { Leaving = image.Leaving.SetItem(topic.ClusterName, known) };
     }
+
+    private static FederatedTopic WithMirror(FederatedTopic topic, RegionId region) =>
+        topic with { Mirrors = topic.Mirrors.Add(region), FormerMirrors = topic.FormerMirrors.RemoveAll(former => former.Region == region) };
 
     private static Decision<FederationRecord, FederationReply> Refuse(FederationError error, string message) => new([], FederationReply.Refused(error, message));
 }

@@ -79,4 +79,7 @@ internal enum PlantedBug
 
     /// <summary>No finding says that another topic has the name of a topic on its home's cluster.</summary>
     TakenNameNotReported,
+
+    /// <summary>A removed mirror that an old disk brings back is not noticed.</summary>
+    ReturnedMirrorIgnored,
 }

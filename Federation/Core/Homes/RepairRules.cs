@@ -19,9 +19,10 @@ public static class RepairRules
 
     /// <summary>
     /// The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs. Deleted topics get
-    /// a reserved epoch too, which shows that their names may be in use again.
+    /// a reserved epoch too, which shows that their names may be in use again. So may those of deleted tenants.
     /// </summary>
-    public static FederationImage AfterRestore(FederationImage image) => image with { Topics = AfterRestore(image.Topics), Leaving = AfterRestore(image.Leaving) };
+    public static FederationImage AfterRestore(FederationImage image) =>
+        image with { Topics = AfterRestore(image.Topics), Leaving = AfterRestore(image.Leaving), Tenants = Tenancy.Accounts.TenantRules.AfterRestore(image.Tenants) };
 
     /// <summary>The command that begins the repair of a topic; null if the replicas show nothing that needs one.</summary>
     /// <param name="region">The region that checks.</param>
@@ -66,7 +67,7 @@ public static class RepairRules
 
             // A planned move is cancelled: the mirror may be its target, and could never catch up.
             case FederationCommand.NoteDiverged diverged when (diverged.TopicId, diverged.FencingEpoch) == (topic.HomeId, topic.FencingEpoch)
-                && topic.Mirrors.Contains(diverged.Region) && topic.CutOf(diverged.Region) is null && !topic.IsPromoting:
+                && topic.Replicas().Contains(diverged.Region) && topic.CutOf(diverged.Region) is null && !topic.IsPromoting:
                 var cause = $"the mirror in {diverged.Region} had other records than {topic.Home}";
                 return Decided(topic, new FederationRecord.EpochRaised(tenant, name, topic.NextFencingEpoch, now.WallMs, cause)
                 {

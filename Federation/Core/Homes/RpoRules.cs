@@ -17,15 +17,14 @@ internal static class RpoRules
     /// <summary>Whether the home's brokers need to know how far other regions are.</summary>
     public static bool Applies(IReadOnlyDictionary<string, string> configs) => configs.ContainsKey(MaxConfig);
 
+    /// <summary>How many other regions must have a record; 0 without rpo.max.</summary>
+    public static int RegionsOf(IReadOnlyDictionary<string, string> configs) => !Applies(configs) ? 0
+        : configs.TryGetValue(RegionsConfig, out var text) && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 1;
+
     /// <summary>Why a new topic would accept no writes; null if it will. The cluster checks the values themselves.</summary>
     public static string? WhyIllegal(IReadOnlyDictionary<string, string> configs, int mirrors)
     {
-        if (!Applies(configs))
-        {
-            return null;
-        }
-
-        var regions = configs.TryGetValue(RegionsConfig, out var text) && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 1;
+        var regions = RegionsOf(configs);
         return mirrors >= regions ? null
             : $"with {MaxConfig}, producers wait until {regions} other region{(regions == 1 ? " has" : "s have")} their records, but the topic has "
                 + (mirrors == 0 ? "no mirror" : $"only {mirrors} mirror{(mirrors == 1 ? "" : "s")}");

@@ -37,7 +37,8 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     {
         // A failover does not wait for the home that it has given up, nor for regions that have not returned since an earlier one.
         var move = topic.Move!;
-        var mirrors = topic.Mirrors.Where(region => move.IsRestore || !(HasCut(region) || (region == move.From && move.AtRisk is not null))).ToList();
+        var mirrors = topic.Replicas().Where(region => !machine.Image.RemovedRegions.ContainsKey(region.Name))
+            .Where(region => move.IsRestore || !(HasCut(region) || (region == move.From && move.AtRisk is not null))).ToList();
         List<ReadReplicas> asked;
         while (true)
         {

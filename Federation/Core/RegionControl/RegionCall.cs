@@ -61,6 +61,9 @@ public abstract record RegionCall
     /// <summary>Deletes a fork's topic from the region's cluster. The result is the cluster's refusal, or null.</summary>
     public sealed record DiscardFork(FederatedTopic Topic, TopicFork Fork) : Of<string?>;
 
+    /// <summary>Deletes the region's replica of a topic. The result is the cluster's refusal, or null.</summary>
+    public sealed record DeleteReplica(Guid TopicId) : Of<string?>;
+
     /// <summary>Gives the region's cluster a topic, or more partitions of it, that accepts only <see cref="AppendRecords"/>. The result is the cluster's refusal, or null.</summary>
     public sealed record OpenReplica(FederatedTopic Topic, int Partitions) : Of<string?>;
 

@@ -49,7 +49,8 @@ public sealed class ReplicaChecks
     public ReplicaChecks(RegionMachine machine, FederationImage image)
     {
         _machine = machine;
-        var mirrored = TopicsOf(image).Where(topic => !topic.Mirrors.IsEmpty && topic.IsIn(machine.Region) && topic.Bug != PlantedBug.WritesNotHeld);
+        var mirrored = TopicsOf(image).Where(topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true } && topic.Bug != PlantedBug.WritesNotHeld
+            && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
         _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
         _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs) && topic.Bug != PlantedBug.RpoHomeNotCompared).Select(static topic => topic.HomeId!.Value)];
         machine.Start(Release());
@@ -113,7 +114,7 @@ public sealed class ReplicaChecks
     {
         // Ask the mirrors first. Otherwise they could have records that were written after this cluster has answered.
         var region = _machine.Region;
-        var asked = round.Topics.Where(topic => topic.Home == region).SelectMany(static topic => topic.Mirrors.Select(mirror => (Mirror: mirror, Id: topic.HomeId!.Value)))
+        var asked = round.Topics.Where(topic => topic.Home == region).SelectMany(static topic => topic.Replicas().Select(mirror => (Mirror: mirror, Id: topic.HomeId!.Value)))
             .GroupBy(static replica => replica.Mirror, static replica => replica.Id).Select(static ids => new ReadReplicas(ids.Key, [.. ids]) { MayFail = true }).ToList();
         yield return All.Calls(asked);
         yield return round.Own = new ReadReplicas(null, [.. round.Topics.Select(static topic => topic.HomeId!.Value)]) { MayFail = true };
@@ -153,19 +154,25 @@ public sealed class ReplicaChecks
                     _tasks?.Repeat(topic);
                 }
 
+                // An old disk has brought a removed mirror back. It is compared and deleted again.
+                if (own is not null && topic.FormerMirrorIn(region) is { State: FormerMirrorState.Deleted } former && topic.Bug != PlantedBug.ReturnedMirrorIgnored)
+                {
+                    repairs.Add(new Execute(former.Report(topic, FormerMirrorState.Kept)));
+                }
+
                 round.Note(id, isSound: own is not { Source: null });
                 continue;
             }
 
             // Regions that have not returned since a failover are not waited for.
             var isAnswered = own is { IsComplete: true } && mirrors[id].All(static mirror => mirror.Replica.IsComplete)
-                && !silent.Exists(mirror => topic.IsIn(mirror) && topic.CutOf(mirror) is null);
+                && !silent.Exists(mirror => topic.Replicas().Contains(mirror) && topic.CutOf(mirror) is null);
 
             // If the cluster has already ended a failover, this process's ledger does not say yet which records it must have.
             var isKnown = (own?.FencingEpoch == topic.FencingEpoch || topic.Move is { IsCancelled: true }) && !(topic.IsStartUnknown && own is { Source: null });
             round.Note(id, isSound: (isAnswered || !isWaiting) && isKnown);
-            round.NoteCompared(topic, topic.Mirrors.Count(mirror =>
-                !silent.Contains(mirror) && topic.CutOf(mirror) is null && mirrors[id].All(other => other.Region != mirror || other.Replica.IsComplete)));
+            round.NoteCompared(topic, topic.Replicas().RemoveAll(mirror =>
+                silent.Contains(mirror) || topic.CutOf(mirror) is not null || mirrors[id].Any(other => other.Region == mirror && !other.Replica.IsComplete)));
         }
 
         yield return All.Calls(repairs);
@@ -221,7 +228,8 @@ public sealed class ReplicaChecks
         }
     }
 
-    private static IEnumerable<RegionCall> NoteIfDiverged(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends)
+    /// <summary>Tells the ledger if the home has other records than the region's replica.</summary>
+    internal static IEnumerable<RegionCall> NoteIfDiverged(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends)
     {
         var compare = new Compare(topic, new(region, topic.FencingEpoch, [.. ends]), ends);
         yield return compare;
@@ -261,14 +269,14 @@ public sealed class ReplicaChecks
         /// <summary>Those of them that were compared with none.</summary>
         public HashSet<Guid> Uncompared { get; } = [];
 
-        public void NoteCompared(FederatedTopic topic, int mirrors)
+        public void NoteCompared(FederatedTopic topic, ImmutableArray<RegionId> replicas)
         {
-            if (mirrors < topic.Mirrors.Length)
+            if (replicas.Length < topic.Replicas().Length)
             {
                 PartlyCompared.Add(topic.HomeId!.Value);
             }
 
-            if (mirrors == 0)
+            if (!replicas.Any(topic.Mirrors.Contains))
             {
                 Uncompared.Add(topic.HomeId!.Value);
             }

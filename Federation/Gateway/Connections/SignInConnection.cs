@@ -93,7 +93,8 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         if (options.ByCertificate && client is not null)
         {
             _mechanism = "a certificate";
-            Follow(services.SignInContext().AdmitCertificate(CommonNameOf(client), new DateTimeOffset(client.NotAfter).ToUnixTimeMilliseconds()));
+            Follow(services.SignInContext().AdmitCertificate(
+                CommonNameOf(client), new DateTimeOffset(client.NotBefore).ToUnixTimeMilliseconds(), new DateTimeOffset(client.NotAfter).ToUnixTimeMilliseconds()));
 
             // The client does not wait for an answer to its certificate.
             _ = HasRoomAsync();

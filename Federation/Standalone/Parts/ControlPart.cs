@@ -151,6 +151,7 @@ internal sealed class ControlPart : IRegionPart
 
         // Tenants from the schema registry's file may be missing in the ledger.
         IsTenant = name => context.Ledger.Image.Tenants.Find(name) is { State: not TenantState.Deleted } || context.Federation.Tenants.Names.Contains(name),
+        HasSchemasEverywhere = name => context.Federation.Tenants.Names.Contains(name),
         WriteMetrics = writer =>
         {
             host.WriteMetrics(writer);

@@ -23,6 +23,8 @@ internal sealed class HomesPart : IRegionPart
     public IReadOnlyList<Finding> Findings() =>
     [
         .. _reconciler.Troubles.Select(static topic => FindingKind.HomeChangeStuck.About(FindingSubject.Topic(topic.Key), $"home of {topic.Key}: {topic.Value}")),
+        .. _reconciler.KeptMirrors.Select(static topic =>
+            FindingKind.MirrorRemovalWaiting.About(FindingSubject.Topic(topic.Key), $"the removed mirror of {topic.Key} is not deleted yet: {topic.Value}")),
         .. _forks.Trouble is { } fork ? [FindingKind.ForkStuck.About(FindingSubject.OwnRegion, fork)] : Array.Empty<Finding>(),
     ];
 

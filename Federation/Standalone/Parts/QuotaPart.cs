@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Federation.Control.Quotas;
 using Federation.Core.Health;
+using Federation.Core.Removal;
 using Federation.Core.Routing;
 using Federation.Gateway.Quotas;
 using Federation.Standalone.Regions;
@@ -34,6 +35,7 @@ internal sealed class QuotaPart : IRegionPart
     private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _starting;
     private volatile RegionAllocator _allocator;
+    private IReadOnlyDictionary<string, RemovedRegion> _removedRegions;
     private volatile QuotaNode? _node;
     private volatile StorageMeter? _storage;
     private volatile string? _trouble;
@@ -45,7 +47,7 @@ internal sealed class QuotaPart : IRegionPart
         _role = role;
         _log = context.Logger("quotas");
         Limits = new LedgerQuotas(context.Ledger);
-        _allocator = NewAllocator();
+        (_allocator, _removedRegions) = (NewAllocator(), context.Ledger.Image.RemovedRegions);
         Limits.Changed += StartWhenNeeded;
         StartWhenNeeded();
         _starting = role is null ? Task.CompletedTask : Task.Run(() => StartAsync(role));
@@ -55,7 +57,20 @@ internal sealed class QuotaPart : IRegionPart
     public LedgerQuotas Limits { get; }
 
     /// <summary>Divides the quotas between the regions. All regions use the allocator of the first region's active control node.</summary>
-    public RegionAllocator Allocator => _allocator;
+    public RegionAllocator Allocator
+    {
+        get
+        {
+            // If a region was removed or has joined again, another region's allocator may have divided the quotas until now.
+            var removed = _context.Ledger.Image.RemovedRegions;
+            if (!Interlocked.Exchange(ref _removedRegions, removed).Keys.SequenceEqual(removed.Keys))
+            {
+                RestartAllocator();
+            }
+
+            return _allocator;
+        }
+    }
 
     /// <summary>The bytes that tenants with a quota for storage store in the region, as far as they are known.</summary>
     public IReadOnlyDictionary<string, long> Stored => _storage?.Stored ?? ReadOnlyDictionary<string, long>.Empty;

@@ -26,8 +26,11 @@ internal sealed class RegistryPart : IRegionPart
     private readonly CancellationTokenSource _stop = new();
     private readonly HashSet<string> _present = [];
 
-    // The deleted tenants whose schemas are no longer on this machine.
-    private readonly HashSet<string> _removed = [];
+    // By name: the schemas of this many deleted tenants are no longer on this machine.
+    private readonly Dictionary<string, int> _removed = [];
+
+    // The same for tenants that were taken out of this region.
+    private readonly HashSet<string> _left = [];
     private object? _seen;
     private RegistryNode? _registry;
     private Task _following = Task.CompletedTask;
@@ -162,14 +165,22 @@ internal sealed class RegistryPart : IRegionPart
         }
     }
 
-    /// <summary>Removes the deleted tenants, also those that were deleted while this process did not run.</summary>
+    /// <summary>Removes the tenants that were deleted or taken out of this region, also while this process did not run, and also if a new tenant has the name.</summary>
     private async Task RemoveDeletedAsync()
     {
-        var listed = _context.Federation.Tenants.Names;
-        foreach (var tenant in _context.Ledger.Image.Tenants.Tenants.Values.Where(static account => account.State == TenantState.Deleted).Select(static account => account.Id.Name))
+        var (listed, image, region) = (_context.Federation.Tenants.Names, _context.Ledger.Image, _context.Region);
+        foreach (var (tenant, account) in image.Tenants.Tenants.Where(tenant => !listed.Contains(tenant.Key)))
         {
-            if (!listed.Contains(tenant) && _removed.Add(tenant))
+            var deleted = account.Incarnation + (account.State == TenantState.Deleted ? 1 : 0);
+            var hasLeft = account.WhyRefused(region) is not null && image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant))?.FormerMirrorIn(region) is not null;
+            if (!hasLeft)
             {
+                _left.Remove(tenant);
+            }
+
+            if ((hasLeft && _left.Add(tenant)) || _removed.GetValueOrDefault(tenant) < deleted)
+            {
+                _removed[tenant] = deleted;
                 await RemoveAsync(tenant).ConfigureAwait(false);
             }
         }

@@ -75,12 +75,25 @@ internal sealed class ControlQuorum(HomeSimulation world)
         }
     }
 
+    /// <summary>Decides a command of an operator who reaches the leader at once; null if there is no leader.</summary>
+    public FederationReply? TryExecute(FederationCommand command)
+    {
+        FederationReply? reply = null;
+        Execute(world.Hosts[Leader], command, answer => reply = answer.Reply);
+        return reply;
+    }
+
     private FederationReply Decide(FederationCommand command)
     {
         var (records, reply) = _ledger.Decide(command, world.Hosts[Leader].Clock.Now);
         foreach (var record in records)
         {
             _ledger.Apply(record);
+            if (record is FederationRecord.OfRemoval)
+            {
+                world.Events.Add(record is FederationRecord.FormerMirrorChanged changed ? $"former mirror {changed.State}" : record.GetType().Name);
+            }
+
             Array.ForEach(world.Topics, topic => topic.Take(record, Image));
         }
 

@@ -13,6 +13,9 @@ namespace Tests.Simulation.Homes;
 /// </summary>
 internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 {
+    // The last comparison of a removed mirror is at most this long before its deletion.
+    private const int ComparisonMs = 2_500;
+
     private readonly List<Acknowledged> _acknowledged = [];
     private readonly List<HomeChange> _changes = [new(Epoch: 1, subject.Image.Home, IsFailover: false, IsAutomatic: false, AtMs: 0) { Start = [] }];
     private readonly Dictionary<(int Partition, int LeaderEpoch), (RegionId Region, int Disk)> _writers = [];
@@ -27,6 +30,10 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
     // Batches that the last replaced disk lacks, although its region has acknowledged them and another region has them. They show that the disk is old.
     private List<Acknowledged> _lacked = [];
+
+    // Regions that an operator has removed as lost. That closes the loss reports about them.
+    private readonly HashSet<RegionId> _abandoned = [];
+    private long _replacedMs = long.MinValue;
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
     private bool _hasEpochGoneBack;
@@ -63,11 +70,26 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         _emptiedHome = IsHistoryIntact && subject.ReplicaIn(broker) is null && subject.Image is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
         _replaced.Add(broker.Id);
+        _replacedMs = world.NowMs;
         subject.Consumers[broker.Region].Restart();
         var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
         _destroyed.UnionWith(_acknowledged.Select(static batch => batch.Value).Where(value => !stored.Contains(value)));
         var own = ValuesOf(broker.Partitions.Topics).ToHashSet();
         _lacked = _acknowledged.FindAll(batch => batch.Region == broker.Id && stored.Contains(batch.Value) && !own.Contains(batch.Value));
+    }
+
+    /// <summary>A region is about to delete its replica, because the mirror was removed. Only a disk that is lost just then may have had the other copy of a batch.</summary>
+    public void DeletesReplica(RegionBroker broker)
+    {
+        var replica = subject.ReplicaIn(broker)!;
+        world.Events.Add("removed mirror deleted");
+        world.Note($"{broker} deletes its replica of {replica.Name}");
+        Invariant.Require("N2", subject.IsDeleted || _isLedgerRestored || !subject.Image.IsIn(broker.Id), $"{broker.Id} deletes its replica, and the ledger says that it has one");
+        var only = ValuesOf([replica]).Except(ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics).Where(other => other != replica))).ToHashSet();
+        var lost = _acknowledged.FindAll(batch => only.Contains(batch.Value) && !IsExpired(batch));
+        Invariant.Require("N2", lost.Count == 0 || subject.IsDeleted || _replacedMs > world.NowMs - ComparisonMs, $"{broker.Id} deletes the only copy of {lost.FirstOrDefault()}");
+        _destroyed.UnionWith(lost.Select(static batch => batch.Value));
+        subject.Consumers[broker.Region].Restart();
     }
 
     /// <summary>The control ledger has changed the topic.</summary>
@@ -80,6 +102,11 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         {
             world.Events.Add($"repair with {record.GetType().Name}");
             Invariant.Require("N3", !IsHistoryIntact, $"no data were lost, but the topic is repaired because {topic.Move!.Cause}");
+        }
+
+        if (record is FederationRecord.RegionRemoved removed)
+        {
+            _abandoned.Add(new(removed.Region));
         }
 
         if (record is FederationRecord.ForkMissing)
@@ -194,6 +221,12 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             Invariant.Require("N3", home.Partitions.All(log => IsSame(log, mirror?.Find(log.Index))), $"the log of {region} is not that of {topic.Home}");
         }
 
+        foreach (var former in topic.FormerMirrors)
+        {
+            Invariant.Require(
+                "N6", former.State == FormerMirrorState.Deleted && subject.ReplicaIn(world.BrokerOf(former.Region)) is null, $"{former.Region} still has its removed mirror, which is {former.State}");
+        }
+
         foreach (var fork in topic.Forks)
         {
             Invariant.Require(
@@ -252,7 +285,8 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     private void Moved(FederatedTopic topic, FederationRecord.HomeMoved moved)
     {
         var before = world.BrokerOf(_changes[^1].Home);
-        var mirrors = topic.Mirrors.Where(region => region != topic.Move!.From && topic.CutOf(region) is null);
+        var mirrors = topic.Replicas()
+            .Where(region => region != topic.Move!.From && topic.CutOf(region) is null && topic.FormerMirrorIn(region) is not { State: FormerMirrorState.Deleting });
         _changes.Add(new(moved.FencingEpoch, topic.Home, moved.IsFailover, IsAutomatic: moved is { Cause: not null, AtRisk: not null }, world.NowMs)
         {
             Mirrored = [.. mirrors.SelectMany(region => (subject.ReplicaIn(world.BrokerOf(region))?.Partitions ?? []).Select(log => (region, log.Index, log.HighWatermark)))],
@@ -281,7 +315,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         // With rpo.max, the new home also waits for mirrors that start again.
         var sinceMs = change.AtMs + (world.HasRpo ? 8_000 : 0);
-        foreach (var (region, partition, end) in change.Mirrored.Where(mirror => change.IsFailover && IsHistoryIntact && IsUndisturbed(mirror.Region, sinceMs)))
+        foreach (var (region, partition, end) in change.Mirrored.Where(mirror => change.IsFailover && IsHistoryIntact && IsUndisturbed(mirror.Region, sinceMs) && !_abandoned.Contains(mirror.Region)))
         {
             var start = change.Start!.ElementAtOrDefault(partition);
             Invariant.Require("N4", start >= end, $"{change.Home} begins partition {partition} at offset {start}, and {region} has it up to {end}");
@@ -353,7 +387,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
 
         var (present, reports) = (ValuesOf([home]).ToHashSet(), LossRules.Open(topic));
-        foreach (var batch in batches.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch)))
+        foreach (var batch in batches.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !_abandoned.Contains(batch.Region)))
         {
             // Without a fence or a return, the lost home may have more records than is known.
             Invariant.Require(
@@ -370,12 +404,12 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         var open = LossRules.Open(topic).Select(static report => report.Home!.Region).Distinct().ToList();
         Invariant.Require("N2", !IsHistoryIntact || open.Count == 0, $"all regions have returned, but the reports about {string.Join(", ", open)} are open");
-        Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
+        Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Concat(_abandoned).Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
 
         // Batches may be destroyed without a report only if nothing shows that the disk is old. A second old disk, or an old ledger, can take that evidence away.
         var proof = _lacked.Find(batch => present.Contains(batch.Value) && !IsExpired(batch)
             && (Successor(batch.Region, batch.Epoch) is not { } next || batch.Offset < next.Start?.ElementAtOrDefault(batch.Partition)));
-        if (proof is not null && _replaced.Count == 1 && !_isLedgerRestored
+        if (proof is not null && _replaced.Count == 1 && !_isLedgerRestored && !_abandoned.Contains(proof.Region)
             && _acknowledged.Find(batch => batch.Region == proof.Region && _destroyed.Contains(batch.Value) && !present.Contains(batch.Value) && !IsExpired(batch)) is { } lost)
         {
             world.Events.Add("batches destroyed with a visibly old disk");

@@ -35,6 +35,7 @@ internal sealed class HomeSimulation : SimulatedWorld
     private readonly Fault[] _faults;
     private readonly int _faultEveryMs;
     private readonly int _commandEveryMs;
+    private Removals? _removals;
     private Exception? _failure;
     private long _values;
 
@@ -93,6 +94,9 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     /// <summary>Whether a region that keeps a fork gets an empty disk after the other incidents. By chance, that happens in only one of several thousand runs.</summary>
     public bool LosesFork { get; init; }
+
+    /// <summary>Whether operators also remove mirrors, regions and the tenant during the incidents. See <see cref="Removals"/>.</summary>
+    public bool HasRemovals { get; init; }
 
     /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
     public bool IsActiveActive { get; }
@@ -196,6 +200,7 @@ internal sealed class HomeSimulation : SimulatedWorld
         $"{topic.Name} has home {topic.Home}, fencing epoch {topic.FencingEpoch}, {topic.Failover}"
         + (topic.Move is { } move ? $", {move.Phase} from {move.From} to {move.To}{(move.IsFailover ? " (failover)" : "")}, ends {string.Join(", ", move.FencedEnds)}" : "")
         + (topic.HomeStart.IsEmpty ? "" : $", begins at {string.Join("/", topic.HomeStart)}")
+        + string.Concat(topic.FormerMirrors.Select(static former => $", removed mirror in {former.Region} {former.State}"))
         + string.Concat(topic.Cuts.Select(static cut => $", {cut.Region} removes what it has from {string.Join("/", cut.Offsets)} on"))
         + string.Concat(topic.Forks.Select(static fork => $", fork of {fork.Region} in epoch {fork.FencingEpoch}: {string.Join(", ", fork.Ranges)}"));
 
@@ -255,7 +260,13 @@ internal sealed class HomeSimulation : SimulatedWorld
             RunUntil(Begin());
             Heal();
             var advice = new StatusAdvice(this);
+            _removals?.AddRegions();
             Settle();
+            if (_removals?.AddMirrors() == true)
+            {
+                Settle();
+            }
+
             if (LosesFork && Topics.SelectMany(static topic => topic.Image.Forks).FirstOrDefault(static fork => fork.Waiting().Count > 0) is { } kept)
             {
                 new Incidents(this).EmptyDisk(BrokerOf(kept.Region));
@@ -306,7 +317,9 @@ internal sealed class HomeSimulation : SimulatedWorld
         Control.Start();
         if (_hasIncidents)
         {
-            return new Incidents(this).Draw();
+            var endMs = new Incidents(this).Draw();
+            _removals = HasRemovals ? new(this, endMs) : null;
+            return endMs;
         }
 
         for (var at = (long)FaultsFromMs; at < FaultsUntilMs; at += 1 + Random.Next(2 * _faultEveryMs))
@@ -329,7 +342,8 @@ internal sealed class HomeSimulation : SimulatedWorld
         while (NowMs < end && calm < (IsEnding ? 3 : 8))
         {
             RunUntil(NowMs + 1_000);
-            var isMoving = Topics.Any(static topic => topic.IsDeleted) || Control.Image.Topics.Values.Any(static topic => topic is not { Move: null, Cuts.IsEmpty: true });
+            var isMoving = Topics.Any(static topic => topic.IsDeleted) || Control.Image.Topics.Values.Any(static topic => topic is not { Move: null, Cuts.IsEmpty: true }
+                || topic.FormerMirrors.Any(static former => former.HasReplica()));
             calm = !isMoving && Hosts.All(static host => host.IsCalm) ? calm + 1 : 0;
         }
     }

@@ -33,6 +33,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         [nameof(PlantedBug.OldLedgerTrusted)] = 46,
         [nameof(HostBug.ProducerIdsFromZero)] = 19,
         [nameof(PlantedBug.RenewalIgnored)] = 86,
+        [nameof(PlantedBug.ReturnedMirrorIgnored)] = 727,
         [nameof(PlantedBug.RpoHomeNotCompared)] = 3370,
         [nameof(HostBug.SchemaIdsWithoutGap)] = 24,
         [nameof(PlantedBug.TakenNameNotReported)] = 418,
@@ -50,6 +51,11 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_topic_keeps_its_promises_in_any_combination_of_four_incidents() =>
         RunAll(hasIncidents: true, nameof(A_topic_keeps_its_promises_in_any_combination_of_four_incidents));
+
+    /// <summary>No removal of a mirror, a region or a tenant deletes the only copy of a record, and what returns afterwards does no harm.</summary>
+    [Fact]
+    public void A_topic_keeps_its_promises_while_mirrors_and_regions_are_removed() =>
+        RunAll(hasIncidents: true, nameof(A_topic_keeps_its_promises_while_mirrors_and_regions_are_removed), hasRemovals: true);
 
     /// <summary>The search begins at a seed that is known to find the bug. After a change of the simulation it takes longer, until the seed is updated.</summary>
     [Theory]
@@ -85,8 +91,10 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var (bug, hostBug) = Enum.TryParse<PlantedBug>(name, out var planted) ? (planted, HostBug.None) : (PlantedBug.None, Enum.Parse<HostBug>(name));
         var hasIncidents = bug is PlantedBug.None or >= PlantedBug.ForkNotCopied;
         var losesFork = bug == PlantedBug.LostForkNotNoticed;
+        var removes = bug >= PlantedBug.ReturnedMirrorIgnored;
         return SeedRuns.FindFailure(firstSeed, MaxSeedsPerBug, seed =>
-            Try(new(seed, hasIncidents, bug, hostBug) { LosesFork = losesFork }) is { } found && Try(new(seed, hasIncidents) { LosesFork = losesFork }) is null ? found : null);
+            Try(new(seed, hasIncidents, bug, hostBug) { LosesFork = losesFork, HasRemovals = removes }) is { } found
+                && Try(new(seed, hasIncidents) { LosesFork = losesFork, HasRemovals = removes }) is null ? found : null);
 
         static string? Try(HomeSimulation simulation)
         {
@@ -102,7 +110,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private void RunAll(bool hasIncidents, string test)
+    private void RunAll(bool hasIncidents, string test, bool hasRemovals = false)
     {
         var (from, count) = SeedRuns.Wanted(100);
         var gate = new Lock();
@@ -110,7 +118,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var events = new SortedDictionary<string, List<ulong>>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var run = new HomeSimulation(seed, hasIncidents);
+            var run = new HomeSimulation(seed, hasIncidents) { HasRemovals = hasRemovals };
             try
             {
                 run.Run();

@@ -172,8 +172,8 @@ internal sealed class Incidents(HomeSimulation world)
     private Task RecreateAsync(RegionHost host)
     {
         world.After(RetryMs, CreateWhenRemoved);
-        return host.ExecuteAsync(world.IsActiveActive
-            ? new FederationCommand.PartRegions(HomeSimulation.Tenant, HomeSimulation.TopicName)
+        return host.ExecuteAsync(world.HasRemovals && world.Random.Chance(0.5) ? new FederationCommand.DeleteTenant(HomeSimulation.Tenant, WithTopics: true)
+            : world.IsActiveActive ? new FederationCommand.PartRegions(HomeSimulation.Tenant, HomeSimulation.TopicName)
             : new FederationCommand.DeleteTopic(HomeSimulation.Tenant, HomeSimulation.TopicName));
     }
 
@@ -194,7 +194,12 @@ internal sealed class Incidents(HomeSimulation world)
             }
         }
 
-        if (world.Control is { HasLeader: true, Image: { Topics.IsEmpty: true, Leaving.IsEmpty: true } } && world.Brokers[..2].All(static broker => broker.IsRunning))
+        if (world.HasRemovals && !new TenantReuse(world).Continue(running))
+        {
+            return;
+        }
+
+        if (world.Control is { HasLeader: true, Image: { Topics.IsEmpty: true, Leaving.IsEmpty: true, RemovedRegions.IsEmpty: true } } && world.Brokers[..2].All(static broker => broker.IsRunning))
         {
             Array.ForEach(world.Brokers[..2], world.RemoveDeletedTopics);
             world.CreateTopics();
@@ -204,7 +209,7 @@ internal sealed class Incidents(HomeSimulation world)
     /// <summary>Often until the end, so that the next incident finds the region still away.</summary>
     private int Lasting() => (int)Math.Max(1, Math.Min(_endMs - world.NowMs, world.Random.Chance(0.4) ? int.MaxValue : world.ChooseMs(20_000)));
 
-    private string? AnyMirror(SimulatedTopic topic) => topic.Image.Mirrors is var mirrors && world.Random.Chance(0.7) ? mirrors[world.Random.Next(mirrors.Length)].Name : null;
+    private string? AnyMirror(SimulatedTopic topic) => topic.Image.Mirrors is { IsEmpty: false } mirrors && world.Random.Chance(0.7) ? mirrors[world.Random.Next(mirrors.Length)].Name : null;
 
     private void Stop(int region, int downMs)
     {

@@ -43,6 +43,9 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>How often the broker's disk was replaced.</summary>
     public int Disks { get; private set; }
 
+    /// <summary>Whether the region has removed the topics of the tenant that is deleted now.</summary>
+    public bool IsSwept { get; set; }
+
     /// <summary>When the broker has last started.</summary>
     public long StartedMs { get; private set; }
 

@@ -79,6 +79,17 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
     /// <summary>The checks still read the fork's topic.</summary>
     public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => Task.FromResult<string?>(null);
 
+    public Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => process.CallAsync<string?>(_broker.Address, respond =>
+    {
+        foreach (var topic in process.World.Topics.Where(topic => topic.Id == topicId && topic.ReplicaIn(_broker) is not null))
+        {
+            topic.Checks.DeletesReplica(_broker);
+        }
+
+        _broker.DeleteTopic(topicId);
+        respond(null);
+    });
+
     public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
     {
         var (incarnation, begin) = await process.CallAsync<(Guid, Instant)>(

@@ -113,10 +113,6 @@ internal sealed class StatusAdvice(HomeSimulation world)
         return reply.Error == FederationError.None && Execute(new FederationCommand.NoteHome(HomeSimulation.Tenant, known.Name, present.Id)).Error == FederationError.None;
     }
 
-    private FederationReply Execute(FederationCommand command)
-    {
-        FederationReply? reply = null;
-        world.Control.Execute(world.Hosts[world.Control.Leader], command, answer => reply = answer.Reply);
-        return reply ?? throw new InvalidOperationException("the control quorum has no leader, although all faults are over");
-    }
+    private FederationReply Execute(FederationCommand command) =>
+        world.Control.TryExecute(command) ?? throw new InvalidOperationException("the control quorum has no leader, although all faults are over");
 }

@@ -44,4 +44,51 @@ public sealed class TenantSweeperTests : IDisposable
         await ledger.UntilAsync(image => image.Tenants.Find("acme")!.Removed.ContainsKey("eu"), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(2, answers);
     }
+
+    [Fact]
+    public async Task A_process_with_an_old_copy_of_the_ledger_removes_nothing_of_a_new_tenant_with_the_same_name()
+    {
+        await using var broker = new FakeBroker();
+        using var ledger = ControlStore.Open(_folder, Clock.System);
+        ledger.Execute(new FederationCommand.JoinRegion(new("eu")));
+        ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
+        ledger.Execute(new FederationCommand.CreateTenant("globex", [], null));
+        ledger.Execute(new FederationCommand.DeleteTenant("acme"));
+        ledger.Execute(new FederationCommand.DeleteTenant("globex"));
+        var old = new OldCopy(ledger, ledger.Image);
+        ledger.Execute(new FederationCommand.NoteTenantRemoved("acme", "eu", 0, 0));
+        ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
+        var sweeps = 0;
+        broker.Answer = received =>
+        {
+            if (received.Message is not MetadataRequest)
+            {
+                return new(new ListGroupsResponse());
+            }
+
+            Interlocked.Increment(ref sweeps);
+            return new(broker.DefaultMetadata());
+        };
+
+        // The tenants are removed in the order of their names.
+        await using var sweeper = new TenantSweeper(new("eu"), old, [new("127.0.0.1", broker.EndPoint.Port)], NullLogger.Instance);
+        await ledger.UntilAsync(image => image.Tenants.Find("globex")!.Removed.ContainsKey("eu"), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(1, sweeps);
+    }
+
+    /// <summary>A copy that catches up only with a command.</summary>
+    private sealed class OldCopy(ControlStore leader, FederationImage image) : IControlLedger
+    {
+        public event Action? Changed;
+
+        public FederationImage Image { get; private set; } = image;
+
+        public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
+        {
+            var reply = await leader.ExecuteAsync(command, cancel);
+            Image = leader.Image;
+            Changed?.Invoke();
+            return reply;
+        }
+    }
 }

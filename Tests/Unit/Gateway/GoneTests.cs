@@ -68,6 +68,16 @@ public class GoneTests
             var next = listener.TenantOf(new("acme"));
             Assert.NotSame(acme, next);
             Assert.NotSame(acme.TopicIds, next.TopicIds);
+
+            // The listener does not see the deletion before a new tenant has the name.
+            ledger.Do(new FederationCommand.DeleteTenant("globex"));
+            ledger.Do(new FederationCommand.NoteTenantRemoved("globex", "eu", 0, 0));
+            ledger.Do(new FederationCommand.NoteTenantRemoved("globex", "us", 0, 0));
+            ledger.Do(new FederationCommand.CreateTenant("globex", [], null));
+            var successor = listener.TenantOf(new("globex"));
+            Assert.NotEqual(globex.View.ClusterId, successor.View.ClusterId);
+            Assert.NotSame(globex.TopicIds, successor.TopicIds);
+            Assert.NotEqual(globex.ProducerIds.ToTenant(1), successor.ProducerIds.ToTenant(1));
         }
         finally
         {

@@ -104,7 +104,9 @@ public sealed class TenantPlannerTests
         Do(ledger, Assert.Single(Plan(ledger, Acme).Tenants));
         var planner = Plan(ledger, Acme with { Topics = [new() { Name = "orders", Mirrors = mirrors?.Split(',', StringSplitOptions.RemoveEmptyEntries) }] });
         Assert.Equal(
-            isRefused ? "topic orders has a mirror in us, and `fed apply` removes no mirror. Write [us], or leave out `mirrors`" : null, planner.Problems.SingleOrDefault()?.Message);
+            isRefused ? "topic orders has a mirror in us, and `fed apply` removes no mirror. Write [us], or leave out `mirrors`. "
+                + "To remove it, first run `fed mirror remove orders --tenant acme --region us`" : null,
+            planner.Problems.SingleOrDefault()?.Message);
     }
 
     [Fact]
@@ -130,7 +132,9 @@ public sealed class TenantPlannerTests
         var planner = Plan(ledger, described.Wish);
         var problem = Assert.Single(planner.Problems);
         Assert.Equal(
-            "acme.yaml:2: a tenant acme was deleted, and names are not given again: choose another one", described.Mistake(problem.Path, problem.Message).ToString());
+            "acme.yaml:2: a tenant acme was deleted, and may still have data in eu, us. `fed tenant delete acme` waits until they are removed. "
+                + "If a region is lost for good, remove it with `fed region remove`",
+            described.Mistake(problem.Path, problem.Message).ToString());
         Assert.Empty(planner.Tenants);
     }
 

@@ -54,7 +54,6 @@ public sealed class TenantWishesTests
             "tenant acme: clients cannot connect in region us yet: region us has no listener where clients sign in, or does not run", Assert.Single(result.Pending));
     }
 
-    /// <summary>A mirror cannot be removed again.</summary>
     [Fact]
     public async Task A_region_that_cannot_have_mirrors_gets_none()
     {

@@ -41,7 +41,7 @@ public class TenantRulesTests
     }
 
     [Fact]
-    public void A_tenant_with_federated_topics_is_not_deleted_and_a_deleted_name_is_not_given_again()
+    public void A_tenant_with_federated_topics_is_not_deleted_and_its_name_is_not_free_at_once()
     {
         _ledger.Do(new FederationCommand.CreateTopic("acme", "orders", 1, "eu", [], new Dictionary<string, string>()));
         Refuses(new FederationCommand.DeleteTenant("acme"), FederationError.Conflict, "?topics=delete");

@@ -19,7 +19,7 @@ internal static class TenantRemoval
     public static async Task<TenantOutcome<TenantRemovalResource>> RunAsync(IControlLedger ledger, string tenant, bool withTopics, Clock clock, CancellationToken cancel)
     {
         var before = ledger.Image;
-        var reply = before.Tenants.Find(tenant) is { State: TenantState.Deleted } ? new(FederationError.None)
+        var reply = before.Tenants.Find(tenant) is { State: TenantState.Deleted, IsSweepHeld: false } ? new(FederationError.None)
             : await ledger.ExecuteAsync(new FederationCommand.DeleteTenant(tenant, withTopics), cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None || before.Tenants.Find(tenant) is not { } account)
         {
@@ -52,5 +52,5 @@ internal static class TenantRemoval
 
     /// <summary>Regions whose clusters may still have topics or groups of the tenant.</summary>
     private static string[] Pending(FederationImage image, string tenant) =>
-        [.. image.Regions.Keys.Where(region => image.Tenants.Find(tenant)?.Removed.ContainsKey(region) == false)];
+        [.. image.Regions.Keys.Where(region => image.Tenants.Find(tenant) is { State: TenantState.Deleted } account && !account.Removed.ContainsKey(region))];
 }

@@ -1,7 +1,7 @@
 using System.Net;
 using Federation.Control.Ledger;
+using Federation.Control.Regions;
 using Federation.Core.Homes;
-using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -21,6 +21,7 @@ public sealed class TenantSweeper : IAsyncDisposable
     private readonly IReadOnlyList<DnsEndPoint> _brokers;
     private readonly ILogger _logger;
     private readonly Clock _clock;
+    private readonly IRegionPeer? _processes;
     private readonly BackgroundLoop _loop;
 
     // The sweeps that have begun. They count what all attempts removed.
@@ -34,11 +35,18 @@ public sealed class TenantSweeper : IAsyncDisposable
     {
     }
 
+    /// <summary>For a region with one process.</summary>
+    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock)
+        : this(region, ledger, brokers, logger, clock, processes: null)
+    {
+    }
+
     /// <param name="brokers">Brokers of the region's cluster.</param>
     /// <param name="clock">The clock of pauses and of the calls to the cluster.</param>
-    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock)
+    /// <param name="processes">Knows which versions of the ledger the region's processes have; null if it has only this one.</param>
+    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock, IRegionPeer? processes)
     {
-        (_region, _ledger, _brokers, _logger, _clock) = (region, ledger, brokers, logger, clock);
+        (_region, _ledger, _brokers, _logger, _clock, _processes) = (region, ledger, brokers, logger, clock, processes);
         _loop = new("removing deleted tenants from the cluster", RetryAfter, _clock, logger);
         ledger.Changed += OnLedgerChanged;
         _loop.Start(RunAsync);
@@ -63,7 +71,7 @@ public sealed class TenantSweeper : IAsyncDisposable
     private async Task<TimeSpan> RunAsync(CancellationToken cancel)
     {
         var pause = Timeout.InfiniteTimeSpan;
-        foreach (var tenant in _ledger.Image.Tenants.Tenants.Values.Where(tenant => tenant.State == TenantState.Deleted && !tenant.Removed.ContainsKey(_region.Name)))
+        foreach (var tenant in _ledger.Image.Tenants.Tenants.Values.Where(tenant => tenant.IsSweepDue(_region)))
         {
             if (!await TrySweepAsync(tenant.Id, cancel).ConfigureAwait(false))
             {
@@ -86,7 +94,23 @@ public sealed class TenantSweeper : IAsyncDisposable
         late.CancelAfter(Patience);
         try
         {
+            // With an old copy of the ledger, this process would delete the topics of a new tenant with the same name. After any command, its copy is current. This one changes nothing.
+            await _ledger.ExecuteAsync(new FederationCommand.JoinRegion(_region), late.Token).ConfigureAwait(false);
+            var image = _ledger.Image;
+            if (image.Tenants.Find(tenant.Name)?.IsSweepDue(_region) != true)
+            {
+                _sweeps.Remove(tenant);
+                return true;
+            }
+
+            // A gateway that does not know of the deletion accepts the old credentials. Its clients could create topics after the sweep, and read those of a new tenant.
+            var lagging = _processes is null ? [] : await _processes.AwaitLedgerAsync(image.Version, late.Token).ConfigureAwait(false);
             await sweep.RunAsync(late.Token).ConfigureAwait(false);
+            if (lagging.Count > 0)
+            {
+                throw new IOException($"{string.Join(", ", lagging)} has not confirmed the deletion: start it, or run `fed region forget` if it will not return");
+            }
+
             await _ledger.ExecuteAsync(new FederationCommand.NoteTenantRemoved(tenant.Name, _region.Name, sweep.Topics, sweep.Groups), late.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)

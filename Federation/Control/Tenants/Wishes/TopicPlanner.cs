@@ -133,7 +133,9 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         if (present.Except(wanted).ToList() is { Count: > 0 } unlisted)
         {
             draft.Problem(
-                $"{path}/active-active", $"topic {name} is also written in {string.Join(", ", unlisted)}, and `fed apply` removes no region. Write [{string.Join(", ", present)}]");
+                $"{path}/active-active",
+                $"topic {name} is also written in {string.Join(", ", unlisted)}, and `fed apply` removes no region. Write [{string.Join(", ", present)}]. "
+                    + $"To remove it, first run `fed topic remove-region {name} --tenant {draft.Tenant} --region {unlisted[0]}`");
         }
         else if ((whole is null || added.Count > 0) && Do($"{path}/active-active", new FederationCommand.AddWriters(draft.Tenant, name, added)))
         {
@@ -158,7 +160,8 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         {
             draft.Problem(
                 $"{path}/mirrors",
-                $"topic {name} has a mirror in {string.Join(", ", unlisted)}, and `fed apply` removes no mirror. Write [{string.Join(", ", present)}], or leave out `mirrors`");
+                $"topic {name} has a mirror in {string.Join(", ", unlisted)}, and `fed apply` removes no mirror. Write [{string.Join(", ", present)}], or leave out `mirrors`. "
+                    + $"To remove it, first run `fed mirror remove {name} --tenant {draft.Tenant} --region {unlisted[0]}`");
         }
 
         foreach (var mirror in (topic.Mirrors ?? []).Select(static region => region ?? ""))

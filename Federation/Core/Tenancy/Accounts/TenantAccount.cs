@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
+using System.Text;
 using Federation.Core.Tenancy.Acls;
 using Federation.Core.Tenancy.Policies;
 using Kernel.Ids;
@@ -14,7 +16,7 @@ public enum TenantState
     /// <summary>None of its credentials work until it is resumed. Its topics and groups stay.</summary>
     Suspended,
 
-    /// <summary>It is deleted for good. Its name is never reused, because a new tenant with that name could see topics that are not removed yet.</summary>
+    /// <summary>It is deleted for good. A new tenant can get its name when all regions have removed its topics and groups.</summary>
     Deleted,
 
     /// <summary>An operator has begun to delete it. Its credentials work and its clients can read, but gateways refuse its writes until it is resumed.</summary>
@@ -39,6 +41,18 @@ public sealed record TenantAccount(TenantId Id)
     /// <summary>After the tenant was deleted: the regions that have removed its topics and groups, and how many.</summary>
     public ImmutableSortedDictionary<string, RemovedRemains> Removed { get; init; } = ImmutableSortedDictionary.Create<string, RemovedRemains>(StringComparer.Ordinal);
 
+    /// <summary>How many deleted tenants had this name before.</summary>
+    public int Incarnation { get; init; }
+
+    /// <summary>If a deleted tenant had this name: when this one was created, in milliseconds since the Unix epoch. Else 0.</summary>
+    public long CreatedMs { get; init; }
+
+    /// <summary>The regions that were removed when this tenant was created. If they join again, they first have to remove what earlier tenants with this name have left.</summary>
+    public ImmutableArray<string> Unswept { get; init; } = [];
+
+    /// <summary>The tenant is deleted in a ledger from a backup. Its name may be in use again, so no region removes anything until an operator repeats the deletion.</summary>
+    public bool IsSweepHeld { get; init; }
+
     /// <summary>The ACLs for the tenant's principals.</summary>
     public AclSet Acls { get; init; } = AclSet.Empty;
 
@@ -61,7 +75,23 @@ public sealed record TenantAccount(TenantId Id)
         State == TenantState.Suspended ? $"tenant {Id} is suspended; `fed tenant resume {Id}` lifts that"
         : State == TenantState.Deleted ? $"tenant {Id} was deleted"
         : !Regions.IsEmpty && !Regions.Contains(region.Name) ? $"tenant {Id} may not use region {region}, only {string.Join(", ", Regions)}"
-        : null;
+        : WhyNotSwept(region);
+
+    /// <summary>Whether a region has to remove all topics and groups with the tenant's prefix from its cluster.</summary>
+    public bool IsSweepDue(RegionId region) => State == TenantState.Deleted ? !IsSweepHeld && !Removed.ContainsKey(region.Name) : Unswept.Contains(region.Name);
+
+    /// <summary>Why a region can have neither clients nor topics of the tenant yet; null if it can.</summary>
+    public string? WhyNotSwept(RegionId region) => Unswept.Contains(region.Name) ? $"region {region} has not removed the data of an earlier tenant {Id} yet; try again later" : null;
+
+    /// <summary>Why a token or a certificate belongs to a deleted tenant with this name; null if it does not.</summary>
+    /// <param name="issuedMs">When it was issued, in milliseconds since the Unix epoch; 0 if it does not say. Both have whole seconds.</param>
+    public string? WhyOutdated(long issuedMs) => CreatedMs == 0 || issuedMs / 1000 >= CreatedMs / 1000 ? null
+        : $"it must be issued after {DateTime.UnixEpoch.AddMilliseconds(CreatedMs):u}, because an earlier tenant had the name {Id}";
+
+    /// <summary>The secret from which the tenant's cluster id, its topic ids and the mark of its producer ids are derived. They differ from those of earlier tenants with this name.</summary>
+    /// <param name="secret">The federation's secret.</param>
+    public ReadOnlyMemory<byte> SecretOf(ReadOnlyMemory<byte> secret) =>
+        Incarnation == 0 ? secret : HMACSHA256.HashData(secret.Span, Encoding.UTF8.GetBytes($"tenant/{Id}/{Incarnation}"));
 
     /// <summary>The reason why the tenant's clients may not write records, and how to change that; null if they may.</summary>
     public string? WhyReadOnly() =>

@@ -14,14 +14,19 @@ public static class TenantRules
     {
         if (command is FederationCommand.CreateTenant create)
         {
-            return Create(image, create);
+            return Create(image, create, now);
         }
 
         if (command is FederationCommand.NoteTenantRemoved removed)
         {
-            return image.Tenants.Find(removed.Tenant) is { State: TenantState.Deleted } gone && !gone.Removed.ContainsKey(removed.Region)
+            return image.Tenants.Find(removed.Tenant)?.IsSweepDue(new(removed.Region)) == true
                 ? Accept(new FederationRecord.TenantRemoved(removed.Tenant, removed.Region, removed.Topics, removed.Groups))
                 : Accept();
+        }
+
+        if (command is FederationCommand.DeleteTenant && image.Tenants.Find(command.Tenant) is { IsSweepHeld: true })
+        {
+            return Accept(new FederationRecord.TenantStateChanged(command.Tenant, TenantState.Deleted));
         }
 
         if (image.Tenants.Find(command.Tenant) is not { State: not TenantState.Deleted } account)
@@ -32,6 +37,8 @@ public static class TenantRules
         return command switch
         {
             FederationCommand.ChangeTenant change => Change(image, account, change),
+            FederationCommand.AddTenantRegion add => account.Regions.IsEmpty && image.Regions.ContainsKey(add.Region) ? Accept()
+                : Change(image, account, new(add.Tenant, [.. account.Regions, add.Region], account.Plan)),
             FederationCommand.SuspendTenant => Change(account, TenantState.Suspended),
             FederationCommand.ResumeTenant => Change(account, TenantState.Active),
             FederationCommand.RefuseWrites => account.State == TenantState.Suspended ? Accept() : Change(account, TenantState.ReadOnly),
@@ -54,11 +61,20 @@ public static class TenantRules
         var account = image.Tenants.Find(record.Tenant);
         var after = record switch
         {
-            FederationRecord.TenantCreated created => new TenantAccount(new TenantId(created.Tenant)) { Regions = [.. created.Regions], Plan = created.Plan },
+            FederationRecord.TenantCreated created => new TenantAccount(new TenantId(created.Tenant))
+            {
+                Regions = [.. created.Regions],
+                Plan = created.Plan,
+                Incarnation = account is { State: TenantState.Deleted } ? account.Incarnation + 1 : 0,
+                CreatedMs = created.CreatedMs,
+                Unswept = account is { State: TenantState.Deleted } ? [.. image.RemovedRegions.Keys] : [],
+            },
             FederationRecord.TenantChanged changed => account is null ? null : account with { Regions = [.. changed.Regions], Plan = changed.Plan },
             FederationRecord.TenantRemoved removed => account is null ? null
+                : account.State != TenantState.Deleted ? account with { Unswept = account.Unswept.Remove(removed.Region) }
                 : account with { Removed = account.Removed.SetItem(removed.Region, new RemovedRemains(removed.Topics, removed.Groups)) },
-            FederationRecord.TenantStateChanged { State: TenantState.Deleted } => account is null ? null : new TenantAccount(account.Id) { State = TenantState.Deleted },
+            FederationRecord.TenantStateChanged { State: TenantState.Deleted } => account is null ? null
+                : new TenantAccount(account.Id) { State = TenantState.Deleted, Incarnation = account.Incarnation },
             FederationRecord.TenantStateChanged changed => account is null ? null : account with { State = changed.State },
             FederationRecord.CredentialCreated created => account is null ? null
                 : With(account, new Credential(account.Id, created.Name, created.Principal, created.Secrets) { Generation = image.Version }),
@@ -82,6 +98,10 @@ public static class TenantRules
             : image with { Tenants = image.Tenants.With(after) };
     }
 
+    /// <summary>The tenants in a ledger from a backup. Removals that it has caught may have ended since, and the clusters may have the topics of a new tenant with the same name.</summary>
+    internal static TenantDirectory AfterRestore(TenantDirectory tenants) => tenants.Tenants.Values.Where(static account => account.State == TenantState.Deleted || !account.Unswept.IsEmpty)
+        .Aggregate(tenants, static (before, account) => before.With(account with { IsSweepHeld = account.State == TenantState.Deleted, Unswept = [] }));
+
     /// <summary>Removes the tenant's quotas, onboarding and last uses, which are stored outside its account.</summary>
     private static FederationImage Without(FederationImage image, string tenant) => image with
     {
@@ -93,7 +113,7 @@ public static class TenantRules
     private static TenantAccount With(TenantAccount account, Credential credential) =>
         account with { Credentials = account.Credentials.SetItem(credential.Name, credential) };
 
-    private static Decision<FederationRecord, FederationReply> Create(FederationImage image, FederationCommand.CreateTenant create)
+    private static Decision<FederationRecord, FederationReply> Create(FederationImage image, FederationCommand.CreateTenant create, Now now)
     {
         if (!TenantId.IsLegal(create.Tenant))
         {
@@ -107,8 +127,8 @@ public static class TenantRules
 
         return image.Tenants.Find(create.Tenant) switch
         {
-            { State: TenantState.Deleted } => Refuse(
-                FederationError.Conflict, $"a tenant {create.Tenant} was deleted, and names are not given again: choose another one"),
+            { State: TenantState.Deleted } deleted => WhyNotFree(image, deleted) is { } taken ? Refuse(FederationError.Conflict, taken)
+                : Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan) { CreatedMs = Math.Max(1, now.WallMs) }),
             not null => Refuse(
                 FederationError.Conflict,
                 $"tenant {create.Tenant} exists: `fed tenant show {create.Tenant}` lists its credentials, `fed credential rotate NAME --tenant {create.Tenant}` gives one a new password"),
@@ -116,6 +136,20 @@ public static class TenantRules
                 FederationError.Invalid, $"a federation has at most {TenantLimits.MaxTenants} tenants"),
             null => Accept(new FederationRecord.TenantCreated(create.Tenant, [.. create.Regions.Distinct()], create.Plan)),
         };
+    }
+
+    /// <summary>
+    /// Why a new tenant cannot get a deleted one's name yet; null if it can. Names on the clusters have only the tenant's name as their prefix, and a region that does not know of the
+    /// deletion still accepts the old credentials. So all regions have to confirm it.
+    /// </summary>
+    private static string? WhyNotFree(FederationImage image, TenantAccount deleted)
+    {
+        var pending = image.Regions.Keys.Where(region => !deleted.Removed.ContainsKey(region)
+            || image.Leaving.Values.Any(topic => topic.Tenant == deleted.Id && topic.IsIn(new(region)) && !topic.RemovedFrom.Contains(new(region)))).ToList();
+        return pending.Count == 0 ? null
+            : $"a tenant {deleted.Id} was deleted, and may still have data in {string.Join(", ", pending)}. " + (deleted.IsSweepHeld
+                ? $"The control ledger is from a backup, so these data may belong to a later tenant with this name. `fed tenant delete {deleted.Id}` deletes them"
+                : $"`fed tenant delete {deleted.Id}` waits until they are removed. If a region is lost for good, remove it with `fed region remove`");
     }
 
     private static string? WhyInvalid(FederationImage image, IReadOnlyList<string> regions, string? plan) =>

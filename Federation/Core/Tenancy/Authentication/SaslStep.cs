@@ -13,13 +13,16 @@ public sealed record ClientIdentity(TenantId Tenant, string Principal, string? C
     /// <summary>The generation for clients that authenticated without the credential's password.</summary>
     public const long NoPassword = -1;
 
+    /// <summary>The tenant's <see cref="Accounts.TenantAccount.Incarnation"/> when the client signed in.</summary>
+    public int Incarnation { get; init; }
+
     /// <summary>Whether the client may send no more requests: its session has expired, or <see cref="IsRevoked"/>.</summary>
     public bool HasEnded(SignInContext context) => context.WallMs >= ExpiresAtMs || IsRevoked(context);
 
     /// <summary>Whether the connection must be closed at once: the tenant was suspended, deleted or removed from the region, or the credential was revoked or rotated.</summary>
     public bool IsRevoked(SignInContext context)
     {
-        if (context.Directory.Find(Tenant.Name) is not { } account || account.WhyRefused(context.Region) is not null)
+        if (context.Directory.Find(Tenant.Name) is not { } account || account.Incarnation != Incarnation || account.WhyRefused(context.Region) is not null)
         {
             return true;
         }

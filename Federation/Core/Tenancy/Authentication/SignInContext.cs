@@ -45,15 +45,23 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     internal SaslStep Admit(Credential credential, bool isPrevious, ReadOnlyMemory<byte> token = default) =>
         Directory.Find(credential.Tenant.Name)?.WhyRefused(Region) is { } refusal
             ? SaslStep.Failed($"Authentication failed: {refusal}")
-            : SaslStep.Done(new(credential.Tenant, credential.Principal, credential.Name, isPrevious ? credential.PreviousGeneration : credential.Generation, isPrevious ? credential.PreviousUntilMs : long.MaxValue), token);
+            : SaslStep.Done(IdentityOf(credential, isPrevious ? credential.PreviousGeneration : credential.Generation, isPrevious ? credential.PreviousUntilMs : long.MaxValue), token);
+
+    /// <summary>Checks a certificate whose beginning is not known.</summary>
+    public SaslStep AdmitCertificate(string commonName, long validUntilMs) => AdmitCertificate(commonName, validFromMs: 0, validUntilMs);
 
     /// <summary>Checks whether a client with a verified certificate may connect in this region.</summary>
     /// <param name="commonName">The certificate's common name, which is the user name of a credential.</param>
+    /// <param name="validFromMs">When the certificate begins to be valid, in milliseconds since the Unix epoch.</param>
     /// <param name="validUntilMs">When the certificate expires, in milliseconds since the Unix epoch.</param>
-    public SaslStep AdmitCertificate(string commonName, long validUntilMs) =>
+    public SaslStep AdmitCertificate(string commonName, long validFromMs, long validUntilMs) =>
         Directory.FindUser(commonName) is not { } credential ? SaslStep.Failed($"no credential has the user name '{commonName}', the common name of the certificate")
         : Directory.Find(credential.Tenant.Name)?.WhyRefused(Region) is { } refusal ? SaslStep.Failed(refusal)
-        : SaslStep.Done(new(credential.Tenant, credential.Principal, credential.Name, ClientIdentity.NoPassword, validUntilMs));
+        : Directory.Find(credential.Tenant.Name)?.WhyOutdated(validFromMs) is { } outdated ? SaslStep.Failed($"the certificate is too old: {outdated}")
+        : SaslStep.Done(IdentityOf(credential, ClientIdentity.NoPassword, validUntilMs));
+
+    private ClientIdentity IdentityOf(Credential credential, long generation, long expiresAtMs) =>
+        new(credential.Tenant, credential.Principal, credential.Name, generation, expiresAtMs) { Incarnation = Directory.Find(credential.Tenant.Name)?.Incarnation ?? 0 };
 
     /// <summary>
     /// Returns keys for an unknown user, which match no password. The server sends a user's salt and iterations to every client that names the user, and they must not

@@ -56,7 +56,8 @@ public sealed class OAuthBearerExchange(SignInContext context, TokenRules? rules
 
         return _authorization.Length > 0 && _authorization != token.Principal ? Refuse($"the authorization id '{_authorization}' is not the token's principal '{token.Principal}'")
             : chosen.WhyRefused(context.Region) is { } why ? Refuse(why)
-            : SaslStep.Done(new ClientIdentity(chosen.Id, token.Principal, Credential: null, ClientIdentity.NoPassword, token.ExpiresAtMs));
+            : chosen.WhyOutdated(token.IssuedMs) is { } outdated ? Refuse($"the token is too old, or has no claim 'iat': {outdated}")
+            : SaslStep.Done(new ClientIdentity(chosen.Id, token.Principal, Credential: null, ClientIdentity.NoPassword, token.ExpiresAtMs) { Incarnation = chosen.Incarnation });
     }
 
     private SaslStep Refuse(string reason)

@@ -102,6 +102,10 @@ public sealed record TokenRules(SigningKeys Keys, string? Issuer, string Audienc
             : null;
 
         // A token that is accepted only because clocks may differ must not begin a session that has already ended.
-        return problem is null ? new TokenVerdict.Valid(tenants, principals[0], now < expires ? expires : expires + MaxSkewMs) : new TokenVerdict.Invalid(problem);
+        return problem is not null ? new TokenVerdict.Invalid(problem)
+            : new TokenVerdict.Valid(tenants, principals[0], now < expires ? expires : expires + MaxSkewMs)
+            {
+                IssuedMs = Math.Max(0, UnixMs(token.IssuedAt) is > 0 and var issued ? issued : UnixMs(token.ValidFrom)),
+            };
     }
 }

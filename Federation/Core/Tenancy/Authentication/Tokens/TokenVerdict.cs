@@ -13,7 +13,11 @@ public abstract record TokenVerdict
     /// <summary>The provider has issued the token for this federation, and it is valid now.</summary>
     /// <param name="Tenants">The values of the claim that names the tenant. A list of roles or groups may also have values that are not tenants.</param>
     /// <param name="ExpiresAtMs">When the client has to sign in again, in milliseconds since the Unix epoch.</param>
-    public sealed record Valid(IReadOnlyList<string> Tenants, string Principal, long ExpiresAtMs) : TokenVerdict;
+    public sealed record Valid(IReadOnlyList<string> Tenants, string Principal, long ExpiresAtMs) : TokenVerdict
+    {
+        /// <summary>When the token was issued, or else since when it is valid, in milliseconds since the Unix epoch; 0 if it says neither.</summary>
+        public long IssuedMs { get; init; }
+    }
 
     /// <summary>The token is refused.</summary>
     /// <param name="Reason">The message for the client.</param>

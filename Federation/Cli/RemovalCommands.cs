@@ -1,0 +1,143 @@
+using System.CommandLine;
+using Federation.Cli.Tenants;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli;
+
+/// <summary>The commands that take a topic or a tenant out of a region, or a region out of the federation, and those that add a region again.</summary>
+internal static class RemovalCommands
+{
+    /// <summary>`fed mirror remove`.</summary>
+    public static Command BuildMirror() => OfTopic(
+        new("remove", "Removes a topic's mirror in a region. The region deletes its replica when it has found all its records in the home"), "mirrors", "the mirror there");
+
+    /// <summary>`fed topic remove-region`.</summary>
+    public static Command BuildWriter() => OfTopic(
+        new("remove-region", "Ends a region's writes to an active-active topic: its clients then use the topic of another region. Deletes no record"), "writers", deleted: null);
+
+    /// <summary>`fed tenant remove-region`.</summary>
+    public static Command BuildTenantRegion()
+    {
+        var (tenant, region) = (new Argument<string>("name") { Description = "The tenant" }, RegionOption());
+        var loss = new Option<bool>("--accept-loss") { Description = "Continue if the region does not answer, although clients may have created topics there" };
+        return Removes(
+            new("remove-region", "Refuses a tenant's clients in a region, and removes its mirrors there") { tenant, region, loss },
+            parsed => (PathOf(parsed.GetValue(tenant)!, parsed.GetValue(region)!), QueryOf(parsed.GetValue(loss))),
+            "the tenant's mirrors there");
+    }
+
+    /// <summary>`fed tenant add-region`.</summary>
+    public static Command BuildAddTenantRegion()
+    {
+        var (tenant, region) = (new Argument<string>("name") { Description = "The tenant" }, RegionOption());
+        return new Command("add-region", "Lets a tenant's clients connect in another region") { tenant, region }.Does(async (client, parsed, format, cancel) =>
+        {
+            var (changed, code) = await client.PostAsync(PathOf(parsed.GetValue(tenant)!, parsed.GetValue(region)!), TenantJson.Default.TenantResource, cancel).ConfigureAwait(false);
+            Output.Print(changed, TenantJson.Default.TenantResource, format, ["FIELD", "VALUE"], TenantCommands.Fields(changed));
+            Output.Say($"`fed topic alter TOPIC --tenant {changed.Name} --mirror {parsed.GetValue(region)}` gives the region a mirror of a topic");
+            return code;
+        });
+    }
+
+    /// <summary>`fed region remove`.</summary>
+    public static Command BuildRegion()
+    {
+        var region = RegionArgument();
+        var loss = new Option<bool>("--accept-loss") { Description = "If the region does not answer, it is lost for good, with the records that only it has" };
+        return Removes(
+            new("remove", "Removes a region with its mirrors from the federation. Its processes stop, and its control nodes lose their votes") { region, loss },
+            parsed => (PathOf(parsed.GetValue(region)!), QueryOf(parsed.GetValue(loss))),
+            "the region");
+    }
+
+    /// <summary>`fed region add`.</summary>
+    public static Command BuildAddRegion()
+    {
+        var region = RegionArgument();
+        return new Command("add", "Lets a removed region join again. A new region needs no command") { region }.Does(async (client, parsed, format, cancel) =>
+        {
+            var name = parsed.GetValue(region)!;
+            var (regions, code) = await client.PostAsync(PathOf(name), ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+            if (format == Output.Json)
+            {
+                Output.PrintJson(regions, ControlJson.Default.RegionList, parsed.InvocationConfiguration.Output);
+            }
+
+            Output.Say(regions.Regions.Any(known => known.Name == name) ? $"{name} belongs to the federation" : $"{name} joins the federation when it starts");
+            return code;
+        });
+    }
+
+    private static Command OfTopic(Command command, string kind, string? deleted)
+    {
+        var (topic, region) = (new Argument<string>("topic") { Description = "The topic" }, RegionOption());
+        var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topic (default: demo)" };
+        command.Add(topic);
+        command.Add(region);
+        command.Add(tenant);
+        return Removes(
+            command,
+            parsed => ($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(topic)!)}/{kind}/{Uri.EscapeDataString(parsed.GetValue(region)!)}", ControlClient.OfTenant("", parsed.GetValue(tenant))),
+            deleted);
+    }
+
+    /// <summary>Sets the action: shows the plan, asks, and removes.</summary>
+    /// <param name="deleted">What the question names; null if the command deletes nothing, and does not ask.</param>
+    private static Command Removes(Command command, Func<ParseResult, (string Path, string Query)> target, string? deleted)
+    {
+        var (dryRun, yes) = (new Option<bool>("--dry-run") { Description = "Only show the steps" }, new Option<bool>("--yes") { Description = "Do not ask" });
+        command.Add(dryRun);
+        if (deleted is not null)
+        {
+            command.Add(yes);
+        }
+
+        return command.Does(async (client, parsed, format, cancel) =>
+        {
+            var (path, query) = target(parsed);
+            if (parsed.GetValue(dryRun) || (deleted is not null && !parsed.GetValue(yes)))
+            {
+                var (plan, _) = await client.GetAsync($"{path}/removal{query}", RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);
+                var isLast = parsed.GetValue(dryRun) || plan.Steps.Length == 0;
+                Print(plan, isLast ? format : Output.Table, isLast ? Console.Out : Console.Error);
+                if (isLast || !TopicCommands.IsSure(plan.Region, "remove", deleted!))
+                {
+                    return isLast ? ExitCode.Ok : ExitCode.Error;
+                }
+            }
+
+            var (removal, code) = await client.DeleteAsync(path + query, RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);
+            Print(removal, format, Console.Out);
+            if (removal.Steps.Any(static step => step.State == "waiting"))
+            {
+                Output.Say($"{removal.Region} has not deleted all its replicas yet, and `fed status` says why. Run the command again to continue");
+            }
+            else if (removal.Steps.Any(static step => step.Action == "remove region"))
+            {
+                Output.Say($"{removal.Region} is removed. If it is among the `control-nodes`, put another region or a witness in its place in all configurations");
+            }
+
+            return code;
+        });
+    }
+
+    private static void Print(RemovalResource removal, string format, TextWriter to)
+    {
+        Output.Print(removal, RemovalJson.Default.RemovalResource, format, ["STEP", "TENANT", "TOPIC", "STATE"],
+            removal.Steps.Select(static step => new[] { step.Action, step.Tenant ?? "-", step.Topic ?? "-", step.State }), to);
+        if (removal.Steps.Length == 0)
+        {
+            Output.Say($"nothing is left to remove in {removal.Region}");
+        }
+    }
+
+    private static Option<string> RegionOption() => new("--region") { Description = "The region", Required = true, CustomParser = RegionNames.Read };
+
+    private static Argument<string> RegionArgument() => new("region") { Description = "The region", CustomParser = RegionNames.Read };
+
+    private static string PathOf(string region) => $"/v1/regions/{Uri.EscapeDataString(region)}";
+
+    private static string PathOf(string tenant, string region) => $"{TenantCommands.PathOf(tenant)}/regions/{Uri.EscapeDataString(region)}";
+
+    private static string QueryOf(bool acceptsLoss) => acceptsLoss ? "?acceptLoss=true" : "";
+}

@@ -1,0 +1,164 @@
+using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Federation.Core.Removal;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// Procedures that delete the region's replicas of removed mirrors, but none with a record that the home lacks. They compare the logs, have the ledger accept the deletion, and
+/// compare again. The ledger refuses if this process has an old copy of it, or if the home has changed. See <see cref="FormerMirror"/>.
+/// </summary>
+public sealed class MirrorDeletions
+{
+    // The machine's other calls, such as those of a failover, must not wait for these.
+    private const int TopicsAtOnce = 4;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private readonly RegionMachine _machine;
+    private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
+
+    public MirrorDeletions(RegionMachine machine)
+    {
+        _machine = machine;
+        machine.Repeat(Watch, RetryAfter);
+    }
+
+    /// <summary>Why a replica is not deleted yet, by the topic's name on the clusters. Thread-safe.</summary>
+    public IReadOnlyDictionary<string, string> Problems => _problems;
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        var image = _machine.Image;
+        var due = image.Topics.Values.Where(topic => topic.FormerMirrorIn(_machine.Region)?.HasReplica() == true).ToList();
+        _problems = _problems.RemoveRange(_problems.Keys.Except(due.Select(static topic => topic.ClusterName)));
+        yield return new All(due.Select(TryToDelete), TopicsAtOnce);
+
+        // An attempt that fails may change the ledger itself. That must not end the pause.
+        yield return _problems.IsEmpty ? new Pause(null, image) : new Pause(RetryAfter);
+    }
+
+    private IEnumerable<RegionCall> TryToDelete(FederatedTopic topic)
+    {
+        var (name, attempt) = (topic.ClusterName, All.One(Delete(topic)) with { MayFail = true });
+        yield return attempt;
+        if (attempt.Failure is not { Message: var problem })
+        {
+            _problems = _problems.Remove(name);
+        }
+        else if (_problems.GetValueOrDefault(name) != problem)
+        {
+            _problems = _problems.SetItem(name, problem);
+            yield return new Log($"{_machine.Region} keeps the removed mirror of {name}: {problem}", IsWarning: true);
+        }
+    }
+
+    private IEnumerable<RegionCall> Delete(FederatedTopic topic)
+    {
+        var region = _machine.Region;
+        var isPresent = false;
+        var check = All.One(Check(topic, found => isPresent = found)) with { MayFail = true };
+        yield return check;
+        if (check.Failure is { } failure)
+        {
+            // Operators must be able to add the mirror again, for example for a failover.
+            if (topic.FormerMirrorIn(region)!.State == FormerMirrorState.Deleting)
+            {
+                yield return All.One(Note(topic, FormerMirrorState.Kept));
+            }
+
+            yield return new Fail(failure.Message);
+        }
+
+        if (isPresent)
+        {
+            yield return All.One(Note(topic, FormerMirrorState.Deleting));
+            var accepted = _machine.Image.Topics.GetValueOrDefault(topic.ClusterName);
+            yield return All.One(Check(topic, static _ => { }));
+            if (!ReferenceEquals(_machine.Image.Topics.GetValueOrDefault(topic.ClusterName), accepted) || accepted?.HomeId != topic.HomeId || accepted?.FencingEpoch != topic.FencingEpoch)
+            {
+                yield return new Fail("the topic has changed");
+            }
+
+            var delete = new DeleteReplica(topic.HomeId!.Value);
+            yield return delete;
+            yield return delete.Result is { } refusal ? new Fail($"the cluster refuses to delete it: {refusal}") : new Log($"the removed mirror of {topic.ClusterName} is deleted in {region}");
+        }
+
+        yield return All.One(Note(topic, FormerMirrorState.Deleted));
+    }
+
+    /// <summary>Fails unless the cluster has no replica, or other regions have all its records.</summary>
+    /// <param name="result">Gets whether the cluster has a replica.</param>
+    private IEnumerable<RegionCall> Check(FederatedTopic topic, Action<bool> result)
+    {
+        if (!MirrorRemovalRules.IsSettled(topic, _machine.Region))
+        {
+            yield return new Fail(topic.Move is null ? "it has to set aside the records that the home lacks" : "the topic's home is changing");
+        }
+
+        if (topic.HomeId is not { } id)
+        {
+            yield break;
+        }
+
+        var read = new ReadReplicas(null, [id]);
+        yield return read;
+        if (read.Result is null)
+        {
+            // Apache Kafka has no mirrors.
+            var count = new CountPartitions(id);
+            yield return count;
+            if (count.Result > 0)
+            {
+                yield return new Fail("the region's brokers have an older version");
+            }
+        }
+
+        if (read.Result is [var own])
+        {
+            result(true);
+            yield return own is { Source: not null, IsComplete: true } && own.FencingEpoch <= topic.FencingEpoch ? All.One(CheckCopies(topic, own.Ends))
+                : new Fail(own.IsComplete ? "its cluster knows another home than the control ledger" : "a partition has no leader");
+        }
+    }
+
+    private IEnumerable<RegionCall> CheckCopies(FederatedTopic topic, IReadOnlyList<long> ends)
+    {
+        // With rpo.max, this replica may be the reason why the home has acknowledged a record.
+        var (id, needed) = (topic.HomeId!.Value, RpoRules.RegionsOf(topic.Configs));
+        var mirrors = topic.Mirrors.Where(mirror => needed > 0 && topic.CutOf(mirror) is null).Select(mirror => new ReadReplicas(mirror, [id]) { MayFail = true }).ToList();
+        yield return All.Calls(mirrors);
+        if (mirrors.Count(mirror => mirror is { Failure: null, Result: [var other] } && !ends.Where((end, i) => other.Ends.ElementAtOrDefault(i) < end).Any()) < needed)
+        {
+            yield return new Fail("the topic has rpo.max, and too few other mirrors confirm that they have its records");
+        }
+
+        // Apache Kafka cannot tell, but its log can be compared.
+        var home = new ReadReplicas(topic.Home, [id]) { MayFail = true };
+        yield return home;
+        if (home.Failure is not null || (home.Result is not null && !home.Result.Any(replica => replica.Source is null && replica.FencingEpoch == topic.FencingEpoch)))
+        {
+            yield return new Fail($"{topic.Home} {(home.Failure is null ? "does not have the topic as its home" : "does not answer")}, so this may be the only copy");
+        }
+
+        var compare = new Compare(topic, new(_machine.Region, topic.FencingEpoch, [.. ends]), ends);
+        yield return compare;
+        if (compare.Result.Beyond(ends) is [var lacked, ..])
+        {
+            // The home copies the records back, or they become a fork.
+            yield return All.One(ReplicaChecks.NoteIfDiverged(topic, _machine.Region, ends));
+            yield return new Fail($"{topic.Home} lacks its records of partition {lacked.Partition} from offset {lacked.From} on");
+        }
+    }
+
+    private IEnumerable<RegionCall> Note(FederatedTopic topic, FormerMirrorState state)
+    {
+        var note = new Execute(topic.FormerMirrorIn(_machine.Region)!.Report(topic, state));
+        yield return note;
+        if (note.Result.Message is { } refusal)
+        {
+            yield return new Fail(refusal);
+        }
+    }
+}

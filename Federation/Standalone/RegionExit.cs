@@ -1,0 +1,24 @@
+using Federation.Control.Ledger;
+using Federation.Control.Quorum;
+using Hosting;
+using Kernel.Ids;
+
+namespace Federation.Standalone;
+
+/// <summary>Tells a process that its region was removed from the federation, so that it serves no more clients.</summary>
+internal static class RegionExit
+{
+    private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Returns the reason for operators when the process has to stop. A control node runs until it has lost its vote, because the others may need it for that.</summary>
+    public static async Task<string> UntilRemovedAsync(IControlLedger ledger, RegionId region, Clock clock, CancellationToken cancel)
+    {
+        await ledger.UntilAsync(image => image.RemovedRegions.ContainsKey(region.Name), cancel).ConfigureAwait(false);
+        while ((ledger as QuorumLedger)?.Status is { } status && status.Voters.Any(voter => voter.Key.Id == status.NodeId) && ledger.Image.RemovedRegions.ContainsKey(region.Name))
+        {
+            await Task.Delay(CheckEvery, clock.Provider, cancel).ConfigureAwait(false);
+        }
+
+        return $"region {region} was removed from the federation. After `fed region add {region}`, it joins again when it starts";
+    }
+}

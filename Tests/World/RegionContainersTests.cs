@@ -7,7 +7,7 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// The regions of compose.regions.yml as containers. Only the first test runs without CONTAINERS=1. Only one class may use containers at a time: podman has one name server
+/// The regions of compose.regions.yml as containers. They run with CONTAINERS=1. Only one class may use containers at a time: podman has one name server
 /// for all networks, and it can stop answering for a minute when a container leaves a network.
 /// </summary>
 public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper output) : IClassFixture<RegionImage>
@@ -78,7 +78,6 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
     public async Task Volumes_of_single_machines_grow_to_three_and_their_records_outlive_the_first_machines()
     {
         const string topic = "old";
-        SkipInShortRuns();
         await using var regions = await RegionContainers.StartAsync(image, isEarlier: true);
         await regions.CreateTopicAsync(All[0], topic, All[0]);
         await regions.WithAllTopicsAsync(All[0]);
@@ -110,7 +109,6 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
     [Fact(Timeout = 2_700_000)]
     public async Task Three_regions_lose_each_machine_and_no_record()
     {
-        SkipInShortRuns();
         await using var regions = await RegionContainers.StartAsync(image);
         await CheckTenantAsync(regions);
 
@@ -188,7 +186,6 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
         const string manual = "manual";
         const string automatic = "automatic";
         var (old, other) = (All[0], All[1]);
-        SkipInShortRuns();
         await using var regions = await RegionContainers.StartAsync(image);
         await regions.CreateTopicAsync(other, manual, old);
         await regions.CreateTopicAsync(other, automatic, old, failover: "auto");
@@ -262,8 +259,6 @@ public sealed class RegionContainersTests(RegionImage image, ITestOutputHelper o
         await Wait.UntilClientSeesAsync(() => Read(move.From, move.Topic).SequenceEqual(records), regions.Logs);
         return values;
     }
-
-    private static void SkipInShortRuns() => Assert.SkipUnless(TestSettings.Number("CONTAINERS", 0) == 1, "nine servers in containers take minutes: .ci/long runs this test, with CONTAINERS=1");
 
     private static DotNetWriter LightWriter(RegionContainers regions, string region, string topic, int id) =>
         new($"the application in {region} for topic {topic}", regions.Gateway(region), topic, Partitions, id, isDisturbed: true, isLight: true);

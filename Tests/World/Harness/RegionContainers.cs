@@ -41,10 +41,11 @@ internal sealed class RegionContainers : RegionTrio
 
     protected override int Voters => Names.Sum(region => MachinesOf(region).Length);
 
-    /// <summary>Returns when every machine is ready and votes in the control quorum. Skips the test when containers cannot run here.</summary>
+    /// <summary>Returns when every machine is ready and votes in the control quorum. Skips the test without CONTAINERS=1, or if containers cannot run here.</summary>
     /// <param name="isEarlier">Whether each region has one machine, as in release 0.2.0, until <see cref="UpgradeAsync"/>.</param>
     public static async Task<RegionContainers> StartAsync(RegionImage image, bool isEarlier = false)
     {
+        Assert.SkipUnless(TestSettings.Number("CONTAINERS", 0) == 1, "nine servers in containers take minutes: .ci/long runs this test, with CONTAINERS=1");
         Assert.SkipWhen(Environment.GetEnvironmentVariable("NO_CONTAINERS") == "1", "containers cannot run on this machine (NO_CONTAINERS=1)");
         var containers = new RegionContainers(await image.NameAsync());
         try

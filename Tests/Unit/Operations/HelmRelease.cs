@@ -66,7 +66,13 @@ internal sealed class HelmRelease(IReadOnlyList<YamlNode> resources, string note
             await File.WriteAllTextAsync(Path.Combine(secret, "operators"), $"alice admin {new string('a', 64)}\n");
         }
 
-        var text = ((string)Assert.Single(OfKind("ConfigMap"))["data"]["region.yaml"]!).Replace("/etc/federation/", $"{folder}/etc/federation/", StringComparison.Ordinal);
+        var files = (YamlMappingNode)Assert.Single(OfKind("ConfigMap"))["data"];
+        foreach (var file in files.Children)
+        {
+            await File.WriteAllTextAsync($"{folder}/etc/federation/config/{file.Key}", (string?)file.Value);
+        }
+
+        var text = ((string)files["region.yaml"]!).Replace("/etc/federation/", $"{folder}/etc/federation/", StringComparison.Ordinal);
         var (options, mistakes) = RegionFile.Read(ConfigFile.Parse("region.yaml", text, new Hashtable(VariablesOf(container, name, ordinal)), isPublic: true));
         Assert.Empty(mistakes);
         return options!;

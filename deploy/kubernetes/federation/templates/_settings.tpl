@@ -31,7 +31,7 @@ control:
   standby: true
   operators: /etc/federation/operators/operators
   listeners: {api: {security: mtls}}
-registry: {listeners: {registry: {security: mtls}}}
+registry: {tenants: /etc/federation/config/registry-tenants.json, listeners: {registry: {security: mtls}}}
 quota: {listeners: {quota: {security: mtls}}}
 http: {listeners: {https: {}}}
 gateway:

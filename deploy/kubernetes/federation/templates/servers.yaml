@@ -7,6 +7,10 @@ metadata:
 data:
   region.yaml: |
     {{- include "federation.config" . | nindent 4 }}
+  {{- if not .Values.witness }}
+  # Without a tenants file, every client could use the schemas of the tenant demo without a credential.
+  registry-tenants.json: '{ "tenants": [ { "name": "demo" } ] }'
+  {{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
 using YamlDotNet.RepresentationModel;
 
@@ -26,6 +27,7 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal(($"{pod}.kafka.{name}.example:9094", $"{pod}.peers.{name}.example:9094"), (region.Addresses.SignIn!.Address, region.Addresses.SignIn.Inside));
         Assert.Equal($"{name}-redis.fed.svc.cluster.local:6379,password=password", region.Quotas!.Store);
         Assert.Equal(["http", "metrics"], region.Listeners.Where(static used => used.Listener.Security == ListenerSecurity.Open).Select(static used => used.Listener.Name));
+        Assert.Equal(new Uri($"https://{pod}.{name}.fed.svc.cluster.local:8443"), HttpPart.AddressesOf(region).Http);
         Assert.NotNull(options.TenantsFile);
         Assert.Empty(release.OfKind("Secret").Concat(release.OfKind("Certificate")).Concat(release.OfKind("ServiceMonitor")));
     }

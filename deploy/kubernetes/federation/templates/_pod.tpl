@@ -44,7 +44,6 @@ containers:
       - {name: link, containerPort: 18080}
       - {name: broker, containerPort: 19092}
       - {name: kafka, containerPort: 9093}
-      - {name: http, containerPort: 8080}
       - {name: https, containerPort: 8443}
       {{- end }}
       {{- if ne .Values.external.type "None" }}

@@ -26,7 +26,7 @@ image:
 # Settings of docs/settings.md, which are merged into the pods' configuration. A change restarts the pods one after another.
 config: {}
 
-# Secret settings, by the names of their variables: {FED_KAFKA_PASSWORD: {name: SECRET, key: KEY}}
+# Secret settings, by the names of their variables: {FED_EVENTS_RABBITMQ: {name: SECRET, key: KEY}}
 secretVariables: {}
 
 # Secrets with files that `config` names. Each is mounted at /etc/federation/secrets/NAME.

@@ -42,6 +42,9 @@
 {{- if regexMatch "(?i)password=|@" (toString (dig "quota" "store" "" .Values.config)) }}
 {{- fail "config.quota.store has a password, which would be in a ConfigMap: use secretVariables.FED_QUOTA_STORE" }}
 {{- end }}
+{{- if dig "events" "rabbitmq" "" .Values.config }}
+{{- fail "config.events.rabbitmq is a secret, which would be in a ConfigMap: use secretVariables.FED_EVENTS_RABBITMQ" }}
+{{- end }}
 
 {{- with .Values.external }}
 {{- if ne (ne .type "None") (not (empty .domain)) }}
@@ -64,6 +67,21 @@
 {{- end }}
 {{- if and .proxyNetworks (not .proxyProtocol) }}
 {{- fail "external.proxyNetworks has no effect without external.proxyProtocol" }}
+{{- end }}
+{{- range $network := .proxyNetworks }}
+{{- if not (contains ":" $network) }}
+{{- $parts := regexSplit "[./]" $network -1 }}
+{{- $address := 0 }}
+{{- range initial $parts }}{{ $address = add (mul $address 256) (atoi .) }}{{ end }}
+{{- $size := 1 }}
+{{- range until (int (sub 32 (atoi (last $parts)))) }}{{ $size = mul $size 2 }}{{ end }}
+{{- if ne (mod $address $size) 0 }}
+{{- fail (printf "external.proxyNetworks has %s: write the network's first address, as 10.0.0.0/8" $network) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if regexMatch "^[0-9.]+$" (ternary "" .domain (eq .type "NodePort")) }}
+{{- fail "external.domain can be an IP address only for the type NodePort, because the other types give each pod a name in it" }}
 {{- end }}
 {{- end }}
 {{- if and .Values.peers.sourceRanges (or (not .Values.peers.domain) (ne .Values.peers.type "LoadBalancer")) }}

@@ -62,7 +62,9 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
     /// <summary>The full path of a file in the folder, as one word of a shell.</summary>
     private string Quoted(string file) => $"'{Path.GetFullPath(Path.Combine(folder, file)).Replace("'", @"'\''", StringComparison.Ordinal)}'";
 
+    /// <summary>FED_TOKEN takes precedence over the file, and a shell may still have it from another federation.</summary>
     private string Variables() => $"""
+        unset FED_TOKEN
         export FED_URL='https://{layout.Machines[0].At(HttpsPort + portOffset)}'
         export FED_TOKEN_FILE={Quoted(TokenFile)}
         export FED_AUTHORITY={Quoted("authority.pem")}

@@ -67,6 +67,13 @@ public sealed class InitCommandTests : IDisposable
         Assert.Equal(before, Directory.GetFiles(Folder, "*", SearchOption.AllDirectories).Order().Select(File.ReadAllText));
     }
 
+    [Fact]
+    public async Task The_variables_replace_the_token_of_another_federation()
+    {
+        Assert.Equal(0, (await InitAsync("--region", "eu=a")).Code);
+        Assert.Contains("unset FED_TOKEN", await File.ReadAllLinesAsync(Path.Combine(Folder, "operator.env")));
+    }
+
     [Theory]
     [InlineData("--region eu", "write the name and the hosts")]
     [InlineData("--region eu=", "not 0")]

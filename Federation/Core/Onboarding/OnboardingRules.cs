@@ -43,10 +43,12 @@ internal static class OnboardingRules
             return Refuse($"a tenant can be created with at most {OnboardingTopic.MaxPerOnboarding} topics");
         }
 
+        // The image may still have a deleted tenant with this name, which can have no topics.
+        var created = tenant.Records.OfType<FederationRecord.OfTenant>().Aggregate(image, TenantRules.Apply);
         foreach (var topic in start.Topics)
         {
             var create = new FederationCommand.CreateTopic(start.Tenant, topic.Name, topic.Partitions, topic.Home, topic.Mirrors, ImmutableDictionary<string, string>.Empty);
-            if (FederationLedger.Preview(image, create, now) is { Error: not FederationError.None } refused)
+            if (FederationLedger.Preview(created, create, now) is { Error: not FederationError.None } refused)
             {
                 return new([], refused);
             }
@@ -67,7 +69,6 @@ internal static class OnboardingRules
         IReadOnlyList<FederationRecord> acls = [];
         if (start.Acls.Count > 0)
         {
-            var created = tenant.Records.OfType<FederationRecord.OfTenant>().Aggregate(image, TenantRules.Apply);
             var decided = TenantRules.Decide(created, new FederationCommand.ChangeAcls(start.Tenant, start.Acls, []), now);
             if (decided.Reply.Error != FederationError.None)
             {

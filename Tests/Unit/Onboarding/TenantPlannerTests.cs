@@ -139,6 +139,21 @@ public sealed class TenantPlannerTests
     }
 
     [Fact]
+    public void A_file_creates_a_tenant_with_its_topics_when_the_name_of_a_deleted_one_is_free()
+    {
+        var ledger = Accounts.Ledger();
+        ledger.Do(new FederationCommand.CreateTenant("acme", [], null));
+        ledger.Do(new FederationCommand.DeleteTenant("acme"));
+        ledger.Do(new FederationCommand.NoteTenantRemoved("acme", "eu", 0, 0));
+        ledger.Do(new FederationCommand.NoteTenantRemoved("acme", "us", 0, 0));
+        var planned = Assert.Single(Plan(ledger, Acme).Tenants);
+        Assert.NotNull(planned.Start);
+        Assert.Equal("orders", Assert.Single(planned.Start.Topics).Name);
+        Do(ledger, planned);
+        Assert.Empty(Plan(ledger, Acme).Changes);
+    }
+
+    [Fact]
     public void A_tenant_and_its_topics_get_the_policies_of_the_file_and_keep_no_others()
     {
         var ledger = Accounts.Ledger();

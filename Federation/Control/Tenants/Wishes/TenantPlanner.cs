@@ -60,7 +60,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
     private PlannedTenant? Plan(TenantDraft draft, TenantWish wish)
     {
         var (name, commands) = (draft.Tenant, draft.Commands);
-        var account = draft.Image.Tenants.Find(name);
+        var account = draft.Image.Tenants.Find(name) is { State: not TenantState.Deleted } existing ? existing : null;
         IReadOnlyList<string> newRegions = [];
         if (PlanAccount() is not { } regions)
         {
@@ -140,7 +140,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             }
 
             IReadOnlyList<string> wanted = wish.Regions ?? (IReadOnlyList<string>?)account?.Regions ?? [];
-            if (account is null || account.State == TenantState.Deleted)
+            if (account is null)
             {
                 if (!draft.Try("", new FederationCommand.CreateTenant(name, wanted, wish.Plan)))
                 {

@@ -59,7 +59,7 @@ public sealed partial class QuorumLedger
             _peers,
             _clock,
             _logger);
-        _peers.Quorum = host.QuorumId;
+        _peers.SetQuorum(host.QuorumId);
         host.Changed += () => Changed?.Invoke();
         _host = host;
 

@@ -17,6 +17,7 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
     private readonly ConcurrentDictionary<Uri, PeerChannel> _channels = new();
     private readonly Action<SocketsHttpHandler>? _secure;
     private readonly ILogger _logger;
+    private readonly TaskCompletionSource<Guid> _quorum = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _lastRefusal;
 
     public QuorumPeers(QuorumOptions options, ILogger logger)
@@ -25,11 +26,11 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
         (_secure, _logger) = (options.Secure, logger);
     }
 
-    /// <summary>The quorum that this node belongs to.</summary>
-    public Guid Quorum { get; set; }
-
     /// <summary>Why another control node last refused this one; null when none does.</summary>
     public string? LastRefusal => Volatile.Read(ref _lastRefusal);
+
+    /// <summary>Sets the quorum that this node belongs to. A replica sends its first requests while it is opened, and these wait for this call.</summary>
+    public void SetQuorum(Guid quorum) => _quorum.TrySetResult(quorum);
 
     public async Task<RaftMessage?> AskAsync(int node, string endpoint, RaftMessage request, CancellationToken cancel)
     {
@@ -38,9 +39,10 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
             return null;
         }
 
+        var quorum = await _quorum.Task.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            var response = await SendAsync(client, Quorum, request, cancel).ConfigureAwait(false);
+            var response = await SendAsync(client, quorum, request, cancel).ConfigureAwait(false);
             Interlocked.Exchange(ref _lastRefusal, null);
             return response;
         }

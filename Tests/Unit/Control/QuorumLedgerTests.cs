@@ -321,6 +321,19 @@ public sealed class QuorumLedgerTests : IAsyncDisposable
         Assert.Equal(["eu"], gateway.Image.Regions.Keys);
     }
 
+    [Fact]
+    public async Task A_request_of_a_replica_that_is_being_opened_is_not_taken_for_that_of_another_quorum()
+    {
+        await FormAsync("eu");
+        using var peers = new QuorumPeers(OptionsOf("eu/gateway-1", "gateway"), NullLogger.Instance);
+        var fetch = new RaftMessage.FetchRequest(new(QuorumOptions.IdOf("eu/gateway-1"), Guid.NewGuid()), 1, 0, 0, 0, 0, new ControlCodec().Level);
+        var asking = peers.AskAsync(QuorumOptions.IdOf("eu"), "", fetch, CancellationToken.None);
+        peers.SetQuorum(_nodes["eu"].Ledger.QuorumId!.Value);
+        var response = await asking.WaitAsync(Limit);
+        Assert.Null(peers.LastRefusal);
+        Assert.NotNull(response);
+    }
+
     /// <summary>If the first node loses its disk now, no node has the ledger any more.</summary>
     [Fact]
     public async Task The_first_node_creates_the_ledger_if_the_others_only_began_to_join_a_lost_one()

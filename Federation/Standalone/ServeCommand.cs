@@ -14,8 +14,9 @@ internal static class ServeCommand
 
     /// <param name="name">The command, for messages.</param>
     /// <param name="describe">Returns the message to print when everything is running. Its argument is the duration of the start.</param>
+    /// <param name="heading">Printed before the log lines of the start; null for nothing.</param>
     /// <returns>The exit code: 0 stopped, 1 cannot start or a broker has stopped by itself, 2 wrong options.</returns>
-    public static async Task<int> RunAsync(string name, FederationOptions options, bool isVerbose, Func<TimeSpan, string> describe, CancellationToken cancel)
+    public static async Task<int> RunAsync(string name, FederationOptions options, bool isVerbose, Func<TimeSpan, string> describe, string? heading, CancellationToken cancel)
     {
         using var loggers = LogLines.CreateLoggers(options.LogFormat, isVerbose);
 
@@ -30,6 +31,11 @@ internal static class ServeCommand
             {
                 (level == LogLevel.Information ? Console.Out : Console.Error).WriteLine(text);
             }
+        }
+
+        if (heading is not null)
+        {
+            Print(LogLevel.Information, heading);
         }
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Tests.World.Harness;
 using Xunit;
@@ -90,6 +91,23 @@ public sealed partial class StartTests
         var (code, text) = await UpAsync(federation, federation.DataFolder);
         Assert.Equal((2, 1), (code, text.Count(c => c == '\n')));
         Assert.StartsWith($"fed up: --data {federation.DataFolder}: the folder cannot be written: ", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task With_logs_as_JSON_the_addresses_and_the_reason_are_JSON_too()
+    {
+        await using var federation = new FederationProcess(["eu"]);
+        var path = Path.Combine(federation.DataFolder, "federation.lock");
+        File.CreateSymbolicLink(path, path);
+        string[] arguments =
+        [
+            Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "up", "--regions", "eu", "--data", federation.DataFolder, "--port-offset", $"{federation.PortOffset}",
+        ];
+        var ended = await Run.AsyncToEnd("dotnet", arguments, Run.Limit, environment: new Dictionary<string, string> { ["FED_LOG_FORMAT"] = "json" });
+        var messages = (ended.Output + ended.Errors).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static line => JsonElement.Parse(line).GetProperty("message").GetString()).ToList();
+        Assert.StartsWith("REGION", messages[0], StringComparison.Ordinal);
+        Assert.StartsWith("fed up: --data", messages[^1], StringComparison.Ordinal);
     }
 
     private static async Task<(int ExitCode, string Errors)> UpAsync(FederationProcess federation, string folder, params string[] more)

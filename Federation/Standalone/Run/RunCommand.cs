@@ -45,7 +45,7 @@ internal static class RunCommand
         // A DNS lookup for an unreachable machine can block a thread for seconds. More threads keep this from delaying requests.
         ThreadPool.GetMinThreads(out var workers, out var ports);
         ThreadPool.SetMinThreads(Math.Max(workers, MinThreads), ports);
-        return await ServeCommand.RunAsync("fed run", options, parsed.GetValue(Verbose), ready => Describe(options, ready), cancel).ConfigureAwait(false);
+        return await ServeCommand.RunAsync("fed run", options, parsed.GetValue(Verbose), ready => Describe(options, ready), heading: null, cancel).ConfigureAwait(false);
     }
 
     private static string Describe(FederationOptions options, TimeSpan ready)

@@ -86,13 +86,12 @@ internal static class UpCommand
             return UsageError;
         }
 
-        // Before the log lines of the start.
-        Console.Out.WriteLine(UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected));
         return await ServeCommand.RunAsync(
             "fed up",
             process,
             parsed.GetValue(Verbose),
             ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops",
+            UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected),
             cancel).ConfigureAwait(false);
     }
 

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.Text.Json;
+using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -21,7 +23,7 @@ internal static class ApplyCommand
                 var wishes = tenants.Select(static t => t.Wish).ToArray();
 
                 // Check all files before changing anything: one mistake in any file stops the whole command.
-                var (plan, _) = await SendAsync(client, wishes, isDryRun: true, cancel).ConfigureAwait(false);
+                var plan = await PlanAsync(client, wishes, cancel).ConfigureAwait(false);
                 var wrong = mistakes.Concat(plan.Problems.Select(p => tenants[p.Tenant].Mistake(p.Path, p.Message)))
                     .OrderBy(static m => m.File, StringComparer.Ordinal).ThenBy(static m => m.Line).ToList();
                 if (wrong.Count > 0)
@@ -82,6 +84,26 @@ internal static class ApplyCommand
             });
     }
 
+    /// <summary>Asks what would change. A federation can have more tenants than fit into one request.</summary>
+    private static async Task<ApplyResult> PlanAsync(ControlClient client, TenantWish[] wishes, CancellationToken cancel)
+    {
+        var bytes = JsonSerializer.SerializeToUtf8Bytes(new ApplyBody { Tenants = wishes, DryRun = true }, ApplyJson.Default.ApplyBody).Length;
+        if (wishes.Length <= 1 || (wishes.Length <= ApplyBody.MaxTenants && bytes <= Limits.MaxControlEntryBytes))
+        {
+            var (plan, _) = await SendAsync(client, wishes, isDryRun: true, cancel).ConfigureAwait(false);
+            return plan;
+        }
+
+        var half = wishes.Length / 2;
+        var first = await PlanAsync(client, wishes[..half], cancel).ConfigureAwait(false);
+        var second = await PlanAsync(client, wishes[half..], cancel).ConfigureAwait(false);
+        return first with
+        {
+            Changes = [.. first.Changes, .. second.Changes],
+            Problems = [.. first.Problems, .. second.Problems.Select(problem => problem with { Tenant = half + problem.Tenant })],
+        };
+    }
+
     private static Task<ControlAnswer<ApplyResult>> SendAsync(ControlClient client, TenantWish[] wishes, bool isDryRun, CancellationToken cancel) => client.PostAsync(
         "/v1/apply", new ApplyBody { Tenants = wishes, DryRun = isDryRun }, ApplyJson.Default.ApplyBody, ApplyJson.Default.ApplyResult, cancel);
 
@@ -120,7 +142,7 @@ internal static class ApplyCommand
             folder.Create();
             var file = Path.Combine(folder.FullName, $"{credential.Username}.json");
             await using var stream = SecretFile.Create(file);
-            await System.Text.Json.JsonSerializer.SerializeAsync(stream, credential, TenantJson.Default.IssuedCredential, cancel).ConfigureAwait(false);
+            await JsonSerializer.SerializeAsync(stream, credential, TenantJson.Default.IssuedCredential, cancel).ConfigureAwait(false);
             Output.Say($"credential {credential.Username} is in {file}");
         }
     }

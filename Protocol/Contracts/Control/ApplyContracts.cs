@@ -6,6 +6,9 @@ namespace Protocol.Contracts.Control;
 /// <summary>Body of `POST /v1/apply`: the wanted state of tenants. If anything in it is not possible, nothing changes.</summary>
 public sealed record ApplyBody
 {
+    /// <summary>The highest number of tenants in one request.</summary>
+    public const int MaxTenants = 1_000;
+
     public TenantWish[]? Tenants { get; init; }
 
     /// <summary>Only report what would change.</summary>

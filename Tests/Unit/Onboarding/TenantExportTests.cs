@@ -75,6 +75,18 @@ public sealed class TenantExportTests : IDisposable
     }
 
     [Fact]
+    public async Task More_tenants_than_one_request_takes_are_checked_in_several()
+    {
+        const string Answer = """{"changes":[],"problems":[{"tenant":0,"path":"","message":"wrong"}],"pending":[],"credentials":[]}""";
+        await using var server = await Fed.ServerAsync(200, "application/json", Answer);
+        var file = Path.Combine(_folder, "all.yaml");
+        await File.WriteAllTextAsync(file, string.Join("---\n", Enumerable.Range(0, ApplyBody.MaxTenants + 1).Select(static n => $"tenant: t{n}\n")));
+        var run = await Fed.RunAsync("apply", "-f", file, "--url", $"{server.Url}");
+        Assert.Equal([500, 501], server.Requests.Select(static request => JsonSerializer.Deserialize(request.Body, ApplyJson.Default.ApplyBody)!.Tenants!.Length));
+        Assert.Matches(@"all\.yaml:1: wrong\n.*all\.yaml:1001: wrong", run.Errors);
+    }
+
+    [Fact]
     public void What_a_file_cannot_describe_is_named()
     {
         var ledger = Empty();

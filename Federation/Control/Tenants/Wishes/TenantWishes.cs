@@ -11,9 +11,6 @@ namespace Federation.Control.Tenants.Wishes;
 /// <summary>Changes tenants to match files. If it is interrupted, apply the same files again to continue. Thread-safe.</summary>
 public sealed class TenantWishes(string region, IControlLedger ledger, ControlNode control, TenantOnboarder onboarder, Clock clock)
 {
-    /// <summary>The highest number of tenants in one request.</summary>
-    private const int MaxTenants = 1_000;
-
     /// <summary>Less than the region's HTTP front end waits, and than the minute that `fed` waits.</summary>
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
@@ -21,9 +18,9 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
     public async Task<ApplyResult> ApplyAsync(ApplyBody body, CancellationToken cancel)
     {
         var wishes = body.Tenants ?? [];
-        if (wishes.Length > MaxTenants)
+        if (wishes.Length > ApplyBody.MaxTenants)
         {
-            return Answer([], [new(MaxTenants, "", $"one request takes at most {MaxTenants} tenants")], [], []);
+            return Answer([], [new(ApplyBody.MaxTenants, "", $"one request takes at most {ApplyBody.MaxTenants} tenants")], [], []);
         }
 
         var planner = new TenantPlanner(ledger.Image, region, clock.Now) { WhyNotAutomatic = control.Failover.WhyNotAutomatic() };

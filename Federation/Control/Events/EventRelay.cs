@@ -128,8 +128,8 @@ public sealed class EventRelay : IAsyncDisposable
     private async Task<TimeSpan> ExamineAsync(CancellationToken cancel)
     {
         var previous = _examined;
-        _examined = !IsFirst ? null : [.. (await _options.Examine(cancel).ConfigureAwait(false)).Select(static finding =>
-            new EventFinding(finding.Code, finding.Severity, finding.Region, finding.Subject.Kind, finding.Subject.Name, finding.Evidence, finding.Remedy))];
+        _examined = !IsFirst ? null : [.. (await _options.Examine(cancel).ConfigureAwait(false)).Select(finding =>
+            new EventFinding(finding.Code, finding.Severity, finding.Region, finding.Subject.Kind, finding.Subject.Name, finding.Evidence, finding.Remedy) { SeenFrom = _options.Region.Name })];
         if (previous is not null && _examined is not null && FindingChanges.Between(Outbox, previous, _examined) is { } changes)
         {
             await _options.Ledger.ExecuteAsync(changes, cancel).ConfigureAwait(false);

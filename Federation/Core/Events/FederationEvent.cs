@@ -54,6 +54,9 @@ public sealed record FederationEvent(string Type)
 /// <param name="Region">Null if it concerns the whole federation.</param>
 public sealed record EventFinding(string Code, string Severity, string? Region, string SubjectKind, string SubjectName, string Evidence, string Remedy)
 {
+    /// <summary>The region whose control node has raised the finding.</summary>
+    public string? SeenFrom { get; init; }
+
     /// <summary>Identifies the finding, whose evidence may change while it lasts.</summary>
     internal string Key => $"{Code}/{Region}/{SubjectKind}/{SubjectName}";
 }

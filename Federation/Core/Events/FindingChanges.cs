@@ -17,11 +17,16 @@ public static class FindingChanges
         return raised.Count + cleared.Count == 0 ? null : new(raised, cleared);
     }
 
-    /// <summary>An examination does not show the findings of an unreachable region, nor all of many findings with one code.</summary>
+    /// <summary>
+    /// An examination does not show the findings of an unreachable region, nor all of many findings with one code. It also does not show which regions an unreachable one can
+    /// reach: two regions that are cut off from each other, but not from the ledger, would clear each other's findings again and again.
+    /// </summary>
     private static bool IsOver(EventFinding finding, IReadOnlyList<EventFinding> examination)
     {
+        bool IsUnreachable(string? region) => examination.Any(other => other.Region == region && other.Code == FindingKind.RegionUnreachable.Code);
         var nearby = examination.Where(other => other.Region == finding.Region).ToList();
-        return !nearby.Exists(other => other.Key == finding.Key || other.Code == FindingKind.RegionUnreachable.Code)
+        return !nearby.Exists(other => other.Key == finding.Key) && !IsUnreachable(finding.Region)
+            && !(finding.Code == FindingKind.RegionUnreachable.Code && IsUnreachable(finding.SeenFrom))
             && nearby.Count(other => other.Code == finding.Code) < FindingSummary.MaxPerCode;
     }
 }

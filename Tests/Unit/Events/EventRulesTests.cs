@@ -106,6 +106,19 @@ public sealed class EventRulesTests
     }
 
     [Fact]
+    public void Two_regions_that_are_cut_off_from_each_other_do_not_clear_each_others_findings()
+    {
+        EventFinding[] inEu = [Unreachable with { Region = "us", SubjectName = "us", SeenFrom = "eu" }];
+        EventFinding[] inUs = [Unreachable with { Region = "eu", SubjectName = "eu", SeenFrom = "us" }];
+        Run(FindingChanges.Between(_image.Events, inEu, inEu)!);
+        Run(FindingChanges.Between(_image.Events, inUs, inUs)!);
+        Assert.Null(FindingChanges.Between(_image.Events, inEu, inEu));
+        Assert.Null(FindingChanges.Between(_image.Events, inUs, inUs));
+        Run(FindingChanges.Between(_image.Events, [], [])!);
+        Assert.Equal(["1 finding.raised region-unreachable", "2 finding.raised region-unreachable", "3 finding.cleared region-unreachable", "4 finding.cleared region-unreachable"], Waiting);
+    }
+
+    [Fact]
     public void The_first_publisher_is_in_a_region_that_answers_and_was_not_removed()
     {
         Run(new FederationCommand.SetPublisher("us/us", true));

@@ -52,7 +52,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-4", "1")]
+    [InlineData("format-5", "1")]
     public async Task A_federation_is_stored(string format, string brokers)
     {
         await using var federation = NewFederation(brokers);
@@ -92,8 +92,9 @@ public sealed class StoredDataTests
             var ledger = ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System);
             Assert.Equal(TextOf(ledger), TextOf(ControlRecovery.Load(Path.Combine(folder, Copies.Backup))));
 
-            // A recovery made the quorum. From format 4 on, that reserves fencing epochs.
-            var recovered = format < 4 ? ledger : ledger with { Image = RepairRules.AfterRestore(ledger.Image) };
+            // A recovery made the quorum. From format 4 on, that reserves fencing epochs. From format 5 on, it also holds back the removal of deleted tenants' data.
+            var restored = RepairRules.AfterRestore(ledger.Image);
+            var recovered = format < 4 ? ledger : ledger with { Image = format == 4 ? restored with { Tenants = ledger.Image.Tenants } : restored };
             Assert.Equal(TextOf(recovered), TextOf(ControlRecovery.Read(Path.Combine(folder, Copies.Quorum), "eu", Clock.System)));
         }
 

@@ -40,7 +40,7 @@ public class SystemNumbersTests
         ["F_DUPFD_CLOEXEC"] = 1030, ["RLIMIT_NOFILE"] = 7,
         ["SOCK_STREAM"] = 1, ["AF_INET"] = 2, ["AF_INET6"] = 10, ["IPPROTO_TCP"] = 6, ["TCP_NODELAY"] = 1, ["TCP_INFO"] = 11,
         ["SOL_SOCKET"] = 1, ["SO_ERROR"] = 4, ["SO_KEEPALIVE"] = 9,
-        ["MSG_NOSIGNAL"] = 0x4000, ["MSG_MORE"] = 0x8000, ["SIGPIPE"] = 13,
+        ["MSG_PEEK"] = 0x2, ["MSG_NOSIGNAL"] = 0x4000, ["MSG_MORE"] = 0x8000, ["SIGPIPE"] = 13,
     };
 
     [Fact]

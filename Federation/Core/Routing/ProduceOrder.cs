@@ -20,7 +20,8 @@ public readonly record struct ProduceTarget(RegionId Region, int NodeId);
 /// <item>until the client has sent all refused batches with lower sequence numbers again;</item>
 /// <item>without sequence numbers: if the batch arrived before the client could know of a refusal.</item>
 /// </list>
-/// All names and ids are the cluster's. Not thread-safe.
+/// The plain name of an active-active topic can come to mean another log. So the order is kept for that name, and a producer that returns to a log continues under a
+/// <see cref="ProducerAlias"/>. All names and ids are the cluster's. Not thread-safe.
 /// </summary>
 public sealed class ProduceOrder
 {
@@ -31,10 +32,14 @@ public sealed class ProduceOrder
 
     // The batches of each partition that are in flight, or refused and not sent again, in the order in which they were decided.
     private readonly Dictionary<PartitionKey, List<Batch>> _partitions = [];
+    private readonly Dictionary<(string Log, int Partition), ProducerAlias> _aliases = [];
     private long _received;
 
     /// <summary>The number of partitions with a batch that is in flight or refused.</summary>
     public int Count => _partitions.Count;
+
+    /// <summary>See <see cref="Tenancy.TenantNames.PlainNameOf"/>.</summary>
+    public Func<string, string?> PlainNameOf { get; init; } = static _ => null;
 
     internal PlantedBug Bug { get; init; }
 
@@ -60,7 +65,7 @@ public sealed class ProduceOrder
             for (var p = 0; p < partitions.Count; p++)
             {
                 var partition = partitions[p];
-                if (Add(request, new(topic.Name, topic.TopicId, partition.Index), partition, target, isRefused: false))
+                if (Add(request, topic.Name, topic.TopicId, partition, target, isRefused: false))
                 {
                     partitions[kept++] = partition;
                     continue;
@@ -91,7 +96,7 @@ public sealed class ProduceOrder
     {
         if (IsRetried(error))
         {
-            Add(request, new(topic, topicId, partition.Index), partition, target: null, isRefused: true);
+            Add(request, topic, topicId, partition, target: null, isRefused: true);
         }
     }
 
@@ -105,7 +110,7 @@ public sealed class ProduceOrder
         {
             foreach (var partition in topic.PartitionResponses)
             {
-                if (partition.ErrorCode != 0 && _partitions.TryGetValue(new(topic.Name, topic.TopicId, partition.Index), out var batches))
+                if (partition.ErrorCode != 0 && _partitions.TryGetValue(KeyOf(topic.Name, topic.TopicId, partition.Index), out var batches))
                 {
                     NoteError(request, batches, partition);
                 }
@@ -132,6 +137,9 @@ public sealed class ProduceOrder
         or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend or ErrorCode.RequestTimedOut or ErrorCode.KafkaStorageError
         or ErrorCode.ThrottlingQuotaExceeded;
 
+    private PartitionKey KeyOf(string log, Guid topicId, int partition) =>
+        PlainNameOf(log) is { } plain ? new(plain, topicId, partition, IsPlainName: true) : new(log, topicId, partition, IsPlainName: false);
+
     private void NoteError(Request request, List<Batch> batches, TopicAnswer.PartitionProduceResponse answer)
     {
         if (batches.Find(known => known.Number == request.Number) is not { } batch)
@@ -146,21 +154,44 @@ public sealed class ProduceOrder
             (answer.ErrorCode, answer.ErrorMessage) = ((short)ErrorCode.NotLeaderOrFollower, Reason);
         }
 
+        // The batches before this one are in another region's topic. The error would end a producer of librdkafka, and so would UNKNOWN_PRODUCER_ID after any retry.
+        if (answer.ErrorCode == (short)ErrorCode.OutOfOrderSequenceNumber && batch is { MayHaveAlias: true, Alias: null or { Number: < ProducerAlias.MaxNumber } })
+        {
+            (answer.ErrorCode, answer.ErrorMessage) = ((short)ErrorCode.NotLeaderOrFollower, "the producer has written to another region's topic in between: send the batch again");
+
+            // Only a repeated batch proves that the client has no earlier one, for example on another connection.
+            if (batch.IsRepeated)
+            {
+                UseNextAlias(batch);
+            }
+        }
+
         if (IsRetried((ErrorCode)answer.ErrorCode))
         {
             batch.RefusedAfter = _received;
         }
     }
 
+    private void UseNextAlias(Batch batch)
+    {
+        if (_aliases.Count >= Limits.MaxOrderedPartitions)
+        {
+            _aliases.Clear();
+        }
+
+        _aliases[(batch.Log, batch.Key.Index)] = new(batch.Producer, (batch.Alias?.Number ?? 0) + 1, batch.Sequence);
+    }
+
     /// <summary>Returns whether the batch may be sent.</summary>
-    private bool Add(Request request, PartitionKey key, Partition partition, ProduceTarget? target, bool isRefused)
+    private bool Add(Request request, string log, Guid topicId, Partition partition, ProduceTarget? target, bool isRefused)
     {
         // No such topic exists, and its name must not stay in memory.
-        if (key.Topic.Length > Limits.MaxTopicNameChars)
+        if (log.Length > Limits.MaxTopicNameChars)
         {
             return !isRefused;
         }
 
+        var key = KeyOf(log, topicId, partition.Index);
         if (!_partitions.TryGetValue(key, out var batches))
         {
             if (_partitions.Count >= Limits.MaxOrderedPartitions)
@@ -176,16 +207,21 @@ public sealed class ProduceOrder
             return !isRefused && !last.IsRefused;
         }
 
-        var batch = new Batch(key, request.Number, partition.Records.Memory.Span, target);
+        var batch = new Batch(key, log, request.Number, partition.Records.Memory.Span, target);
         ForgetSettled(batches, batch);
         foreach (var other in batches)
         {
-            isRefused |= other.IsRefused ? batch.Follows(other) : other.Target != target;
+            isRefused |= other.IsRefused ? batch.Follows(other) : other.Target != target || other.Log != log || other.BeginsAlias;
         }
 
         batches.Add(batch);
         if (!isRefused)
         {
+            if (batch.MayHaveAlias && _aliases.GetValueOrDefault((log, key.Index)) is { } alias && alias.Producer == batch.Producer)
+            {
+                (batch.Alias, partition.Records) = (alias, alias.Apply(partition.Records));
+            }
+
             request.InFlight.Add(batch);
             return true;
         }
@@ -215,6 +251,7 @@ public sealed class ProduceOrder
             // up the lower ones, or has written them through another gateway.
             var isRepeated = next.Repeats(batch);
             isAnswered |= isRepeated;
+            next.IsRepeated |= isRepeated;
             var isSettled = batch.Producer != next.Producer
                 || (batch.HasSequence ? isRepeated || (isAnswered && next.Follows(batch)) : next.Number > batch.RefusedAfter);
             if (isSettled)
@@ -257,22 +294,26 @@ public sealed class ProduceOrder
         internal List<TopicAnswer>? Held { get; set; }
     }
 
-    internal readonly record struct PartitionKey(string Topic, Guid TopicId, int Index);
+    internal readonly record struct PartitionKey(string Topic, Guid TopicId, int Index, bool IsPlainName);
 
     internal sealed class Batch
     {
-        private readonly int _sequence;
-
-        public Batch(PartitionKey key, long number, ReadOnlySpan<byte> records, ProduceTarget? target)
+        public Batch(PartitionKey key, string log, long number, ReadOnlySpan<byte> records, ProduceTarget? target)
         {
-            (Key, Number, Target) = (key, number, target);
+            (Key, Log, Number, Target) = (key, log, number, target);
             if (records.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(records) is { Magic: RecordBatchHeader.CurrentMagic, HasProducerId: true } header)
             {
-                (Producer, _sequence) = ((header.ProducerId, header.ProducerEpoch), header.BaseSequence);
+                (Producer, Sequence) = ((header.ProducerId, header.ProducerEpoch), header.BaseSequence);
+
+                // A transaction's coordinator knows only the producer's own id.
+                MayHaveAlias = key.IsPlainName && !header.IsTransactional;
             }
         }
 
         public PartitionKey Key { get; }
+
+        /// <summary>The cluster's name of its topic.</summary>
+        public string Log { get; }
 
         /// <summary>The number of its request.</summary>
         public long Number { get; }
@@ -281,17 +322,30 @@ public sealed class ProduceOrder
 
         public (long Id, short Epoch) Producer { get; } = (-1, -1);
 
+        public int Sequence { get; }
+
         public bool HasSequence => Producer.Id >= 0;
+
+        /// <summary>The client sends it again after a refusal on this connection.</summary>
+        public bool IsRepeated { get; set; }
+
+        public bool MayHaveAlias { get; }
+
+        /// <summary>The id with which it was forwarded; null for the producer's own.</summary>
+        public ProducerAlias? Alias { get; set; }
+
+        /// <summary>If the broker refuses such a batch, it still does not know the alias, and would accept the next one in its place.</summary>
+        public bool BeginsAlias => Alias?.FirstSequence == Sequence;
 
         /// <summary>The number of the last request that had arrived when the batch was refused; 0 while it is in flight.</summary>
         public long RefusedAfter { get; set; }
 
         public bool IsRefused => RefusedAfter > 0;
 
-        public bool Repeats(Batch other) => HasSequence && Producer == other.Producer && _sequence == other._sequence;
+        public bool Repeats(Batch other) => HasSequence && Producer == other.Producer && Sequence == other.Sequence;
 
         /// <summary>Whether the client wants this batch behind the other one. Sequences start again at 0 after int.MaxValue, so the smaller distance decides.</summary>
         public bool Follows(Batch other) =>
-            Producer == other.Producer && (HasSequence ? Sequences.Subtract(_sequence, other._sequence) is > 0 and < 1 << 30 : Number > other.Number);
+            Producer == other.Producer && (HasSequence ? Sequences.Subtract(Sequence, other.Sequence) is > 0 and < 1 << 30 : Number > other.Number);
     }
 }

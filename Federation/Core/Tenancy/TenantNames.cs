@@ -65,7 +65,10 @@ public sealed class TenantNames
     }
 
     /// <summary>The tenant's name for a topic of the cluster; see <see cref="ToTenant"/>.</summary>
-    public string TopicToTenant(string clusterName) => _asked.GetValueOrDefault(clusterName) ?? ToTenant(clusterName);
+    public string TopicToTenant(string clusterName) => PlainNameOf(clusterName) ?? ToTenant(clusterName);
+
+    /// <summary>The plain name of an active-active topic, if this connection has asked for the cluster's topic by it; else null.</summary>
+    public string? PlainNameOf(string clusterName) => _asked.GetValueOrDefault(clusterName);
 
     /// <summary>
     /// The tenant's group as the cluster knows it. The empty group is legal where positions are merely stored, so it gets the prefix

@@ -118,7 +118,7 @@ internal sealed class TenantConnection(
     public LookUps LookUps { get; } = new();
 
     /// <summary>The order of the connection's record batches. Lock it for each call.</summary>
-    public ProduceOrder Writes { get; } = new();
+    public ProduceOrder Writes => field ??= new() { PlainNameOf = View.Names.PlainNameOf };
 
     /// <summary>The state of the connection's fetches.</summary>
     public FetchState Fetches { get; } = new();

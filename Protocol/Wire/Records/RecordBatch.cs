@@ -39,4 +39,11 @@ public static class RecordBatch
 
     /// <summary>Writes the checksum of exactly these bytes, after a change to anything from the attributes on.</summary>
     public static void WriteCrc(Span<byte> batch) => BinaryPrimitives.WriteUInt32BigEndian(batch[RecordBatchHeader.CrcAt..], ComputeCrc(batch));
+
+    /// <summary>Gives a whole batch another producer id, and the checksum for it.</summary>
+    public static void PatchProducerId(Span<byte> batch, long producerId)
+    {
+        BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatchHeader.ProducerIdAt..], producerId);
+        WriteCrc(batch);
+    }
 }

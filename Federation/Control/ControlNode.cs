@@ -187,7 +187,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     {
         if (ledger.Image.Topics.GetValueOrDefault($"{command.Tenant}.{command.Name}") is { HomeId: { } id } known)
         {
-            var regions = known.Mirrors.Add(known.Home);
+            var regions = known.Replicas().Add(known.Home);
             var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
             command = RepairRules.Adoption(command, known, answers);
             if (command.Replaces is null && !answers.Contains(true) && Preview(command) is { Error: FederationError.Conflict } exists)

@@ -24,11 +24,11 @@ public static class MissingTopicChecks
                 yield return FindingKind.TopicMissing.About(
                     FindingSubject.Topic(name),
                     $"{region} is the home of {name}, and its cluster lacks the topic",
-                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Mirrors.IsEmpty
+                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Replicas().IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup. "
                             + "If one of them does not start, it may have the only copy: its log says how to bring the topic back."
                         : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."
-                            + HowToBeginAgain(topic)));
+                            + Phrases.HowToUseRemovedMirror(topic) + HowToBeginAgain(topic)));
             }
             else if (topic.Mirrors.Contains(region) && open.Contains(name))
             {
@@ -46,17 +46,18 @@ public static class MissingTopicChecks
 
         // Mirrors have the records of the lost topic. They could never match another topic of the same name.
         : $"{topic.Home} has another topic with this name than the control ledger: id {present}, not {made}. It may be in use. {RepairRules.HowToAdopt(topic)}"
-            + (topic.Mirrors.IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
+            + (topic.Replicas().IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
                 + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
 
-    /// <summary>Tells operators what to do about a home that lost its topic. While mirrors may have the only copy of its records, this must not be a deletion.</summary>
+    /// <summary>Tells operators what to do about a home that lost its topic. While mirrors, also removed ones, may have the only copy of its records, this must not be a deletion.</summary>
     private static string WayOut(FederatedTopic topic) =>
-        !topic.Mirrors.IsEmpty
-            ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home.{HowToBeginAgain(topic)}"
-        : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {topic.Name}` deletes it in all regions"
+        !topic.Replicas().IsEmpty
+            ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home."
+                + Phrases.HowToUseRemovedMirror(topic) + HowToBeginAgain(topic)
+        : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {Phrases.Arguments(topic)}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
 
-    private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Mirrors)} answers with them";
+    private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Replicas())} answers with them";
 
     /// <summary>Unlike a deletion, this is refused while a mirror has the topic. It also works for one region's part of an active-active topic.</summary>
     private static string HowToBeginAgain(FederatedTopic topic) => topic.IsSchemaLog ? ""

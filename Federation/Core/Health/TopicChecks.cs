@@ -25,11 +25,12 @@ public static class TopicChecks
     {
         var all = image.Topics.Values.Where(topic => topic.Home == region && !topic.IsLeased).ToList();
         var homes = all.FindAll(static topic => !topic.IsSchemaLog);
-        var remedy = $"Start {region} or repair its network: {(homes.Count == 0 ? "it then catches up by itself." : OfHomes(region, homes))}";
+        var remedy = $"Start {region} or repair its network: {(homes.Count == 0 ? "it then catches up by itself." : OfHomes(region, homes))}"
+            + string.Concat(all.Select(HowToUseRemovedMirror).Where(static step => step.Length > 0).Take(FindingSummary.MaxPerCode));
         yield return FindingKind.RegionUnreachable.About(FindingSubject.OwnRegion, evidence, remedy).In(region);
 
         // Operators do not create these topics, so they would not know what a failover of them is for.
-        if (all.Count(static topic => topic.IsSchemaLog && !topic.Mirrors.IsEmpty) is > 0 and var schemas)
+        if (all.Count(static topic => topic.IsSchemaLog && !topic.Replicas().IsEmpty) is > 0 and var schemas)
         {
             yield return FindingKind.SchemaHomeUnreachable.About(
                 FindingSubject.Region(region.Name),
@@ -46,7 +47,7 @@ public static class TopicChecks
 
     private static string OfHomes(RegionId region, List<FederatedTopic> homes)
     {
-        var mirrored = homes.Count(static topic => !topic.Mirrors.IsEmpty);
+        var mirrored = homes.Count(static topic => !topic.Replicas().IsEmpty);
         var saved = mirrored == homes.Count ? (mirrored == 1 ? "the topic" : "the topics")
             : mirrored == 1 ? "the topic that has a mirror" : $"the {mirrored} topics that have a mirror";
         return $"{Count(homes.Count, "topic")} {(homes.Count == 1 ? "has its" : "have their")} home there, and other regions cannot write to {(homes.Count == 1 ? "it" : "them")}. "

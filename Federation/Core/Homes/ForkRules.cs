@@ -39,7 +39,7 @@ public static class ForkRules
     /// <summary>Why a topic cannot be deleted yet; null if it can.</summary>
     internal static string? WhyKept(FederatedTopic topic) => topic.Forks.FirstOrDefault(fork => IsWaiting(topic, fork)) is not { } waiting ? null
         : $"{waiting.Region} keeps records that topic {topic.Name} lacks, as topic {waiting.Topic}. Save them with a consumer there if you need them, "
-            + $"delete them with `fed moves discard {KeyOf(topic, waiting)}`, and then try again";
+            + $"delete them with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, waiting))}`, and then try again";
 
     /// <summary>Whether the fork's region has to check that it still has the records.</summary>
     internal static bool IsChecked(FederatedTopic topic, TopicFork fork) =>

@@ -53,7 +53,7 @@ internal static class MoveReadiness
                 var name = move.Topic.Name;
                 move.Refusal = WhyNotReady(move.Topic, read.Result.Of(move.Topic, new(move.To)), wanted) is not { } why ? null
                     : $"the mirror of topic {name} in {move.To} {why}, and producers would have to wait for it: try again when "
-                        + $"`fed mirror status --topic {name}` shows it as following, or accept the wait with --accept-wait";
+                        + $"`fed mirror status --topic {Health.Phrases.Arguments(move.Topic)}` shows it as following, or accept the wait with --accept-wait";
             }
 
             if (moves.TrueForAll(static move => move.Refusal is null) || machine.Now - begin >= CopyLimit)

@@ -112,7 +112,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
                 TopicId = id,
                 ErrorCode = (short)ErrorCode.PolicyViolation,
                 ErrorMessage = name == FederatedTopic.SchemaLogName ? $"Topic '{name}' is the log of the schema registry: clients cannot delete it."
-                    : $"Topic '{name}' is federated: `fed topic delete {name}` deletes it, in all its regions.",
+                    : $"Topic '{name}' is federated: `fed topic delete {name} --tenant {names.Tenant}` deletes it, in all its regions.",
             };
             return true;
         }

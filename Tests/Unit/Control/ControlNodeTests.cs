@@ -58,6 +58,21 @@ public sealed class ControlNodeTests
     }
 
     [Fact]
+    public async Task An_adopted_topic_does_not_replace_one_that_a_removed_mirror_still_has()
+    {
+        var (store, old) = (new MemoryLedger(Clock.System), Guid.NewGuid());
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        store.Execute(new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>()));
+        store.Execute(new FederationCommand.NoteHome("demo", "t", old));
+        store.Execute(new FederationCommand.RemoveMirror("demo", "t", "us"));
+        IRegionPeer PeerOf(RegionId region) => new FakeRegion(region.Name) { Ids = region.Name == "us" ? [old] : [], Existing = 1 };
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = PeerOf, Clock = Clock.System }, store);
+        var outcome = await node.AdoptTopicAsync(new FederationCommand.CreateTopic("demo", "t", 1, "eu", [], new Dictionary<string, string>()), CancellationToken.None);
+        Assert.Equal((FederationError.Conflict, old), (outcome.Error, store.Image.Topics["demo.t"].HomeId));
+    }
+
+    [Fact]
     public async Task A_topic_that_all_regions_have_confirmed_is_ready_although_their_reports_are_older()
     {
         var store = new MemoryLedger(Clock.System);

@@ -54,7 +54,7 @@ internal static class RemovalCommands
     public static Command BuildAddRegion()
     {
         var region = RegionArgument();
-        return new Command("add", "Lets a removed region join again. A new region needs no command") { region }.Does(async (client, parsed, format, cancel) =>
+        return new Command("add", "Lets a removed region join again, or undoes a removal that is not finished. A new region needs no command") { region }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(region)!;
             var (regions, code) = await client.PostAsync(PathOf(name), ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
@@ -108,11 +108,13 @@ internal static class RemovalCommands
 
             var (removal, code) = await client.DeleteAsync(path + query, RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);
             Print(removal, format, Console.Out);
-            if (removal.Steps.Any(static step => step.State == "waiting"))
+            var isOfRegion = removal.Steps.Any(static step => step.Action == "remove region");
+            if (removal.Unfinished is { } why)
             {
-                Output.Say($"{removal.Region} has not deleted all its replicas yet, and `fed status` says why. Run the command again to continue");
+                Output.Say($"the removal is not finished: {why}");
+                Output.Say($"Run the command again to continue{(isOfRegion ? $", or undo it with `fed region add {removal.Region}`" : "")}");
             }
-            else if (removal.Steps.Any(static step => step.Action == "remove region"))
+            else if (isOfRegion)
             {
                 Output.Say($"{removal.Region} is removed. If it is among the `control-nodes`, put another region or a witness in its place in all configurations");
             }
@@ -125,7 +127,7 @@ internal static class RemovalCommands
     {
         Output.Print(removal, RemovalJson.Default.RemovalResource, format, ["STEP", "TENANT", "TOPIC", "STATE"],
             removal.Steps.Select(static step => new[] { step.Action, step.Tenant ?? "-", step.Topic ?? "-", step.State }), to);
-        if (removal.Steps.Length == 0)
+        if (removal is { Steps: [], Unfinished: null })
         {
             Output.Say($"nothing is left to remove in {removal.Region}");
         }

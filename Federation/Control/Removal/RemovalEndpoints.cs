@@ -58,7 +58,7 @@ internal static class RemovalEndpoints
 
             var (reply, removal) = await control.Removals.RunAsync(command, isPlan, cancel).ConfigureAwait(false);
             return removal is null ? Problems.Result(reply.Error, reply.Message) : Results.Json(
-                removal, RemovalJson.Default.RemovalResource, statusCode: removal.Steps.Any(static step => step.State == RemovalSteps.Waiting) ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
+                removal, RemovalJson.Default.RemovalResource, statusCode: removal.Unfinished is null ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);
         }
     }
 }

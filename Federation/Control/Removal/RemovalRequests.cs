@@ -43,14 +43,61 @@ internal sealed class RemovalRequests(IControlLedger ledger, ControlOptions opti
         }
 
         reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
-        if (reply.Error == FederationError.None && await UntilDeletedAsync(command, cancel).ConfigureAwait(false)
-            && command is FederationCommand.RemoveRegion whole && ledger.Image.Regions.ContainsKey(region.Name))
+        if (reply.Error != FederationError.None)
         {
-            // Clients may have created topics meanwhile. A region that has stopped answering now is not lost for that reason.
-            reply = await ledger.ExecuteAsync(await WithLocalTopicsAsync(whole with { AcceptsLoss = false }, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+            return (reply, null);
         }
 
-        return (reply, reply.Error == FederationError.None ? RemovalSteps.Describe(command, before, planned, ledger.Image) : null);
+        // From here on, nothing is a refusal, because that would promise that nothing has changed.
+        var unfinished = await FinishAsync(command, cancel).ConfigureAwait(false);
+        return (reply, RemovalSteps.Describe(command, before, planned, ledger.Image) with { Unfinished = unfinished });
+    }
+
+    /// <summary>Takes the steps after the ledger has accepted the command. Returns why the removal is not finished; null if it is.</summary>
+    private async Task<string?> FinishAsync(FederationCommand.OfRemoval command, CancellationToken cancel)
+    {
+        using var late = new CancellationTokenSource(options.Patience, options.Clock.Provider);
+        try
+        {
+            while (true)
+            {
+                if (await WhyNotDeletedAsync(command, late.Token, cancel).ConfigureAwait(false) is { } waiting)
+                {
+                    return waiting;
+                }
+
+                if (command is not FederationCommand.RemoveRegion whole || !ledger.Image.Regions.ContainsKey(whole.Region))
+                {
+                    return command is FederationCommand.RemoveTenantRegion left ? await WhyNotLeftAsync(left, cancel).ConfigureAwait(false) : null;
+                }
+
+                // The region may have got topics or mirrors meanwhile. If it has stopped answering now, it is not lost for that reason.
+                var last = await WithLocalTopicsAsync(whole with { AcceptsLoss = false }, cancel).ConfigureAwait(false);
+                if (await ledger.ExecuteAsync(last, cancel).ConfigureAwait(false) is { Error: not FederationError.None } refused)
+                {
+                    return refused.Message;
+                }
+            }
+        }
+        catch (IOException e)
+        {
+            return e.Message;
+        }
+    }
+
+    /// <summary>Until the region's gateways knew of the removal, the tenant's clients could create topics there.</summary>
+    private async Task<string?> WhyNotLeftAsync(FederationCommand.RemoveTenantRegion command, CancellationToken cancel)
+    {
+        if (command.LocalTopics is null || options.PeerOf(new(command.Region)) is not { } peer)
+        {
+            return null;
+        }
+
+        await peer.AwaitLedgerAsync(ledger.Image.Version, cancel).ConfigureAwait(false);
+        var again = await WithLocalTopicsAsync(command, cancel).ConfigureAwait(false);
+        return FederationLedger.Preview(ledger.Image, again, options.Clock.Now) is { Error: not FederationError.None } refused
+            ? $"{refused.Message}\nThe tenant's clients can connect there again after `fed tenant add-region {command.Tenant} --region {command.Region}`"
+            : null;
     }
 
     private async Task<FederationCommand.OfRemoval> WithLocalTopicsAsync(FederationCommand.OfRemoval command, CancellationToken cancel) => command switch
@@ -104,18 +151,24 @@ internal sealed class RemovalRequests(IControlLedger ledger, ControlOptions opti
             : null;
     }
 
-    /// <summary>Returns false if the region still has replicas after some time. It continues by itself.</summary>
-    private async Task<bool> UntilDeletedAsync(FederationCommand.OfRemoval command, CancellationToken cancel)
+    /// <summary>Waits until the region has deleted its replicas, and returns null. Otherwise returns the reason; the region then continues by itself.</summary>
+    private async Task<string?> WhyNotDeletedAsync(FederationCommand.OfRemoval command, CancellationToken late, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(options.Patience, options.Clock.Provider);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        bool IsDeleted(FederationImage image) => !RemovalSteps.TopicsOf(image, command).Any(topic => topic.FormerMirrorIn(new(command.Region))?.HasReplica() == true);
-        if (!IsDeleted(ledger.Image) && options.PeerOf(new(command.Region)) is { } peer && await peer.ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: null })
+        var region = new RegionId(command.Region);
+        bool IsDeleted(FederationImage image) => !RemovalSteps.TopicsOf(image, command).Any(topic => topic.FormerMirrorIn(region)?.HasReplica() == true);
+        if (IsDeleted(ledger.Image))
         {
-            await ledger.UntilAsync(IsDeleted, both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return null;
         }
 
+        if (options.PeerOf(region) is not { } peer || await peer.ReportAsync(cancel).ConfigureAwait(false) is { SilentSinceMs: not null })
+        {
+            return IsDeleted(ledger.Image) ? null : $"{region} does not answer. It deletes its replicas when it returns";
+        }
+
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(late, cancel);
+        await ledger.UntilAsync(IsDeleted, both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancel.ThrowIfCancellationRequested();
-        return IsDeleted(ledger.Image);
+        return IsDeleted(ledger.Image) ? null : $"{region} has not deleted all its replicas within {options.Patience.TotalSeconds:0} s. `fed status` shows those that it still has, and why";
     }
 }

@@ -8,7 +8,7 @@ namespace Federation.Control.Removal;
 internal static class RemovalSteps
 {
     /// <summary>The state of a step that the region has not finished.</summary>
-    public const string Waiting = "waiting";
+    private const string Waiting = "waiting";
 
     /// <summary>The topics whose mirrors a command removes, if the region has any.</summary>
     public static IEnumerable<FederatedTopic> TopicsOf(FederationImage image, FederationCommand.OfRemoval command) => command switch

@@ -87,6 +87,11 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind ForkStuck = new(
         "fork-stuck", Severity.Warning, "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself.");
 
+    // Removals.
+    public static readonly FindingKind RegionRemovalUnfinished = new(
+        "region-removal-unfinished", Severity.Warning, "Finish the removal with `fed region remove`, or undo it with `fed region add`.");
+    public static readonly FindingKind TenantRemovalWaiting = new("tenant-removal-waiting", Severity.Warning, "Start the region with its brokers. It then continues by itself.");
+
     // Quotas.
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
     public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");

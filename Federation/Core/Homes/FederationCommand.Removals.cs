@@ -27,7 +27,7 @@ public abstract partial record FederationCommand
     /// <param name="AcceptsLoss">If the region does not answer, it is lost for good. This closes the loss reports about it.</param>
     public sealed record RemoveRegion(string Region, IReadOnlyList<string>? LocalTopics, bool AcceptsLoss) : OfRemoval(Region);
 
-    /// <summary>Lets a removed region join again.</summary>
+    /// <summary>Lets a removed region join again. A region whose removal is not finished gets its mirrors back.</summary>
     public sealed record AllowRegion(string Region) : FederationCommand;
 
     /// <summary>A region tells how far it is with the replica of a removed mirror. It may delete the replica only after <see cref="FormerMirrorState.Deleting"/> was accepted.</summary>

@@ -14,7 +14,11 @@ public abstract partial record FederationRecord
     public abstract record OfRemoval(string Region) : FederationRecord;
 
     /// <summary>A region's replica of a topic is no longer a mirror. See <see cref="FormerMirror"/>.</summary>
-    public sealed record MirrorRemoved(string Tenant, string Name, string Region) : OfRemoval(Region);
+    public sealed record MirrorRemoved(string Tenant, string Name, string Region) : OfRemoval(Region)
+    {
+        /// <summary>See <see cref="FormerMirror.IsWithRegion"/>.</summary>
+        public bool IsWithRegion { get; init; }
+    }
 
     /// <summary>The replica of a removed mirror has another state.</summary>
     public sealed record FormerMirrorChanged(string Tenant, string Name, string Region, FormerMirrorState State) : OfRemoval(Region);

@@ -25,6 +25,9 @@ public enum FormerMirrorState
 /// <param name="Since">The ledger's version at the removal, or when a deleted replica came back. Late reports about an earlier replica have another one.</param>
 public sealed record FormerMirror(RegionId Region, long Since, FormerMirrorState State = FormerMirrorState.Kept)
 {
+    /// <summary>It was removed as a step of its region's removal, which is neither finished nor undone.</summary>
+    public bool IsWithRegion { get; init; }
+
     /// <summary>While it is abandoned: what the region has to remove if it returns; null for nothing.</summary>
     public ReplicaCut? Cut { get; init; }
 

@@ -81,12 +81,13 @@ internal static class MirrorRemovalRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorRemoved removed) =>
         image.Topics.TryGetValue($"{removed.Tenant}.{removed.Name}", out var topic) && new RegionId(removed.Region) is var region && topic.Mirrors.Contains(region)
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic with { Mirrors = topic.Mirrors.Remove(region) }, new(region, image.Version))) }
+            && new FormerMirror(region, image.Version) { IsWithRegion = removed.IsWithRegion } is var former
+            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic with { Mirrors = topic.Mirrors.Remove(region) }, former)) }
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.FormerMirrorChanged changed) =>
         image.Topics.TryGetValue($"{changed.Tenant}.{changed.Name}", out var topic) && topic.FormerMirrorIn(new(changed.Region)) is { } former
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic, new(former.Region, former.HasReplica() ? former.Since : image.Version, changed.State))) }
+            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic, former with { Since = former.HasReplica() ? former.Since : image.Version, State = changed.State })) }
             : image;
 
     /// <summary>The topic with a former mirror, which replaces the earlier one in that region.</summary>

@@ -42,6 +42,10 @@ public static class RegionRemovalRules
         ? $"region {region} was removed from the federation. To let it join again, run `fed region add {region}` with the address of another region"
         : null;
 
+    /// <summary>The topics whose mirrors an unfinished removal of the region has removed.</summary>
+    public static IEnumerable<FederatedTopic> RemovedWith(FederationImage image, RegionId region) =>
+        image.Topics.Values.Where(topic => topic.FormerMirrorIn(region) is { IsWithRegion: true });
+
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RemoveTenantRegion remove)
     {
         if (image.Tenants.Find(remove.Tenant) is not { State: not TenantState.Deleted } account)
@@ -75,7 +79,7 @@ public static class RegionRemovalRules
         var decision = MirrorRemovalRules.Decide(topics, region, WhyKept(image, topics, image.Tenants.Tenants.Keys, region, remove.LocalTopics, remove.AcceptsLoss));
         if (decision.Reply.Error != FederationError.None || (!isLost && topics.Exists(topic => topic.Replicas().Contains(region))))
         {
-            return decision;
+            return decision with { Records = [.. decision.Records.Cast<FederationRecord.MirrorRemoved>().Select(static removed => removed with { IsWithRegion = true })] };
         }
 
         return decision with
@@ -93,7 +97,8 @@ public static class RegionRemovalRules
 
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.AllowRegion allow) =>
         image.RemovedRegions.GetValueOrDefault(allow.Region) is { MayJoin: false } ? new([new FederationRecord.RegionAllowed(allow.Region)], new FederationReply(FederationError.None))
-        : image.RemovedRegions.ContainsKey(allow.Region) || image.Regions.ContainsKey(allow.Region) ? new([], new FederationReply(FederationError.None))
+        : image.RemovedRegions.ContainsKey(allow.Region) ? new([], new FederationReply(FederationError.None))
+        : image.Regions.ContainsKey(allow.Region) ? Undo(image, new(allow.Region))
         : Refuse(FederationError.NotFound, $"no region {allow.Region} was removed. A new region needs no command: it joins when it starts");
 
     internal static FederationImage Apply(FederationImage image, FederationRecord.RegionAllowed allowed) => WithMayJoin(image, allowed.Region, true);
@@ -197,6 +202,14 @@ public static class RegionRemovalRules
         }
     }
 
+    /// <summary>Adds the mirrors again that an unfinished removal of the region has removed: all of them, or none.</summary>
+    private static Decision<FederationRecord, FederationReply> Undo(FederationImage image, RegionId region)
+    {
+        var added = RemovedWith(image, region).Select(topic => PlacementRules.Decide(image, new FederationCommand.AddMirror(topic.Tenant.Name, topic.Name, region.Name))).ToList();
+        return added.Select(static decision => decision.Reply).FirstOrDefault(static reply => reply.Error != FederationError.None) is { } refused ? new([], refused)
+            : new([.. added.SelectMany(static decision => decision.Records)], new FederationReply(FederationError.None));
+    }
+
     private static FederationRecord.TenantChanged Without(TenantAccount account, IEnumerable<string> regions, RegionId region) =>
         new(account.Id.Name, [.. regions.Where(other => other != region.Name)], account.Plan);
 
@@ -212,7 +225,7 @@ public static class RegionRemovalRules
     /// <summary>Nothing waits for the region any more. What it would have had to do is kept for its return.</summary>
     private static FederatedTopic Abandon(FederatedTopic topic, RegionId region)
     {
-        var (former, cut) = (topic.FormerMirrorIn(region)!, topic.CutOf(region));
+        var (former, cut) = (topic.FormerMirrorIn(region)! with { IsWithRegion = false }, topic.CutOf(region));
         var begun = topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == cut?.FencingEpoch);
         var after = MirrorRemovalRules.With(topic, former.HasReplica() ? former with { State = FormerMirrorState.Abandoned, Cut = cut, Fork = begun } : former) with
         {

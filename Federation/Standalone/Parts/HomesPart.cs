@@ -7,12 +7,14 @@ namespace Federation.Standalone.Parts;
 /// <summary>Makes the region's cluster the home or a mirror of each topic, according to the ledger. Only the region's active control node runs it.</summary>
 internal sealed class HomesPart : IRegionPart
 {
+    private readonly RegionContext _context;
     private readonly HomeReconciler _reconciler;
     private readonly ForkSettler _forks;
     private readonly SkippedRecordsReader _skipped;
 
     public HomesPart(RegionContext context)
     {
+        _context = context;
         var (region, ledger, clock, logger) = (context.Region, context.Ledger, context.Clock, context.Logger("homes"));
         var cluster = new KafkaHomeCluster(context.Options.Cluster, clock, context.Federation.Secret);
         _reconciler = new(region, ledger, cluster, clock, logger, context.Federation.Peers.Find);
@@ -23,8 +25,7 @@ internal sealed class HomesPart : IRegionPart
     public IReadOnlyList<Finding> Findings() =>
     [
         .. _reconciler.Troubles.Select(static topic => FindingKind.HomeChangeStuck.About(FindingSubject.Topic(topic.Key), $"home of {topic.Key}: {topic.Value}")),
-        .. _reconciler.KeptMirrors.Select(static topic =>
-            FindingKind.MirrorRemovalWaiting.About(FindingSubject.Topic(topic.Key), $"the removed mirror of {topic.Key} is not deleted yet: {topic.Value}")),
+        .. _reconciler.KeptMirrors.Select(topic => RemovalChecks.OfKept(_context.Region, topic.Key, topic.Value, _context.Ledger.Image)),
         .. _forks.Trouble is { } fork ? [FindingKind.ForkStuck.About(FindingSubject.OwnRegion, fork)] : Array.Empty<Finding>(),
     ];
 

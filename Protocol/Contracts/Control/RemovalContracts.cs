@@ -5,7 +5,11 @@ namespace Protocol.Contracts.Control;
 
 /// <summary>The answer to the removal of a mirror or a region, or its plan.</summary>
 /// <param name="Steps">Empty if nothing is left to do.</param>
-public sealed record RemovalResource(string Region, RemovalStep[] Steps);
+public sealed record RemovalResource(string Region, RemovalStep[] Steps)
+{
+    /// <summary>Why the removal has begun and is not finished; absent otherwise.</summary>
+    public string? Unfinished { get; init; }
+}
 
 /// <summary>One change of a removal.</summary>
 /// <param name="Action">delete mirror, stop writes, refuse clients, close loss report, or remove region.</param>

@@ -60,6 +60,28 @@ public sealed class HealthCheckTests
     }
 
     [Fact]
+    public void No_advice_deletes_a_topic_whose_removed_mirror_may_have_the_only_copy()
+    {
+        string[] Advice() =>
+        [
+            MissingTopicChecks.WhyNotInHome(_ledger.Image.Topics["acme.t"], present: null)!,
+            Assert.Single(MissingTopicChecks.Of(new("eu"), _ledger.Image, [], new HashSet<string>(), _ledger.Image)).Remedy,
+            Assert.Single(TopicChecks.OfUnreachable(new("eu"), "no answer", _ledger.Image)).Remedy,
+            RemovalChecks.OfKept(new("us"), "acme.t", "why", _ledger.Image).Remedy,
+        ];
+        _ledger.Apply(new FederationRecord.HomeMade("acme", "t", Guid.NewGuid()));
+        _ledger.Apply(new FederationRecord.MirrorRemoved("acme", "t", "us"));
+        Assert.All(Advice(), static advice =>
+        {
+            Assert.Contains("`fed topic alter t --tenant acme --mirror us`", advice, StringComparison.Ordinal);
+            Assert.DoesNotMatch("fed topic delete|No other region", advice);
+        });
+
+        _ledger.Apply(new FederationRecord.FormerMirrorChanged("acme", "t", "us", FormerMirrorState.Deleted));
+        Assert.Contains("`fed topic delete t --tenant acme`", Advice()[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_topic_that_a_cluster_lacks_is_a_finding_unless_it_is_being_created_or_deleted()
     {
         var open = Following with { Topic = "acme.t" };

@@ -1,3 +1,7 @@
+using System.Globalization;
+using System.Net.Http.Headers;
+using System.Net.Http.Json;
+using System.Text;
 using System.Text.Json;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
@@ -12,6 +16,7 @@ public sealed class RemovalTests
 {
     private const int Conflict = 5;
     private const int NotYetInAllRegions = 8;
+    private const string Subjects = """["s"]""";
     private static readonly HttpClient Http = new();
 
     [Fact]
@@ -22,6 +27,7 @@ public sealed class RemovalTests
         await regions.UntilAllVoteAsync();
         await RemoveMirrorAsync(regions);
         await RemoveWriterAsync(regions);
+        await UndoRemovalAsync(regions);
         var old = await RemoveTenantRegionAsync(regions);
 
         // The region is lost, and so it misses the deletion of the tenant.
@@ -57,14 +63,46 @@ public sealed class RemovalTests
         await regions.FedAsync("eu", "topic", "alter", "flights", "--mirror", "us");
     }
 
+    /// <summary>The plain name means three logs in turn for one producer, which has several batches in flight.</summary>
     private static async Task RemoveWriterAsync(TestFederation regions)
     {
-        await regions.FedAsync("eu", "topic", "create", "orders", "--active-active", "eu,us");
-        await WriteAsync(new() { BootstrapServers = regions.Gateway("us") }, "orders");
+        await regions.FedAsync("eu", "topic", "create", "orders", "--active-active", "eu,us", "--partitions", "1");
+        using var producer = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = regions.Gateway("us"), EnableIdempotence = true, BatchNumMessages = 1 }).Build();
+        Task WriteTenAsync(int first) =>
+            Task.WhenAll(Enumerable.Range(first, 10).Select(n => producer.ProduceAsync("orders", new() { Value = $"{n}" }, TestContext.Current.CancellationToken)));
+        IEnumerable<int> Read(string topic, int count) =>
+            Replicas.ReadAll(regions.Gateway("us"), topic, partitions: 1, atLeast: count).Select(static record => int.Parse(record.Value, CultureInfo.InvariantCulture));
+
+        await WriteTenAsync(0);
         await regions.FedAsync("us", "topic", "remove-region", "orders", "--region", "us");
-        await WriteAsync(new() { BootstrapServers = regions.Gateway("us") }, "orders");
-        Assert.All(["orders.eu", "orders.us"], topic => Assert.Single(Replicas.ReadAll(regions.Gateway("eu"), topic, partitions: 1, atLeast: 1)));
-        await regions.FedAsync("eu", "topic", "alter", "orders", "--active-active", "us");
+        await WriteTenAsync(10);
+        await regions.FedAsync("us", "topic", "alter", "orders", "--active-active", "us");
+        await WriteTenAsync(20);
+        Assert.Equal(Enumerable.Range(10, 10), Read("orders.eu", 10));
+        Assert.Equal(Enumerable.Range(0, 10).Concat(Enumerable.Range(20, 10)), Read("orders.us", 20));
+    }
+
+    /// <summary>While us is down, ap has to keep its mirror of a topic with rpo.max. So its removal stays unfinished.</summary>
+    private static async Task UndoRemovalAsync(TestFederation regions)
+    {
+        await regions.FedAsync("eu", "topic", "create", "payments", "--home", "eu", "--mirror", "us,ap", "--config", "rpo.max=5s");
+        await regions["us"][1].StopAsync();
+        using (var interrupt = new CancellationTokenSource())
+        {
+            var removing = Http.DeleteAsync($"{regions.Url("eu")}/v1/regions/ap", interrupt.Token);
+            await Wait.UntilClientSeesAsync(() => !TopicsIn(regions, "ap").Contains("demo._schemas"), () => regions.Output);
+            await interrupt.CancelAsync();
+            await ((Task)removing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        Assert.Contains("[region-removal-unfinished] ap", await regions.FedAsync("eu", "status"), StringComparison.Ordinal);
+        await RegisterAsync(regions, signIn: null);
+
+        // It is refused at the moment when ap deletes a replica.
+        await Wait.UntilAsync(async () => (await FedAsync(regions, "region", "add", "ap")).ExitCode == 0, () => regions.Output);
+        await regions["us"].StartAsync();
+        await Wait.UntilAsync(async () => await SubjectsAsync(regions, "ap", signIn: null) == Subjects, () => regions.Output);
+        await regions.UntilAllVoteAsync();
     }
 
     /// <summary>Returns a tenant that has a topic of its own in ap.</summary>
@@ -77,11 +115,35 @@ public sealed class RemovalTests
             await admin.CreateTopicsAsync([new TopicSpecification { Name = "clicks", NumPartitions = 1, ReplicationFactor = 1 }]);
         }
 
+        var signIn = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{made.Credential!.Username}:{made.Credential.Password}")));
+        await RegisterAsync(regions, signIn);
         await FailsAsync(regions, Conflict, "ap has the only copy of acme.clicks", "tenant", "remove-region", "acme", "--region", "ap", "--yes");
         await RemoveAsync(regions, "tenant", "remove-region", "acme", "--region", "us", "--yes");
         Assert.DoesNotContain("acme.bills", TopicsIn(regions, "us"));
         await regions.FedAsync("eu", "tenant", "add-region", "acme", "--region", "us");
+        string? first = null;
+        await Wait.UntilAsync(async () => (first = await SubjectsAsync(regions, "us", signIn)) is not null, () => regions.Output);
+        Assert.Equal(Subjects, first);
         return tenant;
+    }
+
+    private static async Task RegisterAsync(TestFederation regions, AuthenticationHeaderValue? signIn)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"{regions.Url("eu")}/registry/subjects/s/versions")
+        {
+            Headers = { Authorization = signIn },
+            Content = JsonContent.Create(new { schema = "\"string\"" }),
+        };
+        using var answer = await Http.SendAsync(request, TestContext.Current.CancellationToken);
+        answer.EnsureSuccessStatusCode();
+    }
+
+    /// <summary>Null for an error.</summary>
+    private static async Task<string?> SubjectsAsync(TestFederation regions, string region, AuthenticationHeaderValue? signIn)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, $"{regions.Url(region)}/registry/subjects") { Headers = { Authorization = signIn } };
+        using var answer = await Http.SendAsync(request, TestContext.Current.CancellationToken);
+        return answer.IsSuccessStatusCode ? await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken) : null;
     }
 
     private static async Task UntilStoppedAsync(TestFederation regions)

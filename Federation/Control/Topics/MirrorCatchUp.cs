@@ -34,7 +34,7 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
     }
 
     /// <summary>Waits for the records up to the ends of the home's partitions that the region reports first, and returns these ends.</summary>
-    private async Task<Dictionary<int, long>> RecordsAsync(RegionId region, CancellationToken cancel)
+    public async Task<Dictionary<int, long>> RecordsAsync(RegionId region, CancellationToken cancel)
     {
         var ends = new Dictionary<int, long>();
         Missing = $"{region} has not reported how many records it has to mirror";

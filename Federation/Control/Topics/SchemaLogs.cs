@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
+using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 
@@ -18,13 +20,24 @@ public sealed partial class SchemaLogs(
     RegionId region, ControlNode control, IControlLedger ledger, Func<IReadOnlyList<RegionAddresses>> regions, Func<RegionId, IRegionPeer?> peerOf,
     IReadOnlyDictionary<string, string> settings, TimeSpan patience, ILogger logger)
 {
+    // The tenants whose mirror may still lack the schemas that the log had before. An older mirror is read as it is, also while its home is down.
+    private readonly ConcurrentDictionary<string, bool> _new = new(StringComparer.Ordinal);
+
+    // By tenant: the last reason that was logged. Callers try again every few seconds.
+    private readonly ConcurrentDictionary<string, string> _logged = new(StringComparer.Ordinal);
+
     /// <summary>The topic settings to try, in this order, if the home's cluster refuses the first ones.</summary>
     public IReadOnlyList<IReadOnlyDictionary<string, string>> FallbackSettings { get; init; } = [];
+
+    /// <summary>The clock of the pauses while a new mirror catches up.</summary>
+    public Clock Clock { get; init; } = Clock.System;
 
     /// <summary>The name of a tenant's log on the clusters.</summary>
     public static string ClusterTopicOf(string tenant) => $"{tenant}.{FederatedTopic.SchemaLogName}";
 
-    /// <summary>Returns true when the region has the tenant's log. Returns false, and logs the reason, when it does not get one within the time limit.</summary>
+    /// <summary>
+    /// Returns true when the region has the tenant's log; a new mirror first has to catch up. Returns false, and logs the reason, when it does not get one within the time limit.
+    /// </summary>
     /// <param name="isFirstUse">
     /// True: the tenant registers its first schema here, so this region creates the log and becomes its home. Only regions that the tenant may use get the log. False: all
     /// regions call this method for the tenant.
@@ -33,27 +46,34 @@ public sealed partial class SchemaLogs(
     {
         using var late = new CancellationTokenSource(patience);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
+        string? reason;
         try
         {
-            var reason = await TryAsync(tenant, isFirstUse, both.Token).ConfigureAwait(false);
-            if (reason is not null)
-            {
-                LogNoTopic(logger, tenant, reason);
-            }
-
-            return reason is null;
+            reason = await TryAsync(tenant, isFirstUse, both.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            LogNoTopic(logger, tenant, "another region did not answer in time");
-            return false;
+            reason = "another region did not answer in time";
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
-            LogNoTopic(logger, tenant, failure.Message);
-            return false;
+            reason = failure.Message;
         }
+
+        if (reason is null)
+        {
+            _logged.TryRemove(tenant, out _);
+        }
+        else if (_logged.GetValueOrDefault(tenant) != reason)
+        {
+            LogNoTopic(logger, tenant, _logged[tenant] = reason);
+        }
+
+        return reason is null;
     }
+
+    /// <summary>Notes that the region's mirror may be new, so that <see cref="EnsureAsync"/> waits until it has caught up.</summary>
+    public void NoteNew(string tenant) => _new[tenant] = true;
 
     /// <summary>Whether the tenant has a log, in whatever region.</summary>
     public bool Exists(string tenant) => ledger.Image.Topics.ContainsKey(ClusterTopicOf(tenant));
@@ -75,7 +95,7 @@ public sealed partial class SchemaLogs(
     private async Task<string?> TryAsync(string tenant, bool isFirstUse, CancellationToken cancel)
     {
         var name = ClusterTopicOf(tenant);
-        if (ledger.Image.Topics.GetValueOrDefault(name)?.IsIn(region) == true)
+        if (ledger.Image.Topics.GetValueOrDefault(name)?.IsIn(region) == true && !_new.ContainsKey(tenant))
         {
             return null;
         }
@@ -117,10 +137,10 @@ public sealed partial class SchemaLogs(
 
         if (ledger.Image.Topics.TryGetValue(name, out var topic) && !topic.IsIn(region))
         {
-            // A registry that still runs must not undo the removal of its region, which waits for other mirrors too, or that of the tenant from the region.
-            var image = ledger.Image;
-            if (topic.FormerMirrorIn(region) is not null && (image.Topics.Values.Any(other => other.FormerMirrorIn(region)?.HasReplica() == true)
-                || (isFirstUse && image.Tenants.Find(tenant)?.WhyRefused(region) is not null)))
+            NoteNew(tenant);
+
+            // A registry that still runs must not undo the removal of its region, or that of the tenant from the region.
+            if (topic.FormerMirrorIn(region) is { } former && (former.IsWithRegion || (isFirstUse && ledger.Image.Tenants.Find(tenant)?.WhyRefused(region) is not null)))
             {
                 return "its mirror was removed";
             }
@@ -140,8 +160,13 @@ public sealed partial class SchemaLogs(
         if (topic is not null && topic.Home != region && peerOf(region) is { } self)
         {
             await self.WaitUntilMirroredAsync(topic, cancel).ConfigureAwait(false);
+            if (_new.ContainsKey(tenant))
+            {
+                await new MirrorCatchUp(topic, peerOf, Clock).RecordsAsync(region, cancel).ConfigureAwait(false);
+            }
         }
 
+        _new.TryRemove(tenant, out _);
         return null;
     }
 

@@ -16,12 +16,14 @@ internal sealed class FirstUseLog(ISchemaLog log, SchemaLogs logs, string tenant
             return SchemaLogBounds.NoLog;
         }
 
-        if (!await logs.EnsureAsync(tenant, isFirstUse: true, cancel).ConfigureAwait(false))
+        var bounds = await OpenHereAsync(cancel).ConfigureAwait(false);
+        if (bounds.End == 0 && !logs.IsHome(tenant))
         {
-            throw new IOException("its topic does not exist in this region yet");
+            // The log was created for a schema, so another process has just added this mirror. Clients must not be told that there are no schemas.
+            logs.NoteNew(tenant);
+            bounds = await OpenHereAsync(cancel).ConfigureAwait(false);
         }
 
-        var bounds = await log.OpenAsync(cancel).ConfigureAwait(false);
         _opened.TrySetResult();
         return bounds;
     }
@@ -56,6 +58,10 @@ internal sealed class FirstUseLog(ISchemaLog log, SchemaLogs logs, string tenant
     public Task VerifyAsync(SchemaLogPosition position, CancellationToken cancel) => log.VerifyAsync(position, cancel);
 
     public ValueTask DisposeAsync() => log.DisposeAsync();
+
+    private async Task<SchemaLogBounds> OpenHereAsync(CancellationToken cancel) => await logs.EnsureAsync(tenant, isFirstUse: true, cancel).ConfigureAwait(false)
+        ? await log.OpenAsync(cancel).ConfigureAwait(false)
+        : throw new IOException("this region does not have its topic yet");
 
     /// <summary>Creates the topic, and returns when the reader has opened it. Does not wait for the mirrors in other regions, which may be unreachable.</summary>
     private async Task CreateAsync(CancellationToken cancel)

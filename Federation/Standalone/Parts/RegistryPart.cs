@@ -49,6 +49,7 @@ internal sealed class RegistryPart : IRegionPart
             context.Region, federation.Control, context.Ledger, federation.Regions, federation.Peers.Find, KafkaSchemaLogOptions.TopicSettings, Patience, context.Logger("registry"))
         {
             FallbackSettings = KafkaSchemaLogOptions.FallbackSettings,
+            Clock = context.Clock,
         };
         var part = new RegistryPart(context, logs);
         try

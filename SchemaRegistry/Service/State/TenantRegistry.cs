@@ -228,8 +228,13 @@ public sealed class TenantRegistry : IAsyncDisposable
             catch (Exception failure)
             {
                 // Tries again after any error. Otherwise, the registry would never read newer records.
-                WriteLog.NotReadable(_logger, Tenant, failure.Message, failure is IOException ? null : failure);
-                _readTrouble = $"it cannot be read: {failure.Message}";
+                var trouble = $"it cannot be read: {failure.Message}";
+                if (_readTrouble != trouble)
+                {
+                    WriteLog.NotReadable(_logger, Tenant, failure.Message, failure is IOException ? null : failure);
+                }
+
+                _readTrouble = trouble;
                 await pause.WaitAsync(_stopping.Token);
             }
         }

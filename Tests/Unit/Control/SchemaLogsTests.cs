@@ -3,6 +3,7 @@ using Federation.Control;
 using Federation.Control.Regions;
 using Federation.Control.Topics;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Federation.Standalone.Parts;
 using Hosting;
@@ -95,6 +96,44 @@ public sealed class SchemaLogsTests
         Assert.True(await logs.EnsureAsync("acme", isFirstUse: true, CancellationToken.None));
         var configs = store.Image.Topics["acme._schemas"].Configs;
         Assert.Equal((expected, "compact"), (configs.GetValueOrDefault("max.message.bytes"), configs["cleanup.policy"]));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_new_mirror_is_not_read_before_it_has_the_schemas(bool isAddedByOther)
+    {
+        var (store, us, logs) = WithLogInEu(isAddedByOther ? ["us"] : []);
+        var status = new PartitionMirrorStatus("acme._schemas", 0, "eu", "us", MirrorState.CatchingUp, SourceLogEnd: 2, CopyLogEnd: 0, 0, null);
+        us.Mirrors = [status];
+        await using var log = new FirstUseLog(new MemorySchemaLog(new()), logs, "acme");
+        var opening = log.OpenAsync(CancellationToken.None);
+        Assert.False(opening.IsCompleted);
+        us.Mirrors = [status with { CopyLogEnd = 2 }];
+        await opening;
+        Assert.True(store.Image.Topics["acme._schemas"].IsIn(us.Region));
+    }
+
+    [Fact]
+    public async Task A_registry_does_not_undo_the_removal_of_its_region()
+    {
+        var (store, us, logs) = WithLogInEu(["us"]);
+        store.Execute(new FederationCommand.RemoveRegion("us", [], AcceptsLoss: false));
+        var topic = store.Image.Topics["acme._schemas"];
+        store.Execute(topic.FormerMirrorIn(us.Region)!.Report(topic, FormerMirrorState.Deleted));
+        Assert.False(await logs.EnsureAsync("acme", isFirstUse: true, CancellationToken.None));
+        Assert.Empty(store.Image.Topics["acme._schemas"].Mirrors);
+    }
+
+    private static (MemoryLedger Store, FakeRegion Us, SchemaLogs InUs) WithLogInEu(string[] mirrors)
+    {
+        var (store, us) = (new MemoryLedger(Clock.System), new FakeRegion("us"));
+        store.Execute(new FederationCommand.JoinRegion(new("eu")));
+        store.Execute(new FederationCommand.JoinRegion(us.Region));
+        store.Execute(new FederationCommand.CreateTenant("acme", [], Plan: null));
+        store.Execute(new FederationCommand.CreateTopic("acme", FederatedTopic.SchemaLogName, 1, "eu", mirrors, new Dictionary<string, string>()));
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = _ => us, Clock = Clock.System }, store);
+        return (store, us, new(us.Region, node, store, () => [], _ => us, KafkaSchemaLogOptions.TopicSettings, TimeSpan.FromMinutes(1), NullLogger.Instance));
     }
 
     private static TenantRegistry RegistryIn(RegionId here, MemoryLedger store, RegionAddresses[] regions)

@@ -115,6 +115,7 @@ public sealed class HelmChartTests : IDisposable
     [InlineData("controlNodes: [{region: eu}, {region: us}, {region: us}]", "names us twice")]
     [InlineData("controlNodes: [{region: eu}, {region: us, votes: 2}]", "gives eu most of the votes")]
     [InlineData("{controlNodes: [{region: eu}], peers: {domain: eu.example}}", "the same as in peers.domain")]
+    [InlineData("image: {repository: 'registry.example:5000/federation:1.0'}", "write the tag in image.tag")]
     [InlineData("witness: true", "must name the witness eu")]
     [InlineData("redis: {enabled: false}", "name the Redis")]
     [InlineData("{redis: {enabled: false}, config: {quota: {store: 'redis://a:b@redis.example'}}}", "has a password")]

@@ -4,6 +4,12 @@
 {{- fail (printf "region is missing, and the release's name %s is no region's name: write 1 to 29 of a-z, 0-9 and '-', beginning with a letter" $region) }}
 {{- end }}
 
+{{- range $name, $image := dict "image" .Values.image "redis.image" .Values.redis.image }}
+{{- if regexMatch ":[^/]*$" $image.repository }}
+{{- fail (printf "%s.repository ends with a tag: write the tag in %s.tag" $name $name) }}
+{{- end }}
+{{- end }}
+
 {{- $votes := dict }}
 {{- $total := 0 }}
 {{- range .Values.controlNodes }}

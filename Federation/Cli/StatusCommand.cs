@@ -40,7 +40,7 @@ internal static class StatusCommand
                 ["REGION", "STATE", "RUNS", "KAFKA", "HTTP"],
                 status.Regions.Select(static r => new[]
                 {
-                    r.Name, r.Since is { } since ? $"{r.State} since {since:yyyy-MM-dd HH:mm:ss} UTC" : r.State, string.Join(' ', r.Runs), r.Kafka ?? "-", r.Http ?? "-",
+                    r.Name, r.Since is { } since ? $"{r.State} since {since:yyyy-MM-dd HH:mm:ss} UTC" : r.State, string.Join(' ', r.Runs), r.Kafka ?? r.SignIn ?? "-", r.Http ?? "-",
                 }));
             if (format == Output.Json)
             {

@@ -45,7 +45,10 @@ internal static class FederationStatus
         region.Roles,
         region.Kafka,
         region.Http?.OriginalString,
-        [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)]);
+        [.. findings.Where(static finding => finding.Severity >= Severity.Warning).Select(static finding => finding.Text)])
+    {
+        SignIn = region.SignIn?.Address,
+    };
 
     private static FindingResource Describe(Finding finding) => new(
         finding.Code,

@@ -29,7 +29,11 @@ public sealed record SubjectResource(string Kind, string Name);
 /// <param name="Since">When the region became unreachable; absent if it is reachable.</param>
 /// <param name="Runs">The roles that have announced their addresses.</param>
 /// <param name="Reasons">Why the region is not ready.</param>
-public sealed record RegionStatus(string Name, string State, DateTimeOffset? Since, IReadOnlyList<string> Runs, string? Kafka, string? Http, IReadOnlyList<string> Reasons);
+public sealed record RegionStatus(string Name, string State, DateTimeOffset? Since, IReadOnlyList<string> Runs, string? Kafka, string? Http, IReadOnlyList<string> Reasons)
+{
+    /// <summary>The Kafka listener at which tenants' clients sign in, host:port; absent if the region has none.</summary>
+    public string? SignIn { get; init; }
+}
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(StatusResource))]

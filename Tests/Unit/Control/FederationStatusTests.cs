@@ -19,6 +19,13 @@ public sealed class FederationStatusTests
     public void Nothing_is_advised_when_all_is_well() => Assert.Empty(Advise([Ready], Quorum("eu", 10, 10), FederationImage.Empty));
 
     [Fact]
+    public void A_region_whose_clients_all_sign_in_shows_that_address()
+    {
+        var region = Assert.Single(Status([(Ready.Item1 with { SignIn = new("eu.example:9093", "SASL_SSL") }, Ready.Item2)], null, FederationImage.Empty).Regions);
+        Assert.Equal((null, "eu.example:9093"), (region.Kafka, region.SignIn));
+    }
+
+    [Fact]
     public void A_silent_control_node_is_to_be_started_before_another_one_fails() =>
         Assert.Equal(["Start the control node us: if another one fails, nothing can be changed."], Advise([Ready], Quorum("eu", 60_000, 10), FederationImage.Empty));
 

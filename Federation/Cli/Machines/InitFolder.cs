@@ -107,6 +107,7 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
             Keep {DevelopmentAuthority.KeyFile} and {TokenFile} secret, and copy them to no machine.
             The certificates are valid until {until:yyyy-MM-dd}. To renew one, run
               fed cert --out {Quoted("")} {string.Concat(also.Select(static name => $"--also {name} "))}HOST
+            and copy the files of the folder that it names to the machine.
 
             """.ReplaceLineEndings("\n");
     }

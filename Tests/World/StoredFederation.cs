@@ -19,6 +19,7 @@ internal sealed class StoredFederation(FederationProcess federation)
         await LoseDiskAsync();
         await ForkAsync();
         await CreateTopicsAsync();
+        await RemoveAsync();
         await RegisterSchemasAsync();
         var user = await CreateTenantsAsync();
         string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas"];
@@ -86,6 +87,22 @@ internal sealed class StoredFederation(FederationProcess federation)
         await admin.DeleteRecordsAsync([new TopicPartitionOffset("local", 0, 10)]);
         Read("readers", "orders");
         Read("local-readers", "local");
+    }
+
+    private async Task RemoveAsync()
+    {
+        await FedAsync("topic create unmirrored --partitions 1 --home eu --mirror us");
+        await FedAsync("topic create returns --partitions 1 --active-active eu,us");
+        Write(Client("eu"), "unmirrored");
+        Write(Client("us"), "returns");
+        await FedAsync("topic alter unmirrored --config retention.bytes=1000000000 --config compression.type=producer");
+        await FedAsync("mirror remove unmirrored --region us --yes");
+        await FedAsync("topic remove-region returns --region us");
+        await FedAsync("tenant create narrowed --topic kept");
+        await FedAsync("tenant remove-region narrowed --region us --yes");
+        await FedAsync("tenant create reused --topic old");
+        await FedAsync("tenant delete reused --yes");
+        await FedAsync("tenant create reused");
     }
 
     private async Task RegisterSchemasAsync()

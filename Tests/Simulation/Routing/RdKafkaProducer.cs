@@ -103,7 +103,7 @@ internal sealed class RdKafkaProducer(RoutingSimulation world, SimulatedGateway 
         partition.InFlight--;
         if (error == ErrorCode.None)
         {
-            partition.Unacknowledged.Remove(batch);
+            partition.Unacknowledged.RemoveAll(earlier => earlier <= batch);
             return;
         }
 

@@ -7,11 +7,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Federation.Control.Moves;
 
-/// <summary>Runs <see cref="HomeTasks"/>, <see cref="ReplicaChecks"/> and <see cref="MirrorDeletions"/> for one region: makes its cluster the home or a mirror of each topic, as the ledger says.</summary>
+/// <summary>
+/// Runs <see cref="HomeTasks"/>, <see cref="ReplicaChecks"/>, <see cref="MirrorDeletions"/> and <see cref="LeftoverDeletions"/> for one region: makes its cluster the home or a
+/// mirror of each topic, as the ledger says.
+/// </summary>
 public sealed class HomeReconciler : IAsyncDisposable
 {
     private readonly HomeTasks _tasks;
     private readonly MirrorDeletions _deletions;
+    private readonly LeftoverDeletions _leftovers;
     private readonly RegionDriver _driver;
 
     /// <param name="peerOf">Returns another region; null if no process of it is known. Without this function, logs are neither compared nor copied.</param>
@@ -21,6 +25,7 @@ public sealed class HomeReconciler : IAsyncDisposable
         _tasks = new(machine, compares: peerOf is not null);
         _ = new ReplicaChecks(machine, _tasks);
         _deletions = new(machine);
+        _leftovers = new(machine);
         peerOf ??= static _ => null;
         _driver = new(machine, new(ledger, clock) { Cluster = cluster, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
     }
@@ -30,6 +35,9 @@ public sealed class HomeReconciler : IAsyncDisposable
 
     /// <summary>Why the replica of a removed mirror is not deleted yet, by the topic's name on the clusters.</summary>
     public IReadOnlyDictionary<string, string> KeptMirrors => _deletions.Problems;
+
+    /// <summary>Why a topic that was deleted while the region was removed is still on its cluster, by its name there.</summary>
+    public IReadOnlyDictionary<string, string> KeptLeftovers => _leftovers.Problems;
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

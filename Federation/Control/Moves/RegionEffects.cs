@@ -47,7 +47,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.KeepFork keep => await Cluster.KeepAsync(keep.Topic, keep.Fork, cancel).ConfigureAwait(false),
         RegionCall.ReconcileFork(var topic, var fork, var range) => await Cluster.ReconcileAsync(topic, fork, range, Peer(fork.Region), cancel).ConfigureAwait(false),
         RegionCall.DiscardFork discard => await Cluster.DiscardAsync(discard.Topic, discard.Fork, cancel).ConfigureAwait(false),
-        RegionCall.DeleteReplica delete => await Cluster.DeleteAsync(delete.TopicId, cancel).ConfigureAwait(false),
+        RegionCall.DeleteTopic delete => await Cluster.DeleteAsync(delete.TopicId, cancel).ConfigureAwait(false),
         RegionCall.OpenReplica open => await Cluster.OpenAsync(open.Topic, open.Partitions, cancel).ConfigureAwait(false),
         RegionCall.AppendRecords append => await Cluster.AppendAsync(append, cancel).ConfigureAwait(false),
         RegionCall.ReadRecords read => await Peer(read.Region).ReadForkAsync(read.Topic.ClusterName, read.Partition, read.Offset, cancel).ConfigureAwait(false),

@@ -30,6 +30,9 @@ public abstract partial record FederationCommand
     /// <summary>Lets a removed region join again. A region whose removal is not finished gets its mirrors back.</summary>
     public sealed record AllowRegion(string Region) : FederationCommand;
 
+    /// <summary>A region that has joined again has deleted the <see cref="Removal.Leftover"/> with this topic id.</summary>
+    public sealed record NoteLeftoverDeleted(RegionId Region, Guid Id) : FederationCommand;
+
     /// <summary>A region tells how far it is with the replica of a removed mirror. It may delete the replica only after <see cref="FormerMirrorState.Deleting"/> was accepted.</summary>
     /// <param name="FencingEpoch">The topic's when the region looked at its replica.</param>
     /// <param name="Since">The <see cref="FormerMirror.Since"/> that the region knows.</param>

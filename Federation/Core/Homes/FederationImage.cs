@@ -20,6 +20,9 @@ public sealed record FederationImage
     /// <summary>The regions that were removed and have not joined again.</summary>
     public ImmutableSortedDictionary<string, Removal.RemovedRegion> RemovedRegions { get; init; } = ImmutableSortedDictionary.Create<string, Removal.RemovedRegion>(StringComparer.Ordinal);
 
+    /// <summary>The deleted topics that regions still have to delete, because they were removed before they had.</summary>
+    public ImmutableArray<Removal.Leftover> Leftovers { get; init; } = [];
+
     /// <summary>The clusters that are not in their first incarnation, by name. See <see cref="ClusterOf"/>.</summary>
     public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
 

@@ -84,6 +84,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.RemoveTenantRegion remove => RegionRemovalRules.Decide(Image, remove),
         FederationCommand.RemoveRegion remove => RegionRemovalRules.Decide(Image, remove),
         FederationCommand.AllowRegion allow => RegionRemovalRules.Decide(Image, allow),
+        FederationCommand.NoteLeftoverDeleted note => LeftoverRules.Decide(Image, note),
         FederationCommand.AddPartitions add => PartitionRules.Decide(Image, add),
         FederationCommand.NoteRemoved removed => PlacementRules.Decide(Image, removed),
         FederationCommand.AnnounceNode announce => RegionRules.Decide(Image, announce),
@@ -113,6 +114,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.RegionJoined joined => RegionRemovalRules.Apply(image, joined),
             FederationRecord.RegionRemoved removed => RegionRemovalRules.Apply(image, removed),
             FederationRecord.RegionAllowed allowed => RegionRemovalRules.Apply(image, allowed),
+            FederationRecord.LeftoverKept kept => LeftoverRules.Apply(image, kept),
+            FederationRecord.LeftoverDeleted deleted => LeftoverRules.Apply(image, deleted),
             FederationRecord.MirrorRemoved removed => MirrorRemovalRules.Apply(image, removed),
             FederationRecord.FormerMirrorChanged changed => MirrorRemovalRules.Apply(image, changed),
             FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
@@ -156,7 +159,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private static FederationImage Without(FederationImage image, string clusterName) =>
         image.Topics.TryGetValue(clusterName, out var topic)
-            ? ActiveActiveRules.Without(image, topic) with { Topics = image.Topics.Remove(clusterName), Leaving = image.Leaving.SetItem(clusterName, MirrorRemovalRules.AsLeaving(image, topic)) }
+            ? LeftoverRules.AfterDeletion(ActiveActiveRules.Without(image, topic), topic) with
+            {
+                Topics = image.Topics.Remove(clusterName),
+                Leaving = image.Leaving.SetItem(clusterName, MirrorRemovalRules.AsLeaving(image, topic)),
+            }
             : image;
 
     internal static FederatedTopic TopicOf(FederationRecord.TopicCreated created) => new(
@@ -308,7 +315,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
                 return image.UnknownRegion(region);
             }
 
-            if (image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) is { } notSwept)
+            if ((image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) ?? LeftoverRules.WhyTaken(image, new(region), ClusterName(create.Tenant, create.Name))) is { } notSwept)
             {
                 return notSwept;
             }

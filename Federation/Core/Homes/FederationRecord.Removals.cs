@@ -11,6 +11,8 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(WriterRemoved), "writer")]
     [JsonDerivedType(typeof(RegionRemoved), "region")]
     [JsonDerivedType(typeof(RegionAllowed), "regionAllowed")]
+    [JsonDerivedType(typeof(LeftoverKept), "leftoverKept")]
+    [JsonDerivedType(typeof(LeftoverDeleted), "leftoverDeleted")]
     public abstract record OfRemoval(string Region) : FederationRecord;
 
     /// <summary>A region's replica of a topic is no longer a mirror. See <see cref="FormerMirror"/>.</summary>
@@ -31,4 +33,10 @@ public abstract partial record FederationRecord
 
     /// <summary>A removed region may join again.</summary>
     public sealed record RegionAllowed(string Region) : OfRemoval(Region);
+
+    /// <summary>A region is removed before it has deleted a topic. See <see cref="Removal.Leftover"/>.</summary>
+    public sealed record LeftoverKept(string Region, string Name, Guid Id) : OfRemoval(Region);
+
+    /// <summary>A region has deleted a <see cref="Removal.Leftover"/>.</summary>
+    public sealed record LeftoverDeleted(string Region, Guid Id) : OfRemoval(Region);
 }

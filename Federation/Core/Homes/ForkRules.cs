@@ -33,8 +33,11 @@ public static class ForkRules
         Find(topic, fork.Topic) is { } first && first.Region != fork.Region ? $"{fork.Topic}@{fork.Region}" : fork.Topic;
 
     /// <summary>The topic ids of the forks that a region removes together with a deleted topic. If an older version has deleted the topic, a fork may still wait: that one stays.</summary>
-    public static IEnumerable<Guid> RemovedWith(FederatedTopic topic, RegionId region) =>
-        topic.Forks.Where(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded } && !IsWaiting(topic, fork)).Select(fork => fork.IdOf(topic));
+    public static IEnumerable<Guid> RemovedWith(FederatedTopic topic, RegionId region) => DeletedWith(topic, region).Select(fork => fork.IdOf(topic));
+
+    /// <summary>The forks that <see cref="RemovedWith"/> is about.</summary>
+    internal static IEnumerable<TopicFork> DeletedWith(FederatedTopic topic, RegionId region) =>
+        topic.Forks.Where(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded } && !IsWaiting(topic, fork));
 
     /// <summary>Why a topic cannot be deleted yet; null if it can.</summary>
     internal static string? WhyKept(FederatedTopic topic) => topic.Forks.FirstOrDefault(fork => IsWaiting(topic, fork)) is not { } waiting ? null

@@ -82,4 +82,7 @@ internal enum PlantedBug
 
     /// <summary>A removed mirror that an old disk brings back is not noticed.</summary>
     ReturnedMirrorIgnored,
+
+    /// <summary>The ledger forgets that a removed region still has a deleted topic.</summary>
+    LeftoverForgotten,
 }

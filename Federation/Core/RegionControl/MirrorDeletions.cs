@@ -80,7 +80,7 @@ public sealed class MirrorDeletions
                 yield return new Fail("the topic has changed");
             }
 
-            var delete = new DeleteReplica(topic.HomeId!.Value);
+            var delete = new DeleteTopic(topic.HomeId!.Value);
             yield return delete;
             yield return delete.Result is { } refusal ? new Fail($"the cluster refuses to delete it: {refusal}") : new Log($"the removed mirror of {topic.ClusterName} is deleted in {region}");
         }

@@ -61,8 +61,8 @@ public abstract record RegionCall
     /// <summary>Deletes a fork's topic from the region's cluster. The result is the cluster's refusal, or null.</summary>
     public sealed record DiscardFork(FederatedTopic Topic, TopicFork Fork) : Of<string?>;
 
-    /// <summary>Deletes the region's replica of a topic. The result is the cluster's refusal, or null.</summary>
-    public sealed record DeleteReplica(Guid TopicId) : Of<string?>;
+    /// <summary>Deletes a topic from the region's cluster. The result is the cluster's refusal, or null.</summary>
+    public sealed record DeleteTopic(Guid TopicId) : Of<string?>;
 
     /// <summary>Gives the region's cluster a topic, or more partitions of it, that accepts only <see cref="AppendRecords"/>. The result is the cluster's refusal, or null.</summary>
     public sealed record OpenReplica(FederatedTopic Topic, int Partitions) : Of<string?>;
@@ -94,7 +94,11 @@ public abstract record RegionCall
     /// <summary>Waits for some time.</summary>
     /// <param name="Time">Null for no end.</param>
     /// <param name="Seen">Also ends the pause as soon as the ledger's topics differ from those of this image; null to ignore the ledger.</param>
-    internal sealed record Pause(TimeSpan? Time, FederationImage? Seen = null) : RegionCall;
+    internal sealed record Pause(TimeSpan? Time, FederationImage? Seen = null) : RegionCall
+    {
+        /// <summary>Also ends the pause as soon as this is true of the ledger; null for no such condition.</summary>
+        public Func<FederationImage, bool>? Until { get; init; }
+    }
 
     /// <summary>Runs procedures side by side, and waits until all have ended. Fails with the first of them that has failed.</summary>
     internal sealed record All(IEnumerable<IEnumerable<RegionCall>> Procedures, int AtOnce = int.MaxValue) : RegionCall

@@ -111,7 +111,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     }
 
     // Renewals of leases change the ledger too, but not its topics.
-    private bool HasChanged(RegionCall.Pause pause) => pause.Seen is { } seen && !ReferenceEquals(seen.Topics, Image.Topics);
+    private bool HasChanged(RegionCall.Pause pause) => (pause.Seen is { } seen && !ReferenceEquals(seen.Topics, Image.Topics)) || pause.Until?.Invoke(Image) == true;
 
     private void Wake(Job job, RegionCall pause)
     {
@@ -166,7 +166,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
                     _timers.Enqueue((job, pause), (Now + time, ++_order));
                 }
 
-                if (pause.Seen is not null)
+                if (pause is not { Seen: null, Until: null })
                 {
                     _watching.Add((job, pause));
                 }

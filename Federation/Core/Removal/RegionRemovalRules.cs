@@ -87,6 +87,7 @@ public static class RegionRemovalRules
             Records =
             [
                 .. decision.Records,
+                .. LeftoverRules.BeforeRemoval(image, region),
                 .. image.Leaving.Values.Where(topic => topic.IsIn(region))
                     .SelectMany(topic => PlacementRules.Decide(image, new FederationCommand.NoteRemoved(topic.Tenant.Name, topic.Name, region.Name)).Records),
                 .. image.Tenants.Tenants.Values.Where(account => account.Regions.Contains(region.Name)).Select(account => Without(account, account.Regions, region)),

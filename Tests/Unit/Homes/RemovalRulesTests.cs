@@ -177,6 +177,42 @@ public sealed class RemovalRulesTests
     }
 
     [Fact]
+    public void A_lost_region_that_joins_again_has_to_delete_what_was_deleted_without_it()
+    {
+        _ledger.Do(new CreateTopic("acme", "alone", 1, "us", [], NoConfigs));
+        _ledger.Do(new NoteHome("acme", "alone", Guid.NewGuid()));
+        Create("orders", "us");
+        Create("kept", "us");
+        _ledger.Do(new DeleteTopic("acme", "alone"));
+        _ledger.Do(new RemoveRegion("us", null, AcceptsLoss: true));
+        _ledger.Do(new DeleteTopic("acme", "orders"));
+        _ledger.Do(new NoteRemoved("acme", "orders", "eu"));
+        Create("orders");
+        _ledger.Do(new AllowRegion("us"));
+        _ledger.Do(new JoinRegion(Us));
+        Assert.Equal([(Us, "acme.alone"), (Us, "acme.orders")], _ledger.Image.Leftovers.Select(static left => (left.Region, left.Name)));
+
+        var again = new CreateTopic("acme", "alone", 1, "us", [], NoConfigs);
+        Refuses(again, "still removing a deleted topic", FederationError.Invalid);
+        Refuses(new AddMirror("acme", "orders", "us"), "still removing a deleted topic");
+        _ledger.Do(new NoteLeftoverDeleted(Us, _ledger.Image.Leftovers[0].Id));
+        _ledger.Do(again);
+        Assert.NotEqual(Orders.HomeId, Assert.Single(_ledger.Image.Leftovers).Id);
+    }
+
+    [Fact]
+    public void A_lost_region_has_to_delete_the_fork_that_was_discarded_without_it()
+    {
+        Create("orders", "ap");
+        FailOverToAp();
+        _ledger.Do(new NoteFork("acme", "orders", Eu, Orders.FencingEpoch, [new(0, 7, 9)], "orders.fork"));
+        _ledger.Do(new NoteRejoined("acme", "orders", Eu, Orders.FencingEpoch));
+        _ledger.Do(new SettleFork("acme", "orders", "orders.fork", Discard: true));
+        _ledger.Do(new RemoveRegion("eu", null, AcceptsLoss: true));
+        Assert.Equal(new Leftover(Eu, "acme.orders.fork", Orders.Forks[0].IdOf(Orders)), Assert.Single(_ledger.Image.Leftovers));
+    }
+
+    [Fact]
     public void Removals_wait_until_all_nodes_can_read_them()
     {
         var codec = new ControlCodec();

@@ -1,5 +1,6 @@
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
+using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
 
@@ -13,12 +14,29 @@ internal static class RegionExit
     /// <summary>Returns the reason for operators when the process has to stop. A control node runs until it has lost its vote, because the others may need it for that.</summary>
     public static async Task<string> UntilRemovedAsync(IControlLedger ledger, RegionId region, Clock clock, CancellationToken cancel)
     {
-        await ledger.UntilAsync(image => image.RemovedRegions.ContainsKey(region.Name), cancel).ConfigureAwait(false);
-        while ((ledger as QuorumLedger)?.Status is { } status && status.Voters.Any(voter => voter.Key.Id == status.NodeId) && ledger.Image.RemovedRegions.ContainsKey(region.Name))
+        do
         {
-            await Task.Delay(CheckEvery, clock.Provider, cancel).ConfigureAwait(false);
+            await ledger.UntilAsync(image => image.RemovedRegions.ContainsKey(region.Name), cancel).ConfigureAwait(false);
+            while ((ledger as QuorumLedger)?.Status is { } status && status.Voters.Any(voter => voter.Key.Id == status.NodeId) && ledger.Image.RemovedRegions.ContainsKey(region.Name))
+            {
+                await Task.Delay(CheckEvery, clock.Provider, cancel).ConfigureAwait(false);
+            }
         }
+        while (await TryJoinAsync(ledger, region, cancel).ConfigureAwait(false));
 
         return $"region {region} was removed from the federation. After `fed region add {region}`, it joins again when it starts";
+    }
+
+    /// <summary>A lost region learns of its removal only after it has started with its old disks. By then, an operator may have added it again.</summary>
+    private static async Task<bool> TryJoinAsync(IControlLedger ledger, RegionId region, CancellationToken cancel)
+    {
+        try
+        {
+            return (await ledger.ExecuteAsync(new FederationCommand.JoinRegion(region), cancel).ConfigureAwait(false)).Error == FederationError.None;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 }

@@ -17,5 +17,8 @@ public abstract partial record ClusterCommand
 
         /// <summary>If this cluster is the home: the fencing epoch of the last home, this one or an earlier one, that took over from a lost home; 0 if there was none.</summary>
         public long LastFailover { get; init; }
+
+        /// <summary>Deletes the topic instead, unless this cluster is its home. The reply then has UNKNOWN_TOPIC_ID.</summary>
+        public bool DeletesMirror { get; init; }
     }
 }

@@ -23,6 +23,11 @@ public sealed partial class ClusterLedger
             return new([], new ClusterReply.HomeAltered(ErrorCode.FencedLeaderEpoch, $"Fencing epoch {alter.FencingEpoch} is below {present}.", present));
         }
 
+        if (alter.DeletesMirror)
+        {
+            return DeleteMirror(topic);
+        }
+
         var reply = new ClusterReply.HomeAltered(ErrorCode.None, null, alter.FencingEpoch);
         var changesLease = alter.Region is null && alter.NeedsLease != topic.NeedsLease;
         var changesFailover = alter.Region is null && alter.LastFailover != topic.LastFailover;
@@ -58,6 +63,20 @@ public sealed partial class ClusterLedger
         }
 
         return new(records, reply);
+    }
+
+    /// <summary>The request may have waited in a frozen broker, while the mirror was added again and became the home.</summary>
+    private Decision<ClusterRecord, ClusterReply> DeleteMirror(TopicImage topic)
+    {
+        if (topic.Mirror is null)
+        {
+            return new([], new ClusterReply.HomeAltered(ErrorCode.FencedLeaderEpoch, $"This cluster is the home of topic '{topic.Name}'.", topic.FencingEpoch));
+        }
+
+        var (records, reply) = DeleteTopics(new([new(null, topic.Id)]));
+        return new(records, ((ClusterReply.Topics)reply).Results[0] is { Error: not ErrorCode.None } refused
+            ? new ClusterReply.HomeAltered(refused.Error, refused.Message, topic.FencingEpoch)
+            : new ClusterReply.HomeAltered(ErrorCode.UnknownTopicId, "The mirror is deleted.", -1));
     }
 
     /// <summary>

@@ -31,6 +31,7 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
                 {
                     NeedsLease = request.NeedsLease,
                     LastFailover = request.LastFailover,
+                    DeletesMirror = request.DeletesMirror,
                 }).ConfigureAwait(false);
         }
         catch (IOException e)

@@ -44,6 +44,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             Cuts = [.. cuts.Select(cut => new AlterHomeRequest.PartitionCut { Index = cut.Partition, Offset = cut.From })],
             NeedsLease = task.NeedsLease,
             LastFailover = task.LastFailover,
+            DeletesMirror = task.DeletesMirror,
             Proof = LinkProof.Of(secret.Span, topicId, task.FencingEpoch),
         };
         return InTimeAsync(

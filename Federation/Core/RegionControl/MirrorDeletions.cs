@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
+using Protocol.Wire;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -13,6 +14,8 @@ public sealed class MirrorDeletions
 {
     // The machine's other calls, such as those of a failover, must not wait for these.
     private const int TopicsAtOnce = 4;
+
+    private const string OlderBrokers = "the region's brokers have an older version";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
     private readonly RegionMachine _machine;
@@ -61,8 +64,8 @@ public sealed class MirrorDeletions
         yield return check;
         if (check.Failure is { } failure)
         {
-            // Operators must be able to add the mirror again, for example for a failover.
-            if (topic.FormerMirrorIn(region)!.State == FormerMirrorState.Deleting)
+            // Operators must be able to add the mirror again, for example for a failover. But a cluster that does not answer may still carry out an earlier deletion.
+            if (isPresent && topic.FormerMirrorIn(region)!.State == FormerMirrorState.Deleting)
             {
                 yield return All.One(Note(topic, FormerMirrorState.Kept));
             }
@@ -80,9 +83,15 @@ public sealed class MirrorDeletions
                 yield return new Fail("the topic has changed");
             }
 
-            var delete = new DeleteTopic(topic.HomeId!.Value);
+            // If the request is late, the replica may have become the home. Unlike DeleteTopics, this one is refused then.
+            var delete = new AlterHome(topic.HomeId!.Value, new(topic.Home, topic.FencingEpoch, HomeStep.None, []) { DeletesMirror = true }, []);
             yield return delete;
-            yield return delete.Result is { } refusal ? new Fail($"the cluster refuses to delete it: {refusal}") : new Log($"the removed mirror of {topic.ClusterName} is deleted in {region}");
+            yield return delete.Result.Error switch
+            {
+                ErrorCode.UnknownTopicId => new Log($"the removed mirror of {topic.ClusterName} is deleted in {region}"),
+                ErrorCode.None => new Fail(OlderBrokers),
+                var error => new Fail($"the cluster refuses to delete it: {delete.Result.Message ?? error.ToString()}"),
+            };
         }
 
         yield return All.One(Note(topic, FormerMirrorState.Deleted));
@@ -92,11 +101,6 @@ public sealed class MirrorDeletions
     /// <param name="result">Gets whether the cluster has a replica.</param>
     private IEnumerable<RegionCall> Check(FederatedTopic topic, Action<bool> result)
     {
-        if (!MirrorRemovalRules.IsSettled(topic, _machine.Region))
-        {
-            yield return new Fail(topic.Move is null ? "it has to set aside the records that the home lacks" : "the topic's home is changing");
-        }
-
         if (topic.HomeId is not { } id)
         {
             yield break;
@@ -111,13 +115,18 @@ public sealed class MirrorDeletions
             yield return count;
             if (count.Result > 0)
             {
-                yield return new Fail("the region's brokers have an older version");
+                yield return new Fail(OlderBrokers);
             }
+        }
+
+        result(read.Result is [_]);
+        if (!MirrorRemovalRules.IsSettled(topic, _machine.Region))
+        {
+            yield return new Fail(topic.Move is null ? "it has to set aside the records that the home lacks" : "the topic's home is changing");
         }
 
         if (read.Result is [var own])
         {
-            result(true);
             yield return own is { Source: not null, IsComplete: true } && own.FencingEpoch <= topic.FencingEpoch ? All.One(CheckCopies(topic, own.Ends))
                 : new Fail(own.IsComplete ? "its cluster knows another home than the control ledger" : "a partition has no leader");
         }

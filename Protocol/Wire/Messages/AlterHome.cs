@@ -42,6 +42,13 @@ public sealed partial class AlterHomeRequest
     [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 
+    /// <summary>
+    /// Deletes the topic instead, unless this cluster is its home or has a higher fencing epoch. The error is then UNKNOWN_TOPIC_ID, as for a repeated request. Older brokers
+    /// ignore this.
+    /// </summary>
+    [Field("0+", Tag = 2, Tagged = "0+")]
+    public bool DeletesMirror { get; set; }
+
     [KafkaStruct]
     public sealed partial class PartitionCut
     {

@@ -152,11 +152,19 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     public void AlterHome(Guid topicId, HomeTask task, IReadOnlyList<OffsetRange> cuts, Action<HomeAnswer> respond)
     {
         int[] epochs = Partitions.FindTopic(topicId) is { } known ? [.. known.Partitions.Select(static partition => partition.LeaderEpoch)] : [];
-        var reply = (ClusterReply.HomeAltered)Execute(new ClusterCommand.AlterHome(topicId, task.HomeRegion?.Name, task.FencingEpoch, epochs)
+        var command = new ClusterCommand.AlterHome(topicId, task.HomeRegion?.Name, task.FencingEpoch, epochs)
         {
             NeedsLease = task.NeedsLease,
             LastFailover = task.LastFailover,
-        });
+            DeletesMirror = task.DeletesMirror,
+        };
+        if (task.DeletesMirror && _metadata.Decide(command, Clock.Now).Records is [ClusterRecord.TopicDeleted])
+        {
+            Array.Find(World.Topics, topic => topic.Id == topicId)?.Checks.DeletesReplica(this);
+            DeleteTopic(topicId);
+        }
+
+        var reply = (ClusterReply.HomeAltered)Execute(command);
         if (reply.Error != ErrorCode.None)
         {
             respond(new(reply.Error, reply.Message, []));

@@ -81,11 +81,7 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
 
     public Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => process.CallAsync<string?>(_broker.Address, respond =>
     {
-        foreach (var topic in process.World.Topics.Where(topic => topic.Id == topicId && topic.ReplicaIn(_broker) is not null))
-        {
-            topic.Checks.DeletesReplica(_broker);
-        }
-
+        Invariant.Require("N2", !Array.Exists(process.World.Topics, topic => topic.Id == topicId && !topic.IsDeleted), $"{_broker} deletes a topic that nobody has deleted");
         _broker.DeleteTopic(topicId);
         respond(null);
     });

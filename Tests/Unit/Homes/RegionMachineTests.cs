@@ -222,6 +222,22 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void A_removed_mirror_cannot_be_added_again_while_its_cluster_may_still_carry_out_a_deletion()
+    {
+        _ledger.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        _ledger.Do(_ledger.Orders.FormerMirrorIn(Us)!.Report(_ledger.Orders, FormerMirrorState.Deleting));
+        _ends.Remove(Us, out var ends);
+        _ = new MirrorDeletions(_machine);
+        Run(seconds: 5);
+        Assert.Equal(FormerMirrorState.Deleting, _ledger.Orders.FormerMirrorIn(Us)!.State);
+
+        // The cluster answers again. It has the replica, and the checks before a deletion fail.
+        _ends[Us] = ends!;
+        Run(seconds: 2);
+        Assert.Equal(FormerMirrorState.Kept, _ledger.Orders.FormerMirrorIn(Us)!.State);
+    }
+
+    [Fact]
     public void A_failover_leaves_a_new_topic_alone_that_has_got_the_name_of_its_topic()
     {
         _machine.Start(new MoveRequest([_ledger.Orders], "us") { IsFailover = true, AcceptsLoss = true }.Run(_machine));
@@ -289,7 +305,7 @@ public sealed class RegionMachineTests
         {
             calls.TryDequeue(out var call);
             _now = call is null && _machine.Deadline is { } deadline && deadline <= end ? deadline : _now;
-            var isSilent = call is RegionCall.Execute ? !isLedgerWritable : call is RegionCall.ReadReplicas { Region: { } region } && !_ends.ContainsKey(region);
+            var isSilent = call is RegionCall.Execute ? !isLedgerWritable : call is RegionCall.ReadReplicas read && !_ends.ContainsKey(read.Region ?? Us);
             var result = call is null || isSilent ? null : Answer(call);
             _machine.Step(new(_ledger.Image, null, call, result, isSilent ? new("no answer") : null), new(_now, 0), outbox);
             outbox.Effects.ToList().ForEach(calls.Enqueue);

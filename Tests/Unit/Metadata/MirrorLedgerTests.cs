@@ -182,6 +182,22 @@ public class MirrorLedgerTests
     }
 
     [Fact]
+    public void A_late_deletion_of_a_mirror_is_refused_after_the_home_has_changed()
+    {
+        var ledger = Ledgers.Started();
+        ErrorCode Delete(long epoch) => ((ClusterReply.HomeAltered)ledger.Run(new ClusterCommand.AlterHome(Id, "eu", epoch, []) { DeletesMirror = true })).Error;
+        Open(ledger);
+        ledger.Run(new ClusterCommand.AlterHome(Id, null, 2, []));
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, Delete(2));
+        ledger.Run(new ClusterCommand.AlterHome(Id, "eu", 3, []));
+        Assert.Equal(ErrorCode.FencedLeaderEpoch, Delete(1));
+        Assert.NotNull(ledger.Image.Find(Id));
+
+        Assert.Equal(ErrorCode.UnknownTopicId, Delete(3));
+        Assert.Null(ledger.Image.Find(Id));
+    }
+
+    [Fact]
     public void A_home_knows_since_which_leader_epoch_records_may_be_missing()
     {
         var ledger = Ledgers.Started();

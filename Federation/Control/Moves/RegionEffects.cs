@@ -2,6 +2,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -23,6 +24,12 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
 
     /// <summary>See <see cref="RegionCall.SkipLeaderEpochs"/>.</summary>
     public Func<IReadOnlyList<Guid>, CancellationToken, Task> SkipLeaderEpochs { get; init; } = null!;
+
+    /// <summary>See <see cref="RegionCall.SweepTenant"/>.</summary>
+    public Func<RegionCall.SweepTenant, CancellationToken, Task<RemovedRemains>> SweepTenant { get; init; } = null!;
+
+    /// <summary>See <see cref="RegionCall.AwaitLedger"/>; null if the region has only this process.</summary>
+    public Func<long, CancellationToken, Task<IReadOnlyList<string>>>? AwaitLedger { get; init; }
 
     /// <summary>Returns another region; null if no process of it is known.</summary>
     public Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;
@@ -48,6 +55,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.ReconcileFork(var topic, var fork, var range) => await Cluster.ReconcileAsync(topic, fork, range, Peer(fork.Region), cancel).ConfigureAwait(false),
         RegionCall.DiscardFork discard => await Cluster.DiscardAsync(discard.Topic, discard.Fork, cancel).ConfigureAwait(false),
         RegionCall.DeleteTopic delete => await Cluster.DeleteAsync(delete.TopicId, cancel).ConfigureAwait(false),
+        RegionCall.SweepTenant sweep => await SweepTenant(sweep, cancel).ConfigureAwait(false),
+        RegionCall.AwaitLedger wait => AwaitLedger is null ? Array.Empty<string>() : await AwaitLedger(wait.Version, cancel).ConfigureAwait(false),
         RegionCall.OpenReplica open => await Cluster.OpenAsync(open.Topic, open.Partitions, cancel).ConfigureAwait(false),
         RegionCall.AppendRecords append => await Cluster.AppendAsync(append, cancel).ConfigureAwait(false),
         RegionCall.ReadRecords read => await Peer(read.Region).ReadForkAsync(read.Topic.ClusterName, read.Partition, read.Offset, cancel).ConfigureAwait(false),

@@ -210,6 +210,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task<IReadOnlyList<string>> AwaitLedgerAsync(long version, CancellationToken cancel) => _versions.AwaitAsync(version, cancel);
 
+    /// <summary>Like <see cref="AwaitLedgerAsync"/>, and also waits for the processes with links, which create mirrors and import groups' offsets.</summary>
+    public Task<IReadOnlyList<string>> AwaitWritersAsync(long version, CancellationToken cancel) => _versions.AwaitWritersAsync(version, cancel);
+
     public Task NoteLedgerAsync(string node, long version, CancellationToken cancel)
     {
         _versions.Note(node, version);

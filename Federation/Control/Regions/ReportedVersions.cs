@@ -17,24 +17,30 @@ internal sealed class ReportedVersions(RegionId region, string? self, IFederatio
 
     private static readonly TimeSpan CheckEvery = TimeSpan.FromMilliseconds(10);
     private static readonly string[] ClientAddresses = ["kafka", "sign-in", "registry", "http"];
+    private static readonly string[] WriterAddresses = [.. ClientAddresses, "link"];
     private readonly ConcurrentDictionary<string, long> _versions = new(StringComparer.Ordinal);
 
     /// <summary>Replaces what a process has reported before. Its version can go down, when the ledger is restored from a backup.</summary>
     public void Note(string node, long version)
     {
-        if (Others.Contains(node))
+        if (Others(WriterAddresses).Contains(node))
         {
             _versions[node] = version;
         }
     }
 
     /// <inheritdoc cref="IRegionPeer.AwaitLedgerAsync"/>
-    public async Task<IReadOnlyList<string>> AwaitAsync(long version, CancellationToken cancel)
+    public Task<IReadOnlyList<string>> AwaitAsync(long version, CancellationToken cancel) => AwaitAsync(ClientAddresses, version, cancel);
+
+    /// <inheritdoc cref="LocalRegion.AwaitWritersAsync"/>
+    public Task<IReadOnlyList<string>> AwaitWritersAsync(long version, CancellationToken cancel) => AwaitAsync(WriterAddresses, version, cancel);
+
+    private async Task<IReadOnlyList<string>> AwaitAsync(string[] addresses, long version, CancellationToken cancel)
     {
         var end = clock.Monotonic + Timeout;
         while (true)
         {
-            List<string> lagging = [.. ledger.Image.Version < version ? [self ?? region.Name] : Array.Empty<string>(), .. Others.Where(node => _versions.GetValueOrDefault(node) < version)];
+            List<string> lagging = [.. ledger.Image.Version < version ? [self ?? region.Name] : Array.Empty<string>(), .. Others(addresses).Where(node => _versions.GetValueOrDefault(node) < version)];
             if (lagging.Count == 0 || clock.Monotonic >= end)
             {
                 return lagging;
@@ -44,7 +50,7 @@ internal sealed class ReportedVersions(RegionId region, string? self, IFederatio
         }
     }
 
-    /// <summary>The region's other processes that clients connect to.</summary>
-    private IEnumerable<string> Others => self is null ? [] : ledger.Image.Nodes.Values
-        .Where(node => node.Region == region && node.Name != self && ClientAddresses.Any(node.Addresses.ContainsKey)).Select(static node => node.Name);
+    /// <summary>The region's other processes that have one of these addresses.</summary>
+    private IEnumerable<string> Others(string[] addresses) => self is null ? [] : ledger.Image.Nodes.Values
+        .Where(node => node.Region == region && node.Name != self && addresses.Any(node.Addresses.ContainsKey)).Select(static node => node.Name);
 }

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
 using Protocol.Wire;
 
@@ -63,6 +64,13 @@ public abstract record RegionCall
 
     /// <summary>Deletes a topic from the region's cluster. The result is the cluster's refusal, or null.</summary>
     public sealed record DeleteTopic(Guid TopicId) : Of<string?>;
+
+    /// <summary>Deletes all topics and groups with a tenant's prefix from the region's cluster.</summary>
+    /// <param name="IsRepeated">The result also counts what the earlier attempts have deleted.</param>
+    public sealed record SweepTenant(TenantId Tenant, bool IsRepeated) : Of<RemovedRemains>;
+
+    /// <summary>Waits until the region's processes that write to its cluster have a version of the ledger. The result names those that have not confirmed it in time.</summary>
+    public sealed record AwaitLedger(long Version) : Of<IReadOnlyList<string>>;
 
     /// <summary>Gives the region's cluster a topic, or more partitions of it, that accepts only <see cref="AppendRecords"/>. The result is the cluster's refusal, or null.</summary>
     public sealed record OpenReplica(FederatedTopic Topic, int Partitions) : Of<string?>;

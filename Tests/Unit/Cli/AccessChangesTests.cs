@@ -56,7 +56,7 @@ public sealed class AccessChangesTests
     {
         var (time, ledger) = (new FakeTimeProvider(), new MemoryLedger(Clock.System));
         ledger.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
-        foreach (var (node, address) in new[] { ("control", "http"), ("gateway-1", "sign-in"), ("gateway-2", "kafka"), ("broker", "broker") })
+        foreach (var (node, address) in new[] { ("control", "http"), ("gateway-1", "sign-in"), ("gateway-2", "kafka"), ("broker", "broker"), ("link-1", "link"), ("link-2", "link") })
         {
             ledger.Execute(new FederationCommand.AnnounceNode("us", node, new Dictionary<string, string> { [address] = $"{node}:1" }));
         }
@@ -68,8 +68,11 @@ public sealed class AccessChangesTests
         Assert.Empty(await versions.AwaitAsync(present, CancellationToken.None));
 
         var waiting = versions.AwaitAsync(present + 1, CancellationToken.None);
+        versions.Note("link-1", present);
+        var beforeSweep = versions.AwaitWritersAsync(present, CancellationToken.None);
         Assert.False(waiting.IsCompleted);
         time.Advance(ReportedVersions.Timeout);
         Assert.Equal(["control", "gateway-2"], await waiting);
+        Assert.Equal(["link-2"], await beforeSweep);
     }
 }

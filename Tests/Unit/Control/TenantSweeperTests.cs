@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Control.Tenants.Removal;
 using Federation.Core.Homes;
+using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Wire.Messages;
@@ -74,6 +75,31 @@ public sealed class TenantSweeperTests : IDisposable
         await using var sweeper = new TenantSweeper(new("eu"), old, [new("127.0.0.1", broker.EndPoint.Port)], NullLogger.Instance);
         await ledger.UntilAsync(image => image.Tenants.Find("globex")!.Removed.ContainsKey("eu"), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(1, sweeps);
+    }
+
+    [Fact]
+    public async Task A_region_sweeps_again_and_confirms_only_after_all_its_processes_know_of_the_deletion()
+    {
+        var (ledger, steps) = (new MemoryLedger(Clock.System), new List<string>());
+        ledger.Execute(new FederationCommand.JoinRegion(new("eu")));
+        ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
+        ledger.Execute(new FederationCommand.DeleteTenant("acme"));
+        await using var sweeper = new TenantSweeper(new(ledger, Clock.System)
+        {
+            Region = new("eu"),
+            AwaitLedger = (_, _) =>
+            {
+                steps.Add("wait");
+                return Task.FromResult<IReadOnlyList<string>>(steps.Count == 1 ? ["link-1"] : []);
+            },
+            SweepTenant = (call, _) =>
+            {
+                steps.Add(call.IsRepeated ? "sweep again" : "sweep");
+                return Task.FromResult(new RemovedRemains(0, 0));
+            },
+        });
+        await ledger.UntilAsync(image => image.Tenants.Find("acme")!.Removed.ContainsKey("eu"), CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60));
+        Assert.Equal(["wait", "sweep", "wait", "sweep again"], steps);
     }
 
     /// <summary>A copy that catches up only with a command.</summary>

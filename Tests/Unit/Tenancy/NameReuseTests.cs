@@ -39,6 +39,7 @@ public sealed class NameReuseTests
         _ledger.Do(new RemoveRegion("us", null, AcceptsLoss: true));
         _ledger.Do(Create);
         _ledger.Do(new CreateTopic("acme", "orders", 1, "eu", [], new Dictionary<string, string>()));
+        Assert.Contains("was removed", Refusal(new NoteTenantRemoved("acme", "us", 0, 0)), StringComparison.Ordinal);
         _ledger.Do(new AllowRegion("us"));
         _ledger.Do(new JoinRegion(new("us")));
         Assert.True(Acme.IsSweepDue(new("us")));

@@ -1,133 +1,54 @@
 using System.Net;
 using Federation.Control.Ledger;
-using Federation.Control.Regions;
-using Federation.Core.Homes;
+using Federation.Control.Moves;
+using Federation.Core.RegionControl;
+using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 
 namespace Federation.Control.Tenants.Removal;
 
-/// <summary>
-/// Removes the topics and groups of deleted tenants from one region's cluster, and notes in the ledger when none are left. It retries until the cluster has
-/// removed them, so a region that was unreachable catches up.
-/// </summary>
+/// <summary>Runs <see cref="TenantSweeps"/> for one region: removes the topics and groups of deleted tenants from its cluster, and notes in the ledger when none are left.</summary>
 public sealed class TenantSweeper : IAsyncDisposable
 {
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-    private readonly RegionId _region;
-    private readonly IControlLedger _ledger;
-    private readonly IReadOnlyList<DnsEndPoint> _brokers;
-    private readonly ILogger _logger;
-    private readonly Clock _clock;
-    private readonly IRegionPeer? _processes;
-    private readonly BackgroundLoop _loop;
+    private readonly RegionDriver _driver;
 
-    // The sweeps that have begun. They count what all attempts removed.
-    private readonly Dictionary<TenantId, ClusterSweep> _sweeps = [];
-    private readonly Dictionary<TenantId, string> _logged = [];
-    private object? _seen;
-
-    /// <summary>Uses the system's clock.</summary>
+    /// <summary>For a region with one process. Uses the system's clock.</summary>
     public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger)
-        : this(region, ledger, brokers, logger, Clock.System)
-    {
-    }
-
-    /// <summary>For a region with one process.</summary>
-    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock)
-        : this(region, ledger, brokers, logger, clock, processes: null)
+        : this(region, ledger, brokers, logger, Clock.System, awaitLedger: null)
     {
     }
 
     /// <param name="brokers">Brokers of the region's cluster.</param>
     /// <param name="clock">The clock of pauses and of the calls to the cluster.</param>
-    /// <param name="processes">Knows which versions of the ledger the region's processes have; null if it has only this one.</param>
-    public TenantSweeper(RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock, IRegionPeer? processes)
+    /// <param name="awaitLedger">See <see cref="RegionCall.AwaitLedger"/>; null if the region has only this process.</param>
+    public TenantSweeper(
+        RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock, Func<long, CancellationToken, Task<IReadOnlyList<string>>>? awaitLedger)
+        : this(new(ledger, clock) { Region = region, SweepTenant = new Sweeps(ledger, brokers, clock).RunAsync, AwaitLedger = awaitLedger, Logger = logger })
     {
-        (_region, _ledger, _brokers, _logger, _clock, _processes) = (region, ledger, brokers, logger, clock, processes);
-        _loop = new("removing deleted tenants from the cluster", RetryAfter, _clock, logger);
-        ledger.Changed += OnLedgerChanged;
-        _loop.Start(RunAsync);
     }
 
-    public ValueTask DisposeAsync()
+    internal TenantSweeper(RegionEffects effects)
     {
-        _ledger.Changed -= OnLedgerChanged;
-        return _loop.DisposeAsync();
+        var machine = new RegionMachine(effects.Region, maxCalls: 1);
+        _ = new TenantSweeps(machine);
+        _driver = new(machine, effects, effects.Clock);
     }
 
-    private void OnLedgerChanged()
+    public ValueTask DisposeAsync() => _driver.DisposeAsync();
+
+    /// <summary>The last sweep of each tenant. It counts what all its attempts have removed.</summary>
+    private sealed class Sweeps(IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, Clock clock)
     {
-        // Changes of topics and leases are frequent. They must not end the pause after a failure.
-        var tenants = _ledger.Image.Tenants;
-        if (!ReferenceEquals(Interlocked.Exchange(ref _seen, tenants), tenants))
+        private readonly Dictionary<TenantId, ClusterSweep> _last = [];
+
+        public async Task<RemovedRemains> RunAsync(RegionCall.SweepTenant call, CancellationToken cancel)
         {
-            _loop.Wake();
+            var sweep = call.IsRepeated ? _last[call.Tenant]
+                : _last[call.Tenant] = new(brokers, $"{call.Tenant}.", ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), clock);
+            await sweep.RunAsync(cancel).ConfigureAwait(false);
+            return new(sweep.Topics, sweep.Groups);
         }
-    }
-
-    private async Task<TimeSpan> RunAsync(CancellationToken cancel)
-    {
-        var pause = Timeout.InfiniteTimeSpan;
-        foreach (var tenant in _ledger.Image.Tenants.Tenants.Values.Where(tenant => tenant.IsSweepDue(_region)))
-        {
-            if (!await TrySweepAsync(tenant.Id, cancel).ConfigureAwait(false))
-            {
-                pause = RetryAfter;
-            }
-        }
-
-        return pause;
-    }
-
-    /// <summary>Returns false if it has to be tried again.</summary>
-    private async Task<bool> TrySweepAsync(TenantId tenant, CancellationToken cancel)
-    {
-        if (!_sweeps.TryGetValue(tenant, out var sweep))
-        {
-            _sweeps[tenant] = sweep = new ClusterSweep(_brokers, $"{tenant}.", _ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), _clock);
-        }
-
-        using var late = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        late.CancelAfter(Patience);
-        try
-        {
-            // With an old copy of the ledger, this process would delete the topics of a new tenant with the same name. After any command, its copy is current. This one changes nothing.
-            await _ledger.ExecuteAsync(new FederationCommand.JoinRegion(_region), late.Token).ConfigureAwait(false);
-            var image = _ledger.Image;
-            if (image.Tenants.Find(tenant.Name)?.IsSweepDue(_region) != true)
-            {
-                _sweeps.Remove(tenant);
-                return true;
-            }
-
-            // A gateway that does not know of the deletion accepts the old credentials. Its clients could create topics after the sweep, and read those of a new tenant.
-            var lagging = _processes is null ? [] : await _processes.AwaitLedgerAsync(image.Version, late.Token).ConfigureAwait(false);
-            await sweep.RunAsync(late.Token).ConfigureAwait(false);
-            if (lagging.Count > 0)
-            {
-                throw new IOException($"{string.Join(", ", lagging)} has not confirmed the deletion: start it, or run `fed region forget` if it will not return");
-            }
-
-            await _ledger.ExecuteAsync(new FederationCommand.NoteTenantRemoved(tenant.Name, _region.Name, sweep.Topics, sweep.Groups), late.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (!cancel.IsCancellationRequested)
-        {
-            // Try again after every error, and continue with the other deleted tenants until then.
-            if (_logged.GetValueOrDefault(tenant) != e.Message)
-            {
-                _logged[tenant] = e.Message;
-                _logger.LogWarning("region {Region} still has topics or groups of the deleted tenant {Tenant}: {Problem}", _region, tenant, e.Message);
-            }
-
-            return false;
-        }
-
-        _logger.LogInformation("tenant {Tenant} is removed from region {Region}: {Topics} topics, {Groups} groups", tenant, _region, sweep.Topics, sweep.Groups);
-        _sweeps.Remove(tenant);
-        _logged.Remove(tenant);
-        return true;
     }
 }

@@ -19,7 +19,9 @@ public static class TenantRules
 
         if (command is FederationCommand.NoteTenantRemoved removed)
         {
-            return image.Tenants.Find(removed.Tenant)?.IsSweepDue(new(removed.Region)) == true
+            // If a removed region joins again, it may have other disks.
+            return image.RemovedRegions.ContainsKey(removed.Region) ? Refuse(FederationError.Conflict, $"region {removed.Region} was removed from the federation")
+                : image.Tenants.Find(removed.Tenant)?.IsSweepDue(new(removed.Region)) == true
                 ? Accept(new FederationRecord.TenantRemoved(removed.Tenant, removed.Region, removed.Topics, removed.Groups))
                 : Accept();
         }

@@ -32,6 +32,15 @@ public sealed class NameReuseTests
     }
 
     [Fact]
+    public void A_region_that_only_waits_for_a_topics_home_is_not_named()
+    {
+        _ledger.Do(new CreateTopic("acme", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+        _ledger.Do(new DeleteTenant("acme", WithTopics: true));
+        Sweep("us");
+        Assert.Contains("data in eu.", Refusal(Create), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_region_that_was_removed_meanwhile_gets_the_new_tenant_after_it_has_removed_the_old_one()
     {
         _ledger.Do(new DeleteTenant("acme"));

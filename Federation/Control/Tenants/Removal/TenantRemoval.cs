@@ -52,5 +52,5 @@ internal static class TenantRemoval
 
     /// <summary>Regions whose clusters may still have topics or groups of the tenant.</summary>
     private static string[] Pending(FederationImage image, string tenant) =>
-        [.. image.Regions.Keys.Where(region => image.Tenants.Find(tenant) is { State: TenantState.Deleted } account && !account.Removed.ContainsKey(region))];
+        image.Tenants.Find(tenant) is { State: TenantState.Deleted } account ? [.. TenantRules.AwaitedRegions(image, account)] : [];
 }

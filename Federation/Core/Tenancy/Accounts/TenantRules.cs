@@ -100,6 +100,11 @@ public static class TenantRules
             : image with { Tenants = image.Tenants.With(after) };
     }
 
+    /// <summary>The regions that a tenant's deletion waits for. A mirror confirms a topic's removal only after its home, so it is not named while another region has not swept.</summary>
+    public static IReadOnlyList<string> AwaitedRegions(FederationImage image, TenantAccount deleted) =>
+        image.Regions.Keys.Where(region => !deleted.Removed.ContainsKey(region)).ToList() is { Count: > 0 } unswept ? unswept
+        : [.. image.Regions.Keys.Where(region => image.Leaving.Values.Any(topic => topic.Tenant == deleted.Id && topic.IsIn(new(region)) && !topic.RemovedFrom.Contains(new(region))))];
+
     /// <summary>The tenants in a ledger from a backup. Removals that it has caught may have ended since, and the clusters may have the topics of a new tenant with the same name.</summary>
     internal static TenantDirectory AfterRestore(TenantDirectory tenants) => tenants.Tenants.Values.Where(static account => account.State == TenantState.Deleted || !account.Unswept.IsEmpty)
         .Aggregate(tenants, static (before, account) => before.With(account with { IsSweepHeld = account.State == TenantState.Deleted, Unswept = [] }));
@@ -146,8 +151,7 @@ public static class TenantRules
     /// </summary>
     private static string? WhyNotFree(FederationImage image, TenantAccount deleted)
     {
-        var pending = image.Regions.Keys.Where(region => !deleted.Removed.ContainsKey(region)
-            || image.Leaving.Values.Any(topic => topic.Tenant == deleted.Id && topic.IsIn(new(region)) && !topic.RemovedFrom.Contains(new(region)))).ToList();
+        var pending = AwaitedRegions(image, deleted);
         return pending.Count == 0 ? null
             : $"a tenant {deleted.Id} was deleted, and may still have data in {string.Join(", ", pending)}. " + (deleted.IsSweepHeld
                 ? $"The control ledger is from a backup, so these data may belong to a later tenant with this name. `fed tenant delete {deleted.Id}` deletes them"

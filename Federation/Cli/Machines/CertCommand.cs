@@ -15,15 +15,20 @@ internal static class CertCommand
         DefaultValueFactory = _ => [],
     };
 
+    private static readonly Option<bool> FromNow = new("--from-now")
+    {
+        Description = "The certificates are valid from now on, not since two hours ago. A tenant that has a deleted tenant's name refuses certificates that are older than itself",
+    };
+
     private static readonly Argument<string[]> Hosts = new("host") { Description = "The machines, each by the host name or IP address at which the others reach it", Arity = ArgumentArity.OneOrMore };
 
     public static Command Build() =>
-        new Command("cert", "Creates certificates for machines. An authority in the same folder signs them; the first command creates it") { Out, Days, Also, Hosts }
-            .Runs((parsed, _) => Task.FromResult(Create(parsed.GetValue(Out)!, parsed.GetValue(Days), parsed.GetValue(Also)!, parsed.GetValue(Hosts)!)));
+        new Command("cert", "Creates certificates for machines. An authority in the same folder signs them; the first command creates it") { Out, Days, FromNow, Also, Hosts }
+            .Runs((parsed, _) => Task.FromResult(Create(parsed.GetValue(Out)!, parsed.GetValue(Days), parsed.GetValue(FromNow), parsed.GetValue(Also)!, parsed.GetValue(Hosts)!)));
 
     private static bool IsWildcard(string name) => name.StartsWith("*.", StringComparison.Ordinal) && Uri.CheckHostName(name[2..]) == UriHostNameType.Dns;
 
-    private static int Create(string folder, int days, string[] also, string[] hosts)
+    private static int Create(string folder, int days, bool fromNow, string[] also, string[] hosts)
     {
         var valid = DevelopmentAuthority.ValidityOf(days);
         if (hosts.Concat(also.Where(static name => !IsWildcard(name))).FirstOrDefault(static host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong)
@@ -34,6 +39,11 @@ internal static class CertCommand
         try
         {
             using var authority = DevelopmentAuthority.OpenOrCreate(folder);
+            if (fromNow)
+            {
+                authority.Backdating = TimeSpan.Zero;
+            }
+
             foreach (var host in hosts)
             {
                 var machine = Path.Combine(folder, host.Replace(':', '_'));

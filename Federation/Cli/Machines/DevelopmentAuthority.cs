@@ -18,6 +18,9 @@ internal sealed class DevelopmentAuthority : IDisposable
 
     private DevelopmentAuthority(X509Certificate2 certificate) => _certificate = certificate;
 
+    /// <summary>For how long before their creation the next certificates are valid.</summary>
+    public TimeSpan Backdating { get; set; } = Before;
+
     /// <summary>Reads the option --days. Throws <see cref="CliException"/> if certificates cannot be valid for that long.</summary>
     public static TimeSpan ValidityOf(int days) => days is < 1 or > 3650 ? throw new CliException("--days takes 1 to 3650", ExitCode.Usage) : TimeSpan.FromDays(days);
 
@@ -65,7 +68,7 @@ internal sealed class DevelopmentAuthority : IDisposable
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(ServerUse), new Oid(ClientUse)], critical: false));
         request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         var now = DateTimeOffset.UtcNow;
-        var since = now - Before < _certificate.NotBefore ? new DateTimeOffset(_certificate.NotBefore) : now - Before;
+        var since = now - Backdating < _certificate.NotBefore ? new DateTimeOffset(_certificate.NotBefore) : now - Backdating;
         var wanted = now + valid;
         var until = wanted < _certificate.NotAfter ? wanted : new DateTimeOffset(_certificate.NotAfter);
         using var issued = request.Create(_certificate, since, until, RandomNumberGenerator.GetBytes(16));

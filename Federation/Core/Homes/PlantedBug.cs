@@ -85,4 +85,10 @@ internal enum PlantedBug
 
     /// <summary>The ledger forgets that a removed region still has a deleted topic.</summary>
     LeftoverForgotten,
+
+    /// <summary>A region deletes a removed mirror without comparing it with the home's log.</summary>
+    RemovedMirrorNotCompared,
+
+    /// <summary>A region deletes a removed mirror while the home does not answer.</summary>
+    SilentHomeIgnored,
 }

@@ -94,6 +94,11 @@ internal sealed class ControlQuorum(HomeSimulation world)
                 world.Events.Add(record is FederationRecord.FormerMirrorChanged changed ? $"former mirror {changed.State}" : record.GetType().Name);
             }
 
+            if (record is FederationRecord.OfTenant tenant)
+            {
+                new TenantReuse(world).Changed(tenant);
+            }
+
             Array.ForEach(world.Topics, topic => topic.Take(record, Image));
         }
 

@@ -31,8 +31,15 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     // Batches that the last replaced disk lacks, although its region has acknowledged them and another region has them. They show that the disk is old.
     private List<Acknowledged> _lacked = [];
 
-    // Regions that an operator has removed as lost. That closes the loss reports about them.
+    // Regions whose removal as lost has closed a loss report about them, with the fencing epoch at that time. Later batches are not covered by --accept-loss.
+    private readonly Dictionary<RegionId, long> _accepted = [];
+
+    // Those of them that have not returned and set their records aside since.
     private readonly HashSet<RegionId> _abandoned = [];
+
+    // The removed mirrors that may have been compared with the last replaced disk before it was replaced.
+    private List<RegionId> _compared = [];
+    private FederatedTopic _before = subject.Image;
     private long _replacedMs = long.MinValue;
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
@@ -71,6 +78,12 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         _emptiedHome = IsHistoryIntact && subject.ReplicaIn(broker) is null && subject.Image is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
         _replaced.Add(broker.Id);
         _replacedMs = world.NowMs;
+        _compared = [.. subject.Image.Replicas().Except(subject.Image.Mirrors)];
+        if (_emptiedHome is { } emptied)
+        {
+            _accepted.Remove(emptied);
+        }
+
         subject.Consumers[broker.Region].Restart();
         var stored = ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics)).ToHashSet();
         _destroyed.UnionWith(_acknowledged.Select(static batch => batch.Value).Where(value => !stored.Contains(value)));
@@ -85,11 +98,20 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         world.Events.Add("removed mirror deleted");
         world.Note($"{broker} deletes its replica of {replica.Name}");
         Invariant.Require("N2", subject.IsDeleted || _isLedgerRestored || !subject.Image.IsIn(broker.Id), $"{broker.Id} deletes its replica, and the ledger says that it has one");
-        var only = ValuesOf([replica]).Except(ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics).Where(other => other != replica))).ToHashSet();
-        var lost = _acknowledged.FindAll(batch => only.Contains(batch.Value) && !IsExpired(batch));
-        Invariant.Require("N2", lost.Count == 0 || subject.IsDeleted || _replacedMs > world.NowMs - ComparisonMs, $"{broker.Id} deletes the only copy of {lost.FirstOrDefault()}");
+        var lost = OnlyIn([replica]);
+        Invariant.Require(
+            "N2",
+            lost.Count == 0 || subject.IsDeleted || (_replacedMs > world.NowMs - ComparisonMs && _compared.Contains(broker.Id)),
+            $"{broker.Id} deletes the only copy of {lost.FirstOrDefault()}");
         _destroyed.UnionWith(lost.Select(static batch => batch.Value));
         subject.Consumers[broker.Region].Restart();
+    }
+
+    /// <summary>A region that is not lost was removed, so operators switch its machines off.</summary>
+    public void Leaves(RegionBroker broker)
+    {
+        var lost = OnlyIn([.. broker.Partitions.Topics]);
+        Invariant.Require("N2", lost.Count == 0 || !IsHistoryIntact, $"{broker.Id} is removed with the only copy of {lost.FirstOrDefault()}");
     }
 
     /// <summary>The control ledger has changed the topic.</summary>
@@ -106,9 +128,15 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
         if (record is FederationRecord.RegionRemoved removed)
         {
-            _abandoned.Add(new(removed.Region));
+            RegionRemoved(new(removed.Region));
         }
 
+        if (record is FederationRecord.ReplicaRejoined rejoined)
+        {
+            _abandoned.Remove(new(rejoined.Region));
+        }
+
+        _before = topic;
         if (record is FederationRecord.ForkMissing)
         {
             world.Events.Add("fork lost");
@@ -280,6 +308,27 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
     private bool IsExpired(Acknowledged batch) => batch.Offset < _expired.GetValueOrDefault(batch.Partition);
 
+    private bool IsAccepted(Acknowledged batch) => batch.Epoch <= _accepted.GetValueOrDefault(batch.Region);
+
+    /// <summary>The acknowledged batches that no other topic on any broker has.</summary>
+    private List<Acknowledged> OnlyIn(Topic[] topics)
+    {
+        var only = ValuesOf(topics).Except(ValuesOf(world.Brokers.SelectMany(static other => other.Partitions.Topics).Except(topics))).ToHashSet();
+        return _acknowledged.FindAll(batch => only.Contains(batch.Value) && !IsExpired(batch));
+    }
+
+    private void RegionRemoved(RegionId region)
+    {
+        // A failover that has not ended no longer copies from it.
+        _changes[^1].Mirrored.RemoveAll(mirror => mirror.Region == region);
+        if (LossRules.Open(_before).Any(report => report.Home!.Region == region))
+        {
+            world.Events.Add("loss accepted by the removal of a region");
+            _accepted[region] = _before.FencingEpoch;
+            _abandoned.Add(region);
+        }
+    }
+
     private bool IsUndisturbed(RegionId region, long sinceMs) => !world.IsLossy && world.DisturbedUntilMs[world.BrokerOf(region).Region] < sinceMs;
 
     private void Moved(FederatedTopic topic, FederationRecord.HomeMoved moved)
@@ -315,7 +364,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         // With rpo.max, the new home also waits for mirrors that start again.
         var sinceMs = change.AtMs + (world.HasRpo ? 8_000 : 0);
-        foreach (var (region, partition, end) in change.Mirrored.Where(mirror => change.IsFailover && IsHistoryIntact && IsUndisturbed(mirror.Region, sinceMs) && !_abandoned.Contains(mirror.Region)))
+        foreach (var (region, partition, end) in change.Mirrored.Where(mirror => change.IsFailover && IsHistoryIntact && IsUndisturbed(mirror.Region, sinceMs)))
         {
             var start = change.Start!.ElementAtOrDefault(partition);
             Invariant.Require("N4", start >= end, $"{change.Home} begins partition {partition} at offset {start}, and {region} has it up to {end}");
@@ -387,7 +436,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
 
         var (present, reports) = (ValuesOf([home]).ToHashSet(), LossRules.Open(topic));
-        foreach (var batch in batches.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !_abandoned.Contains(batch.Region)))
+        foreach (var batch in batches.Where(batch => !present.Contains(batch.Value) && !IsExpired(batch) && !(_abandoned.Contains(batch.Region) && IsAccepted(batch))))
         {
             // Without a fence or a return, the lost home may have more records than is known.
             Invariant.Require(
@@ -404,13 +453,13 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         var open = LossRules.Open(topic).Select(static report => report.Home!.Region).Distinct().ToList();
         Invariant.Require("N2", !IsHistoryIntact || open.Count == 0, $"all regions have returned, but the reports about {string.Join(", ", open)} are open");
-        Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Concat(_abandoned).Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
+        Invariant.Require("N2", _emptiedHome is not { } emptied || _isLedgerRestored || open.Concat(_accepted.Keys).Contains(emptied), $"{_emptiedHome} has lost its disk as the home, and no report says so");
 
         // Batches may be destroyed without a report only if nothing shows that the disk is old. A second old disk, or an old ledger, can take that evidence away.
         var proof = _lacked.Find(batch => present.Contains(batch.Value) && !IsExpired(batch)
             && (Successor(batch.Region, batch.Epoch) is not { } next || batch.Offset < next.Start?.ElementAtOrDefault(batch.Partition)));
-        if (proof is not null && _replaced.Count == 1 && !_isLedgerRestored && !_abandoned.Contains(proof.Region)
-            && _acknowledged.Find(batch => batch.Region == proof.Region && _destroyed.Contains(batch.Value) && !present.Contains(batch.Value) && !IsExpired(batch)) is { } lost)
+        if (proof is not null && _replaced.Count == 1 && !_isLedgerRestored
+            && _acknowledged.Find(batch => batch.Region == proof.Region && _destroyed.Contains(batch.Value) && !present.Contains(batch.Value) && !IsExpired(batch) && !IsAccepted(batch)) is { } lost)
         {
             world.Events.Add("batches destroyed with a visibly old disk");
             Invariant.Require("N2", open.Count > 0, $"{lost} is lost, and no report says so, although the disk visibly lacked {proof}");

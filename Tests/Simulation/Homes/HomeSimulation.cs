@@ -35,7 +35,6 @@ internal sealed class HomeSimulation : SimulatedWorld
     private readonly Fault[] _faults;
     private readonly int _faultEveryMs;
     private readonly int _commandEveryMs;
-    private Removals? _removals;
     private Exception? _failure;
     private long _values;
 
@@ -95,8 +94,11 @@ internal sealed class HomeSimulation : SimulatedWorld
     /// <summary>Whether a region that keeps a fork gets an empty disk after the other incidents. By chance, that happens in only one of several thousand runs.</summary>
     public bool LosesFork { get; init; }
 
-    /// <summary>Whether operators also remove mirrors, regions and the tenant during the incidents. See <see cref="Removals"/>.</summary>
+    /// <summary>Whether operators also remove mirrors, regions and the tenant during the incidents. See <see cref="Homes.Removals"/>.</summary>
     public bool HasRemovals { get; init; }
+
+    /// <summary>These operators; null if the run has none.</summary>
+    public Removals? Removals { get; private set; }
 
     /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
     public bool IsActiveActive { get; }
@@ -260,9 +262,9 @@ internal sealed class HomeSimulation : SimulatedWorld
             RunUntil(Begin());
             Heal();
             var advice = new StatusAdvice(this);
-            _removals?.AddRegions();
+            Removals?.AddRegions();
             Settle();
-            if (_removals?.AddMirrors() == true)
+            if (Removals?.AddMirrors() == true)
             {
                 Settle();
             }
@@ -283,6 +285,7 @@ internal sealed class HomeSimulation : SimulatedWorld
             Settle();
             ThrowIfFailed();
             Invariant.Require("A1", Errors.First is null, $"a broker has logged an error: {Errors.First}");
+            Invariant.Require("N6", !Array.Exists(Topics, static topic => topic.IsDeleted), "the name of the deleted topic or tenant is still not free");
             Array.ForEach(Topics, topic => topic.Checks.Settled(advice.Saved));
             advice.SettleForksAndReports();
         }
@@ -317,8 +320,9 @@ internal sealed class HomeSimulation : SimulatedWorld
         Control.Start();
         if (_hasIncidents)
         {
-            var endMs = new Incidents(this).Draw();
-            _removals = HasRemovals ? new(this, endMs) : null;
+            var incidents = new Incidents(this);
+            var endMs = incidents.Draw();
+            Removals = HasRemovals ? new(this, incidents, endMs) : null;
             return endMs;
         }
 

@@ -83,6 +83,10 @@ internal sealed class Incidents(HomeSimulation world)
 
     public void EmptyDisk(RegionBroker broker) => Replace(broker, new(null, 0, [], world.Control.Version));
 
+    public void OldDisk(RegionBroker broker) => Replace(broker, _backups[world.Random.Next(_backups.Count)].Disks[broker.Region]);
+
+    public void RecreateTopic() => Make(Incident.RecreatedTopic);
+
     private void BackUp()
     {
         _backups.Add(([.. world.Brokers.Select(static broker => broker.Disk)], world.Control.Version));
@@ -194,13 +198,18 @@ internal sealed class Incidents(HomeSimulation world)
             }
         }
 
-        if (world.HasRemovals && !new TenantReuse(world).Continue(running))
+        if (world.HasRemovals && !new TenantReuse(world).Continue())
         {
             return;
         }
 
-        if (world.Control is { HasLeader: true, Image: { Topics.IsEmpty: true, Leaving.IsEmpty: true, RemovedRegions.IsEmpty: true } } && world.Brokers[..2].All(static broker => broker.IsRunning))
+        if (world.Control is { HasLeader: true, Image: { Topics.IsEmpty: true, Leaving.IsEmpty: true, RemovedRegions.IsEmpty: true, Leftovers.IsEmpty: true } }
+            && world.Brokers[..2].All(static broker => broker.IsRunning))
         {
+            var kept = world.Topics.SelectMany(static topic => topic.Undeleted).FirstOrDefault();
+            Invariant.Require("N6", kept is null, $"{kept} still has the deleted topic, and the ledger does not know that");
+
+            // Old disks bring deleted topics back.
             Array.ForEach(world.Brokers[..2], world.RemoveDeletedTopics);
             world.CreateTopics();
         }
@@ -269,6 +278,7 @@ internal sealed class Incidents(HomeSimulation world)
         broker.Replace(disk);
         world.Hosts[broker.Region].Version = disk.Version;
         Array.ForEach(world.Topics, topic => topic.Checks.DiskReplaced(broker));
+        world.Removals?.DiskReplaced(broker);
     }
 
     private void Expire(SimulatedTopic topic)

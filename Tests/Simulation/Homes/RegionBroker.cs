@@ -43,8 +43,8 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>How often the broker's disk was replaced.</summary>
     public int Disks { get; private set; }
 
-    /// <summary>Whether the region has removed the topics of the tenant that is deleted now.</summary>
-    public bool IsSwept { get; set; }
+    /// <summary>Whether the tenant was deleted, and the region has not swept the cluster since.</summary>
+    public bool HasDeletedTenant { get; set; }
 
     /// <summary>When the broker has last started.</summary>
     public long StartedMs { get; private set; }
@@ -127,6 +127,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>Deletes a topic, if the broker has it.</summary>
     public void DeleteTopic(Guid topicId)
     {
+        Array.Find(World.Topics, topic => topic.Id == topicId)?.Undeleted.Remove(this);
         if (Metadata.Find(topicId) is { } topic)
         {
             Execute(new ClusterCommand.DeleteTopics([new(null, topicId)]));

@@ -3,6 +3,7 @@ using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.Tenancy.Accounts;
 using Kernel.Machines;
 using Protocol.Wire;
 
@@ -85,6 +86,20 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
         _broker.DeleteTopic(topicId);
         respond(null);
     });
+
+    /// <summary><see cref="Federation.Control.Tenants.Removal.ClusterSweep"/> speaks the Kafka protocol. Like that, this lists the topics, and deletes them by their ids.</summary>
+    public async Task<RemovedRemains> SweepAsync(CancellationToken cancel)
+    {
+        var ids = await process.CallAsync<Guid[]>(
+            _broker.Address, respond => respond([.. _broker.Partitions.Topics.OrderBy(static topic => topic.Name, StringComparer.Ordinal).Select(static topic => topic.Id)]));
+        foreach (var id in ids)
+        {
+            await DeleteAsync(id, cancel);
+        }
+
+        _broker.HasDeletedTenant = false;
+        return new(ids.Length, Groups: 0);
+    }
 
     public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
     {

@@ -1,5 +1,6 @@
 using Federation.Control.Moves;
 using Federation.Control.Regions;
+using Federation.Control.Tenants.Removal;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -53,6 +54,7 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
         _ = new SkippedRecordsReader(Id, Ledger, cluster, Clock, World.Notes);
         _ = new RegionLease(Id, Ledger, cluster, Clock, World.Notes);
         _ = new AutomaticFailover(Ledger, () => LeadingEpoch, _moves, Clock, World.Notes);
+        _ = new TenantSweeper(new(Ledger, Clock) { Region = Id, SweepTenant = (_, cancel) => cluster.SweepAsync(cancel), Logger = World.Notes });
         AddPartitions();
     }
 

@@ -6,8 +6,11 @@ namespace Tests.Simulation.Homes;
 /// <summary>One topic of a <see cref="HomeSimulation"/>, from its creation to its deletion, with its clients and its checks.</summary>
 internal sealed class SimulatedTopic
 {
+    private readonly RegionBroker[] _brokers;
+
     public SimulatedTopic(HomeSimulation world, FederatedTopic created, int producers)
     {
+        _brokers = world.Brokers;
         (Image, Id, FirstVersion) = (created, created.HomeId!.Value, world.Control.Version);
         Checks = new(world, this);
         Producers = [.. Enumerable.Range(0, producers).Select(id => new RegionProducer(world, this, id))];
@@ -23,6 +26,9 @@ internal sealed class SimulatedTopic
     public int FirstVersion { get; }
 
     public bool IsDeleted { get; private set; }
+
+    /// <summary>After the deletion: the brokers that had a replica that the ledger knew, and have not been told to delete it.</summary>
+    public List<RegionBroker> Undeleted { get; } = [];
 
     /// <summary>The ledger has another topic with this name: it is from a backup, or an operator has adopted another one.</summary>
     public bool IsForgotten { get; private set; }
@@ -45,6 +51,12 @@ internal sealed class SimulatedTopic
     public void Take(FederationRecord? record, FederationImage ledger)
     {
         var image = ledger.Topics.GetValueOrDefault(Image.ClusterName);
+        if (record is FederationRecord.TopicLeaving && image is null && !IsDeleted && !IsForgotten)
+        {
+            Undeleted.AddRange(_brokers.Where(broker =>
+                ReplicaIn(broker) is not null && (Image.IsIn(broker.Id) || Image.FormerMirrorIn(broker.Id) is { State: not FormerMirrorState.Deleted })));
+        }
+
         IsDeleted |= image is null;
         IsForgotten = !IsDeleted && image!.HomeId != Id;
         if (!IsDeleted && !IsForgotten && !ReferenceEquals(image, Image))

@@ -87,9 +87,13 @@ internal static class MoveCommands
 
     private static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
-        var (moves, code) = await client.PostAsync(MovesPath, body, MoveJson.Default.MoveBody, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+        var (moves, code) = await client.PostAsync($"{MovesPath}&staying=true", body, MoveJson.Default.MoveBody, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
         Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
         Explain(moves);
+        foreach (var topic in moves.Staying ?? [])
+        {
+            Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {body.From}, because it has no mirror. It cannot be used while {body.From} is down.");
+        }
 
         return code == ExitCode.Partial && Array.Exists(moves.Moves, m => m.State == "refused") ? ExitCode.Conflict : code;
     }
@@ -112,7 +116,7 @@ internal static class MoveCommands
                 foreach (var fork in (moves.Forks ?? []).Where(fork => fork.State != "lost" && !Array.Exists(moves.Moves, move =>
                     (move.Tenant, move.Fork) == (fork.Tenant, fork.Fork) && move.Loss is "kept" or "reconciled")))
                 {
-                    Output.Say($"{fork.Topic}: {fork.Region} still keeps {fork.Records} records of an earlier failover as topic {fork.Fork}"
+                    Output.Say($"{fork.Tenant}.{fork.Topic}: {fork.Region} still keeps {fork.Records} records of an earlier failover as topic {fork.Fork}"
                         + (fork.State == "kept" ? "" : $" ({fork.State})"));
                 }
 
@@ -147,7 +151,7 @@ internal static class MoveCommands
     {
         foreach (var m in moves.Moves.Where(m => m is { Cause: not null, State: not "altering" }))
         {
-            Output.Say($"{m.Topic}: {m.To} {(m.From == m.To ? "copies back the records that its mirrors have" : "became the home by itself")}, because {m.Cause}.");
+            Output.Say($"{m.Tenant}.{m.Topic}: {m.To} {(m.From == m.To ? "copies back the records that its mirrors have" : "became the home by itself")}, because {m.Cause}.");
         }
 
         foreach (var region in moves.Moves.Where(static m => m is { Loss: "none", Evidence: "return" }).Select(static m => m.From).Distinct())
@@ -157,7 +161,7 @@ internal static class MoveCommands
 
         foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
         {
-            Output.Say($"{m.Topic}: {Explanation(m)}");
+            Output.Say($"{m.Tenant}.{m.Topic}: {Explanation(m)}");
             foreach (var range in m.AtRisk ?? [])
             {
                 var isComplete = m.Loss == "kept" || m.Evidence == "fence";

@@ -35,8 +35,8 @@ internal static class PlanCommand
         foreach (var group in plan.Groups)
         {
             Output.Say(group.Records < 0
-                ? $"Group {group.Group} would start at its auto.offset.reset in some partitions of {group.Topic}: {group.To} does not have its offsets there."
-                : $"Group {group.Group} would read {group.Records} records of {group.Topic} again, and those that it has read since its last commit.");
+                ? $"Group {group.Group} would start at its auto.offset.reset in some partitions of {group.Tenant}.{group.Topic}: {group.To} does not have its offsets there."
+                : $"Group {group.Group} would read {group.Records} records of {group.Tenant}.{group.Topic} again, and those that it has read since its last commit.");
         }
 
         if (plan.Clients.Length > 0)
@@ -47,7 +47,7 @@ internal static class PlanCommand
         foreach (var clients in plan.Clients)
         {
             var software = clients.Software.Length == 0 ? "a library that does not say its name" : $"{clients.Software} {clients.Version}";
-            Output.Say($"  {clients.Connections} {(clients.Connections == 1 ? "connection" : "connections")} with {software}: " + clients.NeedRestart switch
+            Output.Say($"  {clients.Connections} {(clients.Connections == 1 ? "connection" : "connections")} of tenant {clients.Tenant} with {software}: " + clients.NeedRestart switch
             {
                 true => "have to be restarted",
                 false => "connect by themselves",

@@ -23,19 +23,22 @@ internal sealed class RabbitMqServer : IAsyncDisposable
     private Process? _server;
 
     /// <summary>Does not start the server yet.</summary>
-    /// <param name="certificates">A folder with certificate.pem and key.pem for 127.0.0.1.</param>
-    public RabbitMqServer(string certificates)
+    /// <param name="certificates">A folder with certificate.pem and key.pem for 127.0.0.1; null for a server without TLS.</param>
+    public RabbitMqServer(string? certificates = null)
     {
         RealParts.Need(File.Exists(Program), "rabbitmq-server");
         var epmd = RealParts.Program("epmd");
         _folder = Directory.CreateTempSubdirectory("fed-rabbitmq-").FullName;
         File.WriteAllText(Path.Combine(_folder, "plugins"), "[].");
         File.WriteAllText(Path.Combine(_folder, "env.conf"), "");
+        var tls = certificates is null ? "" : $$"""
+            {ssl_listeners, [{"127.0.0.1", {{_ports.Tls}} }]},
+            {ssl_options, [{certfile, "{{certificates}}/certificate.pem"}, {keyfile, "{{certificates}}/key.pem"}, {verify, verify_none}]},
+            """;
         File.WriteAllText(Path.Combine(_folder, "rabbitmq.config"), $$"""
             [{rabbit, [
               {tcp_listeners, [{"127.0.0.1", {{_ports.Plain}} }]},
-              {ssl_listeners, [{"127.0.0.1", {{_ports.Tls}} }]},
-              {ssl_options, [{certfile, "{{certificates}}/certificate.pem"}, {keyfile, "{{certificates}}/key.pem"}, {verify, verify_none}]},
+              {{tls}}
               {default_user, <<"{{User}}">>},
               {default_pass, <<"se/cret">>}
             ]}].

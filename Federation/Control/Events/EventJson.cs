@@ -27,6 +27,7 @@ internal sealed record OnboardCommand(string? Id, OnboardTenantBody? Tenant);
 /// <param name="Id">Null if the command has none that can be read.</param>
 /// <param name="Status">accepted, ready or refused.</param>
 /// <param name="Error">For a refusal: invalid, conflict or forbidden.</param>
+/// <param name="Message">The reason for a refusal, or why the set-up of an accepted tenant is stuck.</param>
 internal sealed record CommandAnswer(string? Id, string? Tenant, string Status, string? Error = null, string? Message = null);
 
 /// <summary>The JSON of the messages in RabbitMQ.</summary>

@@ -49,7 +49,11 @@ public sealed class EventRelay : IAsyncDisposable
     /// <param name="rabbitMq">Null if this node neither publishes events nor receives commands. Then MassTransit is not loaded.</param>
     /// <param name="audit">Gets a line for each command.</param>
     public static EventRelay Start(EventOptions options, RabbitMqOptions? rabbitMq, TenantOnboarder onboarder, ILogger audit) => new(
-        options, rabbitMq is null ? null : RabbitMqBus.Create(rabbitMq, new OnboardCommands(options.Ledger, onboarder.BeginAsync, rabbitMq.Senders, options.Clock, audit), options.Clock));
+        options,
+        rabbitMq is null ? null : RabbitMqBus.Create(
+            rabbitMq,
+            new OnboardCommands(options.Ledger, onboarder.BeginAsync, rabbitMq.Senders, options.Clock, audit) { ProblemOf = tenant => onboarder.Find(tenant)?.Problem },
+            options.Clock));
 
     /// <summary>The finding about events that this node cannot publish.</summary>
     public IReadOnlyList<Finding> Findings() => _problem is { } problem && Outbox is var outbox

@@ -1,5 +1,8 @@
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
+using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Onboarding;
 using Federation.Core.Homes;
@@ -20,10 +23,15 @@ internal sealed class OnboardCommands(
     /// <summary>The status of a command that has changed nothing.</summary>
     public const string Refused = "refused";
 
+    /// <summary>Returns why the last attempt to set up a tenant has failed; null if it has not, or if this process does not know.</summary>
+    public Func<string, string?> ProblemOf { get; init; } = static _ => null;
+
     /// <summary>Returns the answer to any message. Throws <see cref="IOException"/> if the ledger cannot be changed now: then call it again.</summary>
     /// <param name="sender">The user who has sent the message, as the message broker has verified it; null if the message names none.</param>
     public async Task<CommandAnswer> HandleAsync(byte[] body, string? sender, CancellationToken cancel)
     {
+        // Some editors and libraries begin UTF-8 with a byte order mark.
+        body = body.AsSpan().StartsWith(Encoding.UTF8.Preamble) ? body[Encoding.UTF8.Preamble.Length..] : body;
         var (id, tenant) = NamesIn(body);
         var (status, error, message) = senders is not null && (sender is null || !senders.Contains(sender))
             ? (Refused, "forbidden", sender is null ? "set the message's property user_id to your RabbitMQ user" : $"the user {sender} is not in the setting events.senders")
@@ -64,7 +72,8 @@ internal sealed class OnboardCommands(
 
         var reply = await begin(start, cancel).ConfigureAwait(false);
         return reply.Error != FederationError.None ? (Refused, reply.Error == FederationError.Conflict ? "conflict" : "invalid", reply.Message)
-            : ledger.Image.Onboardings.GetValueOrDefault(start.Tenant) is { } onboarding && onboarding.Request == start.Request ? (onboarding.IsComplete ? "ready" : "accepted", null, null)
+            : ledger.Image.Onboardings.GetValueOrDefault(start.Tenant) is { } onboarding && onboarding.Request == start.Request
+                ? (onboarding.IsComplete ? "ready" : "accepted", null, ProblemOf(start.Tenant))
             : (Refused, "conflict", $"this command has created tenant {start.Tenant}, which was deleted since; to create it again, send the command with another id");
     }
 
@@ -75,6 +84,11 @@ internal sealed class OnboardCommands(
             return (null, $"a command has at most {MaxCommandBytes} bytes");
         }
 
+        if (!Utf8.IsValid(body))
+        {
+            return (null, "a command is JSON in UTF-8");
+        }
+
         try
         {
             if (JsonSerializer.Deserialize(body, EventJson.Default.OnboardCommand) is not { Id.Length: > 0 and <= MaxIdChars, Tenant: { } tenant } command)
@@ -83,7 +97,7 @@ internal sealed class OnboardCommands(
             }
 
             // Any region may receive the command, so none is preferred as the home of topics.
-            var (start, why) = OnboardingEndpoints.Read(tenant, here: "", ledger.Image.Regions.Keys);
+            var (start, why) = OnboardingEndpoints.Read(tenant, here: "", [.. ledger.Image.Regions.Keys]);
             if (start is null)
             {
                 return (null, why);
@@ -94,10 +108,15 @@ internal sealed class OnboardCommands(
             var request = new Guid(SHA256.HashData(JsonSerializer.SerializeToUtf8Bytes(command, EventJson.Default.OnboardCommand)).AsSpan(0, 16));
             return (start with { Request = request, CommandId = request }, null);
         }
+        catch (JsonException e)
+        {
+            return (null, $"the command is not what is expected: {JsonMistakes.Describe(e)}");
+        }
         catch (Exception e)
         {
             // Without an answer, the message would be delivered again and again, and block all others.
-            return (null, $"the command is not what is expected: {e.Message}");
+            audit.LogError(e, "a command cannot be checked");
+            return (null, "the command cannot be checked; the log of the control node has the reason");
         }
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Federation.Core.Events;
 using Hosting;
 using MassTransit;
+using MassTransit.RabbitMqTransport;
 using MassTransit.Serialization;
 using Protocol.Transport;
 
@@ -24,8 +25,8 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>After this time, a command returns to its queue, because another control node may reach the ledger.</summary>
-    private static readonly TimeSpan MaxCommandWait = TimeSpan.FromMinutes(2);
+    /// <summary>After this time, this node leaves a command and all later ones to another control node, which may reach the ledger.</summary>
+    private static readonly TimeSpan MaxCommandWait = TimeSpan.FromSeconds(30);
 
     private readonly OnboardCommands _commands;
     private readonly Clock _clock;
@@ -54,9 +55,14 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
             bus.ReceiveEndpoint(Commands, queue =>
             {
                 queue.SetQuorumQueue();
-                (queue.PrefetchCount, queue.ConfigureConsumeTopology, queue.PublishFaults) = (1, false, false);
+                (queue.ConfigureConsumeTopology, queue.PublishFaults) = (false, false);
 
-                // Each command gets an answer. If that fails, the command stays in its queue.
+                // Of all control nodes, one receives commands, and one at a time. That keeps their order.
+                (queue.SingleActiveConsumer, queue.PrefetchCount) = (true, 1);
+
+                // Each command gets an answer. If that fails, the command stays in its queue. Without this limit, RabbitMQ 3 would put it at the end, and RabbitMQ 4
+                // would drop it after 20 attempts.
+                queue.SetQueueArgument("x-delivery-limit", int.MaxValue);
                 queue.RethrowFaultedMessages();
                 queue.Handler<CommandMessage>(AnswerAsync);
             });
@@ -156,24 +162,40 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
         using var span = Spans.Receive("onboard tenant", received.ReceiveContext.TransportHeaders.TryGetHeader("traceparent", out var parent) ? parent as string : null);
         using var late = new CancellationTokenSource(MaxCommandWait, _clock.Provider);
         using var all = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _stop.Token, received.CancellationToken);
+        try
+        {
+            await AnswerAsync(body, sender, all.Token).ConfigureAwait(false);
+        }
+        catch (Exception) when (all.IsCancellationRequested)
+        {
+            // Closing the channel returns the command and makes another node the receiver, in one step. MassTransit then opens a new one.
+            // The wait has a limit, because the client also waits for this handler.
+            await RabbitMQ.Client.IChannelExtensions.AbortAsync(received.GetPayload<ChannelContext>().Channel, CancellationToken.None)
+                .WaitAsync(StopTimeout, _clock.Provider, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+    }
+
+    private async Task AnswerAsync(byte[] body, string? sender, CancellationToken cancel)
+    {
         CommandAnswer? answer = null;
         while (true)
         {
             try
             {
-                answer ??= await _commands.HandleAsync(body, sender, all.Token).ConfigureAwait(false);
+                answer ??= await _commands.HandleAsync(body, sender, cancel).ConfigureAwait(false);
                 if (answer.Status == OnboardCommands.Refused)
                 {
-                    await PublishAsync<CommandMessage>(body, answer.Error!, null, all.Token).ConfigureAwait(false);
+                    await PublishAsync<CommandMessage>(body, answer.Error!, null, cancel).ConfigureAwait(false);
                 }
 
-                await PublishAsync<AnswerMessage>(JsonSerializer.SerializeToUtf8Bytes(answer, EventJson.Default.CommandAnswer), answer.Status, null, all.Token).ConfigureAwait(false);
+                await PublishAsync<AnswerMessage>(JsonSerializer.SerializeToUtf8Bytes(answer, EventJson.Default.CommandAnswer), answer.Status, null, cancel).ConfigureAwait(false);
                 return;
             }
-            catch (Exception) when (!all.IsCancellationRequested)
+            catch (Exception) when (!cancel.IsCancellationRequested)
             {
-                // The ledger or RabbitMQ is unavailable, and each has a finding. RabbitMQ may drop a message that returns to its queue too often, so wait here.
-                await Task.Delay(RetryDelay, _clock.Provider, all.Token).ConfigureAwait(false);
+                // The ledger or RabbitMQ is unavailable, and each has a finding.
+                await Task.Delay(RetryDelay, _clock.Provider, cancel).ConfigureAwait(false);
             }
         }
     }

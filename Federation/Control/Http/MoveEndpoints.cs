@@ -22,7 +22,7 @@ internal static class MoveEndpoints
         });
         app.MapMethods("/v1/moves", Reads.Methods, (string? tenant, bool? evidence) => Results.Json(
             ListOf(moves.List(tenant), evidence) with { Forks = evidence == true ? forks.List(tenant) : null }, MoveJson.Default.MoveList));
-        app.MapPost("/v1/moves", (MoveBody body, bool? evidence, CancellationToken cancel) => MoveAsync(moves, body, evidence, cancel));
+        app.MapPost("/v1/moves", (MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) => MoveAsync(moves, body, evidence, staying, cancel));
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel));
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
@@ -48,7 +48,7 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while at least one move is in progress; 409 when all were refused.</summary>
-    private static async Task<IResult> MoveAsync(HomeMoves moves, MoveBody body, bool? evidence, CancellationToken cancel)
+    private static async Task<IResult> MoveAsync(HomeMoves moves, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
     {
         var (error, message, results) = await moves.MoveAsync(body, cancel).ConfigureAwait(false);
         if (error != Core.Homes.FederationError.None)
@@ -56,10 +56,11 @@ internal static class MoveEndpoints
             return Problems.Result(error, message);
         }
 
+        StayingTopic[] left = staying == true ? [.. moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name))] : [];
         return Array.TrueForAll(results, r => r.State == "refused")
             ? Problems.Result(StatusCodes.Status409Conflict, string.Join("; ", results.Select(r => r.Reason).Distinct()))
             : Results.Json(
-                ListOf(results, evidence), MoveJson.Default.MoveList,
+                ListOf(results, evidence) with { Staying = left.Length > 0 ? left : null }, MoveJson.Default.MoveList,
                 statusCode: Array.TrueForAll(results, r => r.State is "done") ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);
     }
 

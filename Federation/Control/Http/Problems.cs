@@ -49,7 +49,8 @@ internal static partial class Problems
         }
         catch (BadHttpRequestException e) when (!context.Response.HasStarted)
         {
-            await WriteAsync(context, e.StatusCode, e.InnerException is JsonException json ? $"the body is not what is expected: {json.Message}" : e.Message).ConfigureAwait(false);
+            var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}" : e.Message;
+            await WriteAsync(context, e.StatusCode, why).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException && !context.Response.HasStarted)
         {

@@ -34,7 +34,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             return (FederationError.Invalid, why, []);
         }
 
-        var chosen = Choose(body);
+        var chosen = Matching(body).FindAll(topic => !Stays(body, topic));
         if (chosen.Count == 0)
         {
             return (FederationError.NotFound, NothingChosen(body), []);
@@ -60,16 +60,20 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         : body.From is not null && body.From == body.To ? $"{body.To} is both the old and the new home"
         : null;
 
-    private List<FederatedTopic> Choose(MoveBody body)
+    /// <summary>
+    /// The topics without a mirror that a request for a whole region leaves there. If the request names such a topic, the topic is refused with the reason instead.
+    /// </summary>
+    internal List<FederatedTopic> Staying(MoveBody body) => Matching(body).FindAll(topic => Stays(body, topic));
+
+    private static bool Stays(MoveBody body, FederatedTopic topic) => body.Topics is null or [] && topic.Mirrors.IsEmpty;
+
+    private List<FederatedTopic> Matching(MoveBody body)
     {
         var tenant = body.Tenant ?? (body.Topics is { Length: > 0 } ? TenantId.Development.Name : null);
         return [.. ledger.Image.Topics.Values.Where(topic =>
             (tenant is null || topic.Tenant.Name == tenant)
             && (body.From is null || topic.Home.Name == body.From)
-            && (body.Topics is not { Length: > 0 } names || Array.Exists(names, name => FileSystemName.MatchesSimpleExpression(name, topic.Name, ignoreCase: false)))
-
-            // When a whole region is drained, topics without a replica stay there. If the request names such a topic, the topic is refused with the reason.
-            && (body.Topics is { Length: > 0 } || !topic.Mirrors.IsEmpty))];
+            && (body.Topics is not { Length: > 0 } names || Array.Exists(names, name => FileSystemName.MatchesSimpleExpression(name, topic.Name, ignoreCase: false))))];
     }
 
     private static string NothingChosen(MoveBody body) =>

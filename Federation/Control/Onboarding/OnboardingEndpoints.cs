@@ -29,7 +29,7 @@ internal static class OnboardingEndpoints
 
         app.MapPost("/v1/onboardings", async (OnboardTenantBody body, bool? steps, bool? registries, bool? records, CancellationToken cancel) =>
         {
-            var (start, why) = Read(body, options.Region.Name, options.Control.Tenants.Ledger.Image.Regions.Keys);
+            var (start, why) = Read(body, options.Region.Name, [.. options.Control.Tenants.Ledger.Image.Regions.Keys]);
             if (start is null)
             {
                 return Problems.Result(StatusCodes.Status400BadRequest, why);
@@ -63,7 +63,7 @@ internal static class OnboardingEndpoints
 
     /// <summary>The command for a body, or why the body is invalid.</summary>
     /// <param name="here">The home of topics that name none, if the tenant may use this region.</param>
-    internal static (FederationCommand.StartOnboarding? Start, string? Why) Read(OnboardTenantBody body, string here, IEnumerable<string> all)
+    internal static (FederationCommand.StartOnboarding? Start, string? Why) Read(OnboardTenantBody body, string here, IReadOnlyList<string> all)
     {
         if (body.Name is null)
         {
@@ -87,6 +87,11 @@ internal static class OnboardingEndpoints
             }
 
             var home = topic.Home ?? (usable.Contains(here) ? here : usable[0]);
+            if (!usable.Contains(home) && all.Contains(home))
+            {
+                return (null, $"topic {topic.Name} cannot have its home in {home}: the tenant may only use {string.Join(", ", usable)}");
+            }
+
             topics.Add(new OnboardingTopic(topic.Name, topic.Partitions ?? 1, home, [.. usable.Where(region => region != home)]));
         }
 

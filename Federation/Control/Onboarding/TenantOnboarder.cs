@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Net.Sockets;
 using Federation.Control.Ledger;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Onboarding;
 using Federation.Core.Quotas;
@@ -32,7 +32,7 @@ namespace Federation.Control.Onboarding;
 /// </remarks>
 public sealed class TenantOnboarder : IAsyncDisposable
 {
-    /// <summary>The credential that every tenant gets.</summary>
+    /// <summary>The credential with which a new tenant is tested, and which the request for the tenant gets.</summary>
     public const string CredentialName = "admin";
 
     private readonly OnboardingOptions _options;
@@ -90,6 +90,10 @@ public sealed class TenantOnboarder : IAsyncDisposable
             _callers.TryRemove(KeyValuePair.Create(start.Tenant, 0));
         }
     }
+
+    /// <summary>Like <see cref="RunAsync"/>, but the tenant has no credential afterwards.</summary>
+    internal Task<(FederationReply Reply, OnboardingResource? Result)> RunWithoutCredentialAsync(FederationCommand.StartOnboarding start, TimeSpan patience, CancellationToken cancel) =>
+        RunOnceAsync(start, patience, _options.Clock.Monotonic, cancel);
 
     /// <summary>Returns when the ledger has a new tenant, and sets it up in the background. No request waits for a credential, so the tenant has none afterwards.</summary>
     public async Task<FederationReply> BeginAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
@@ -169,6 +173,13 @@ public sealed class TenantOnboarder : IAsyncDisposable
         };
     }
 
+    /// <summary>A finding for each set-up of this process whose last attempt has failed.</summary>
+    public IReadOnlyList<Finding> Findings() =>
+    [
+        .. _problems.Where(problem => IsOwnWork(problem.Key))
+            .Select(static problem => FindingKind.OnboardingStuck.About(FindingSubject.Tenant(problem.Key), $"tenant {problem.Key} is not set up yet: {problem.Value}")),
+    ];
+
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync().ConfigureAwait(false);
@@ -209,6 +220,9 @@ public sealed class TenantOnboarder : IAsyncDisposable
     private static string TopicStep(string topic) => $"topic {topic}";
 
     private static string RecordStep(string region) => $"record in {region}";
+
+    private bool IsOwnWork(string tenant) =>
+        _options.Ledger.Image is var image && image.Onboardings.GetValueOrDefault(tenant) is { } onboarding && onboarding.Coordinator == Coordinator && onboarding.Next(image) is not null;
 
     private bool IsWorking(string tenant) =>
         _options.Ledger.Image is var image && image.Tenants.Find(tenant) is { State: TenantState.Active } && image.Onboardings.GetValueOrDefault(tenant) is { IsComplete: true };
@@ -259,7 +273,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
                 return;
             }
         }
-        catch (Exception e) when (e is IOException or SocketException)
+        catch (Exception e) when (!cancel.IsCancellationRequested && !_stop.IsCancellationRequested)
         {
             _problems[message.Tenant] = e.Message;
             _options.Logger.LogWarning("tenant {Tenant} is not set up yet: {Problem}", message.Tenant, e.Message);
@@ -372,7 +386,9 @@ public sealed class TenantOnboarder : IAsyncDisposable
         }
 
         var outcome = await _options.Control.CreateTopicAsync(possible, adopt: true, cancel).ConfigureAwait(false);
-        if (outcome.Error is not (FederationError.None or FederationError.Conflict))
+
+        // A conflict is harmless only if an earlier attempt has created the topic.
+        if (outcome.Error != FederationError.None && !_options.Ledger.Image.Topics.ContainsKey($"{tenant}.{topic.Name}"))
         {
             throw new IOException($"topic {topic.Name}: {outcome.Message}");
         }
@@ -416,6 +432,12 @@ public sealed class TenantOnboarder : IAsyncDisposable
 
     private async Task<TimeSpan> ResumeAsync(CancellationToken cancel)
     {
+        // A later tenant with the same name must not inherit a problem.
+        foreach (var tenant in _problems.Keys.Where(tenant => !IsOwnWork(tenant)))
+        {
+            _problems.TryRemove(tenant, out _);
+        }
+
         var now = _options.Clock.Monotonic;
         foreach (var onboarding in _schedule.Find(_options.Ledger.Image, _options.IsLeader() ? _options.Answers : null, now))
         {

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
 
 namespace Federation.Core.Events;
 
@@ -43,10 +44,25 @@ internal static class ChangeEvents
             yield return About(FederationEvent.HomeMoved, ended.From.Name) with { IsFailover = ended.IsFailover };
         }
 
-        var known = LossRules.Open(before).Select(static report => (report.Home!.Region, report.FencingEpoch)).ToList();
-        foreach (var report in LossRules.Open(after).Where(report => !known.Contains((report.Home!.Region, report.FencingEpoch))))
+        // A report ends when its region returns with all records. Only then is their exact number known.
+        var (wereOpen, areOpen) = (LossRules.Open(before), LossRules.Open(after));
+        foreach (var loss in areOpen.Concat(wereOpen).Select(KeyOf).Distinct())
         {
-            yield return About(FederationEvent.RecordsAtRisk, report.Home!.Region.Name) with { Records = report.Ranges.Sum(static range => Math.Max(0, range.To - range.From)) };
+            var missing = CountMissing(after, areOpen, loss);
+            if (!wereOpen.Any(report => KeyOf(report) == loss) || missing > CountMissing(before, wereOpen, loss))
+            {
+                yield return About(FederationEvent.RecordsAtRisk, loss.Region.Name) with { Records = missing };
+            }
         }
     }
+
+    private static (RegionId Region, long FencingEpoch) KeyOf(LossReport report) => (report.Home!.Region, report.FencingEpoch);
+
+    /// <summary>How many records of a lost home the topic is known to lack, from its report or from its fork.</summary>
+    private static long CountMissing(FederatedTopic topic, IReadOnlyList<LossReport> open, (RegionId Region, long FencingEpoch) loss) =>
+        open.Where(report => KeyOf(report) == loss).Select(static report => report.Ranges.Sum(Length))
+            .Concat(topic.Forks.Where(fork => (fork.Region, fork.FencingEpoch) == loss && !fork.HasLostRecords).Select(static fork => fork.Ranges.Sum(Length)))
+            .DefaultIfEmpty().Max();
+
+    private static long Length(OffsetRange range) => Math.Max(0, range.To - range.From);
 }

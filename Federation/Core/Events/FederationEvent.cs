@@ -13,7 +13,7 @@ public sealed record FederationEvent(string Type)
     /// <summary>Another region accepts a topic's writes.</summary>
     public const string HomeMoved = "home.moved";
 
-    /// <summary>A loss report was opened.</summary>
+    /// <summary>A loss report was opened, or more of its records are known.</summary>
     public const string RecordsAtRisk = "records.at-risk";
 
     /// <summary>A finding has appeared.</summary>

@@ -92,7 +92,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "region-removal-unfinished", Severity.Warning, "Finish the removal with `fed region remove`, or undo it with `fed region add`.");
     public static readonly FindingKind TenantRemovalWaiting = new("tenant-removal-waiting", Severity.Warning, "Start the region with its brokers. It then continues by itself.");
 
-    // Quotas.
+    // Tenants and quotas.
+    public static readonly FindingKind OnboardingStuck = new(
+        "onboarding-stuck", Severity.Warning, "Remove the cause. The set-up then continues by itself within a minute. If the tenant is not needed, use `fed tenant delete`.");
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
     public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");
     public static readonly FindingKind StorageNotMeasured = new(

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
-using Federation.Core.Quotas;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Machines;
 
@@ -43,42 +42,34 @@ internal static class OnboardingRules
             return Refuse($"a tenant can be created with at most {OnboardingTopic.MaxPerOnboarding} topics");
         }
 
-        // The image may still have a deleted tenant with this name, which can have no topics.
-        var created = tenant.Records.OfType<FederationRecord.OfTenant>().Aggregate(image, TenantRules.Apply);
-        foreach (var topic in start.Topics)
+        if (start.Topics.GroupBy(static topic => topic.Name).FirstOrDefault(static same => same.Count() > 1) is { } twice)
         {
-            var create = new FederationCommand.CreateTopic(start.Tenant, topic.Name, topic.Partitions, topic.Home, topic.Mirrors, ImmutableDictionary<string, string>.Empty);
-            if (FederationLedger.Preview(created, create, now) is { Error: not FederationError.None } refused)
-            {
-                return new([], refused);
-            }
+            return Refuse($"topic {twice.Key} is named twice");
         }
 
-        IReadOnlyList<FederationRecord> quotas = [];
-        if (start.Quotas.Count > 0)
+        // Each command is decided on the state after the earlier ones, as in `fed apply`. So all topics together must fit into the quotas.
+        var ledger = new FederationLedger();
+        ledger.Return(image with { Events = Events.EventOutbox.Empty });
+        List<FederationRecord> records = [.. tenant.Records];
+        records.ForEach(ledger.Apply);
+        foreach (var command in CommandsOf(start))
         {
-            var decided = QuotaRules.Decide(image, new FederationCommand.SetQuotas(start.Tenant, "", "", start.Quotas));
-            if (decided.Reply.Error != FederationError.None)
+            var (decided, reply) = ledger.Decide(command, now);
+            if (reply.Error != FederationError.None)
             {
-                return decided;
+                return new([], command is FederationCommand.CreateTopic topic ? reply with { Message = $"topic {topic.Name}: {reply.Message}" } : reply);
             }
 
-            quotas = decided.Records;
-        }
-
-        IReadOnlyList<FederationRecord> acls = [];
-        if (start.Acls.Count > 0)
-        {
-            var decided = TenantRules.Decide(created, new FederationCommand.ChangeAcls(start.Tenant, start.Acls, []), now);
-            if (decided.Reply.Error != FederationError.None)
+            foreach (var record in decided)
             {
-                return decided;
+                ledger.Apply(record);
             }
 
-            acls = decided.Records;
+            // Topics are only tried here. The coordinator creates them when it has asked their regions.
+            records.AddRange(command is FederationCommand.CreateTopic ? [] : decided);
         }
 
-        return Accept([.. tenant.Records, .. quotas, .. acls, new FederationRecord.OnboardingStarted(start.Tenant, start.Coordinator, start.Topics) { Request = start.Request }]);
+        return Accept([.. records, new FederationRecord.OnboardingStarted(start.Tenant, start.Coordinator, start.Topics) { Request = start.Request }]);
     }
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.NoteVerified verified) =>
@@ -125,6 +116,24 @@ internal static class OnboardingRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.OnboardingCompleted completed) =>
         image.Onboardings.TryGetValue(completed.Tenant, out var onboarding) ? With(image, onboarding with { IsComplete = true }) : image;
+
+    private static IEnumerable<FederationCommand> CommandsOf(FederationCommand.StartOnboarding start)
+    {
+        if (start.Quotas.Count > 0)
+        {
+            yield return new FederationCommand.SetQuotas(start.Tenant, "", "", start.Quotas);
+        }
+
+        if (start.Acls.Count > 0)
+        {
+            yield return new FederationCommand.ChangeAcls(start.Tenant, start.Acls, []);
+        }
+
+        foreach (var topic in start.Topics)
+        {
+            yield return new FederationCommand.CreateTopic(start.Tenant, topic.Name, topic.Partitions, topic.Home, topic.Mirrors, ImmutableDictionary<string, string>.Empty);
+        }
+    }
 
     private static FederationImage With(FederationImage image, TenantOnboarding onboarding) =>
         image with { Onboardings = image.Onboardings.SetItem(onboarding.Tenant, onboarding) };

@@ -78,7 +78,11 @@ internal sealed class ControlPart : IRegionPart
     }
 
     public IReadOnlyList<Finding> Findings() =>
-        [.. Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : Array.Empty<Finding>(), .. _events?.Findings() ?? []];
+    [
+        .. Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : Array.Empty<Finding>(),
+        .. _onboarder?.Findings() ?? [],
+        .. _events?.Findings() ?? [],
+    ];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {

@@ -105,7 +105,13 @@ public sealed record MoveList(MoveResource[] Moves)
     /// older versions of `fed` refuse answers with it.
     /// </summary>
     public ForkResource[]? Forks { get; init; }
+
+    /// <summary>The topics that keep their home in the region `from`, because they have no mirror. Only `POST /v1/moves?staying=true` has this member, and only if there are some.</summary>
+    public StayingTopic[]? Staying { get; init; }
 }
+
+/// <summary>A topic that a drain or a failover of its home's region has not moved.</summary>
+public sealed record StayingTopic(string Tenant, string Topic);
 
 /// <summary>Answer of `GET /v1/moves/plan`: what a failover of a region would do now.</summary>
 /// <param name="Groups">The groups that would read records again.</param>

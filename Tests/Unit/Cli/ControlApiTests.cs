@@ -114,6 +114,15 @@ public sealed class ControlApiTests
     }
 
     [Fact]
+    public async Task A_failover_names_the_topics_that_stay()
+    {
+        await using var server = await Fed.ServerAsync(200, Json, """{"moves":[],"staying":[{"tenant":"acme","topic":"audit"}]}""");
+        var run = await Fed.RunProgramAsync("NO_COLOR", "1", "failover", "--region", "eu", "--url", $"{server.Url}");
+        Assert.Equal("/v1/moves?evidence=true&staying=true", Assert.Single(server.Requests).Target);
+        Assert.Contains("acme.audit: stays in eu, because it has no mirror", run.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Records_of_an_earlier_failover_are_named_after_the_topic_has_moved_again()
     {
         const string answer = """
@@ -123,7 +132,7 @@ public sealed class ControlApiTests
         await using var server = await Fed.ServerAsync(200, Json, answer);
         var run = await Fed.RunProgramAsync("NO_COLOR", "1", "moves", "--url", $"{server.Url}");
         Assert.EndsWith(
-            "orders: eu still keeps 12 records of an earlier failover as topic orders.fork-2-11111111\n", run.Errors.ReplaceLineEndings("\n"), StringComparison.Ordinal);
+            "demo.orders: eu still keeps 12 records of an earlier failover as topic orders.fork-2-11111111\n", run.Errors.ReplaceLineEndings("\n"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -34,7 +34,7 @@ public sealed class EventRulesTests
     }
 
     [Fact]
-    public void A_move_has_an_event_when_it_ends_and_a_failover_also_one_for_its_loss_report()
+    public void A_move_has_an_event_when_it_ends_and_a_failover_also_one_whenever_more_missing_records_are_known()
     {
         FederatedTopic Orders() => _image.Topics["demo.orders"];
         Run(new FederationCommand.CreateTopic("demo", "orders", 1, "eu", ["us"], new Dictionary<string, string>()), new FederationCommand.NoteHome("demo", "orders", Guid.NewGuid()));
@@ -45,10 +45,12 @@ public sealed class EventRulesTests
         Run(new FederationCommand.NotePromoted("demo", "orders", Us, Orders().FencingEpoch, [5]), new FederationCommand.FailOverTopic("demo", "orders", "us", "eu", new([new(0, 7, 10)], 70)));
         Run(new FederationCommand.NoteFenced("demo", "orders", Orders().FencingEpoch, [7]) { IsFailover = true }, new FederationCommand.NotePromoted("demo", "orders", Eu, Orders().FencingEpoch, [7]));
 
-        // The report stays open through later changes.
-        Run(new FederationCommand.NoteSkipped("demo", "orders", Orders().FencingEpoch, [new(0, 5)]));
+        // Producers have left out fewer records than are known to be missing, and then more. At last, the region returns with all of them.
+        var epoch = Orders().FencingEpoch;
+        Run(new FederationCommand.NoteSkipped("demo", "orders", epoch, [new(0, 2)]), new FederationCommand.NoteSkipped("demo", "orders", epoch, [new(0, 5)]));
+        Run(new FederationCommand.NoteFork("demo", "orders", Us, epoch, [new(0, 7, 19)]), new FederationCommand.NoteRejoined("demo", "orders", Us, epoch));
         Assert.Equal(
-            ["home.moved orders eu us False ", "home.moved orders us eu True ", "records.at-risk orders us eu  3"],
+            ["home.moved orders eu us False ", "home.moved orders us eu True ", "records.at-risk orders us eu  3", "records.at-risk orders us eu  5", "records.at-risk orders us eu  12"],
             _image.Events.Waiting.Select(static each => $"{each.Type} {each.Topic} {each.From} {each.To} {each.IsFailover} {each.Records}"));
     }
 

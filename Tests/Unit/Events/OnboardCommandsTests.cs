@@ -39,10 +39,18 @@ public sealed class OnboardCommandsTests
     }
 
     [Theory]
-    [InlineData("", null, "not what is expected")]
+    [InlineData("", null, "it is not valid JSON at line 1, byte 1")]
+    [InlineData("{\n\"id\": x}", null, "it is not valid JSON at line 2, byte 7")]
+    [InlineData("[]", null, "it has the wrong JSON type")]
+    [InlineData("""{"id": 7}""", null, "`id` has the wrong JSON type")]
+    [InlineData("""{"id": "7", "tenant": {"topics": [{"partitions": 1.5}]}}""", "7", "`tenant.topics[0].partitions` has a value in the wrong format")]
     [InlineData("null", null, "needs an `id`")]
     [InlineData("""{"tenant": {"name": "acme"}}""", null, "needs an `id`")]
-    [InlineData("""{"id": "7", "tenant": {"name": "acme", "pln": "small"}}""", "7", "'pln'")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "pln": "small"}}""", "7", "`tenant.pln` is not a known member")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "topics": [{"name": "a"}, {"name": "a", "partitions": 2}]}}""", "7", "topic a is named twice")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "regions": ["eu"], "topics": [{"name": "a", "home": "us"}]}}""", "7", "the tenant may only use eu")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "quotas": {"topics": "1"}, "topics": [{"name": "a"}, {"name": "b"}]}}""", "7", "topic b: Tenant acme has 1 topic(s)")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "plan": "small", "topics": [{"name": "a", "partitions": 600}, {"name": "b", "partitions": 401}]}}""", "7", "quota is 1000")]
     [InlineData("""{"id": "7", "tenant": {"name": "A B"}}""", "7", "not a tenant's name")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "regions": ["mars"]}}""", "7", "'mars' is not a region")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "regions": [null], "topics": [null], "quotas": {"produce": null}}}""", "7", "")]
@@ -52,6 +60,18 @@ public sealed class OnboardCommandsTests
         Assert.Equal((id, "refused", "invalid"), (answer.Id, answer.Status, answer.Error));
         Assert.Contains(reason, answer.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task A_byte_order_mark_is_ignored_and_other_encodings_are_refused()
+    {
+        var ledger = new Ledger();
+        Assert.Equal(new("1", "acme", "accepted"), await HandleAsync(ledger, $"\uFEFF{Acme}"));
+        Assert.Equal("a command is JSON in UTF-8", (await Commands(ledger, null).HandleAsync(Encoding.Unicode.GetBytes($"\uFEFF{Acme}"), null, default)).Message);
+    }
+
+    [Fact]
+    public async Task The_answer_says_why_a_set_up_is_stuck() =>
+        Assert.Equal(new("1", "acme", "accepted", null, "eu is away"), await Commands(new Ledger(), null, "eu is away").HandleAsync(Encoding.UTF8.GetBytes(Acme), null, default));
 
     [Theory]
     [InlineData("portal", null)]
@@ -76,6 +96,7 @@ public sealed class OnboardCommandsTests
 
         var answer = await Commands(ledger, null).HandleAsync(body, null, default);
         Assert.Equal(answer.Status == "refused", ReferenceEquals(before, ledger.Image));
+        Assert.DoesNotMatch(@"\.NET|System\.|Federation\.|Protocol\.|cannot be checked", answer.Message ?? "");
     });
 
     [Theory]
@@ -94,15 +115,16 @@ public sealed class OnboardCommandsTests
     [Fact]
     public void No_URL_makes_the_parser_throw() => Gen.String[Gen.Char["a1:/@%[]?#. é"], 0, 16].Sample(static rest => RabbitMqOptions.Parse($"amqp://u:{rest}") is null or { Port: > 0, Host.Length: > 0 });
 
-    private static OnboardCommands Commands(Ledger ledger, string[]? senders) =>
-        new(ledger, (start, cancel) => ledger.ExecuteAsync(start with { Coordinator = "eu" }, cancel).AsTask(), senders, Clock.System, NullLogger.Instance);
+    private static OnboardCommands Commands(Ledger ledger, string[]? senders, string? problem = null) =>
+        new(ledger, (start, cancel) => ledger.ExecuteAsync(start with { Coordinator = "eu" }, cancel).AsTask(), senders, Clock.System, NullLogger.Instance) { ProblemOf = _ => problem };
 
     private static Task<CommandAnswer> HandleAsync(Ledger ledger, string command) => Commands(ledger, null).HandleAsync(Encoding.UTF8.GetBytes(command), null, default);
 
     /// <summary>The ledger's rules without a disk.</summary>
     private sealed class Ledger : IControlLedger
     {
-        public FederationImage Image { get; set; } = FederationLedger.Simulate(FederationImage.Empty, new FederationCommand.JoinRegion(new("eu")), default).After;
+        public FederationImage Image { get; set; } = ((string[])["eu", "us"]).Aggregate(
+            FederationImage.Empty, static (image, region) => FederationLedger.Simulate(image, new FederationCommand.JoinRegion(new(region)), default).After);
 
         public event Action? Changed;
 

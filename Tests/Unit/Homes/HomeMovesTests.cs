@@ -24,6 +24,17 @@ public sealed class HomeMovesTests
         Assert.Equal([("a", "done", "none"), ("b", "done", "none"), ("c", "done", "none")], moves.Select(move => (move.Topic, move.State, move.Loss!)));
     }
 
+    [Fact]
+    public void Topics_without_a_mirror_stay_unless_the_request_names_them()
+    {
+        var ledger = Open(Clock.System, "orders");
+        ledger.Execute(new FederationCommand.CreateTopic("demo", "audit", 1, "eu", [], new Dictionary<string, string>()));
+        ledger.Execute(new FederationCommand.CreateTopic("demo", "other", 1, "us", [], new Dictionary<string, string>()));
+        var moves = new HomeMoves(ledger, new Links(), Clock.System);
+        Assert.Equal("audit", Assert.Single(moves.Staying(new MoveBody { From = "eu", Failover = true })).Name);
+        Assert.Empty(moves.Staying(new MoveBody { Topics = ["audit"] }));
+    }
+
     /// <summary>After the response, the old home continues to hand over topics. No record is lost, although the request would accept that.</summary>
     [Fact]
     public async Task A_failover_is_answered_after_20_seconds_although_the_old_home_still_hands_over_topics()

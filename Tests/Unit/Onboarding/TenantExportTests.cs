@@ -91,6 +91,7 @@ public sealed class TenantExportTests : IDisposable
     {
         var ledger = Empty();
         ledger.Do(new FederationCommand.CreateTenant("acme", [], "gold"));
+        ledger.Do(new FederationCommand.CreateCredential("acme", "app", "app", TenantPlannerTests.Secrets));
         ledger.Do(new FederationCommand.SuspendTenant("acme"));
         ledger.Do(new FederationCommand.ChangeAcls("acme", [new(AclResource.Topic, "a,b", AclPattern.Literal, "User:app", "*", AclOperation.Read, AclPermission.Allow)], []));
         ledger.Do(new FederationCommand.JoinRegions("acme", "sales", ["eu", "us"], 1, [], new Dictionary<string, string>()));

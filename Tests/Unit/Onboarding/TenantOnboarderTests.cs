@@ -3,6 +3,7 @@ using System.Text;
 using Federation.Control;
 using Federation.Control.Ledger;
 using Federation.Control.Onboarding;
+using Federation.Control.Tenants.Wishes;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Acls;
@@ -117,12 +118,53 @@ public sealed class TenantOnboarderTests : IDisposable
         Assert.Equal((false, "eu", "us is away"), (state.IsComplete, state.Coordinator, state.Problem));
         Assert.Equal(["eu"], state.Verified);
         Assert.Equal(["record in us"], state.Missing);
+        var finding = Assert.Single(onboarder.Findings());
+        Assert.Equal(("onboarding-stuck", "acme", "tenant acme is not set up yet: us is away"), (finding.Code, finding.Subject.Name, finding.Evidence));
         Volatile.Write(ref isAway, false);
         (_, result) = await onboarder.RunAsync(Acme, TimeSpan.FromSeconds(30), default);
         Assert.True(result!.IsComplete, result.Problem);
         Assert.NotNull(result.Credential);
         Assert.True(onboarder.Find("acme")!.IsComplete);
         Assert.Null(onboarder.Find("beta"));
+        Assert.Empty(onboarder.Findings());
+    }
+
+    [Theory]
+    [InlineData(true, "topic orders: topic orders was deleted and is still being removed")]
+    [InlineData(false, "an unexpected error")]
+    public async Task Every_failure_has_a_finding_until_the_tenant_is_deleted(bool hasConflict, string reason)
+    {
+        using var ledger = await OpenAsync("stuck");
+        await ledger.ExecuteAsync(Acme with { Coordinator = "eu", Topics = hasConflict ? [new("orders", 1, "eu", [])] : [] });
+        await ledger.ExecuteAsync(new FederationCommand.CreateTopic("acme", "orders", 1, "eu", [], new Dictionary<string, string>()));
+        await ledger.ExecuteAsync(new FederationCommand.DeleteTopic("acme", "orders"));
+        await using var onboarder = Start(ledger, (_, _) =>
+        {
+            if (!hasConflict)
+            {
+                throw new InvalidOperationException(reason);
+            }
+        });
+        await Wait.UntilAsync(() => onboarder.Findings().Count > 0);
+        Assert.Contains(reason, Assert.Single(onboarder.Findings()).Evidence, StringComparison.Ordinal);
+        await ledger.ExecuteAsync(new FederationCommand.DeleteTenant("acme", WithTopics: true));
+        Assert.Empty(onboarder.Findings());
+    }
+
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("app", "admin app")]
+    [InlineData(null, "admin")]
+    public async Task A_new_tenant_from_a_file_gets_no_credential_if_the_file_says_that_it_has_none(string? listed, string expected)
+    {
+        using var ledger = await OpenAsync("file");
+        ControlNode? control = null;
+        await using var onboarder = Start(ledger, static (_, _) => { }, change: options => options with { Control = control = options.Control });
+        var wish = new TenantWish { Name = "acme", Credentials = listed?.Split(' ', StringSplitOptions.RemoveEmptyEntries) };
+        var result = await new TenantWishes("eu", ledger, control!, onboarder, Clock.System).ApplyAsync(new ApplyBody { Tenants = [wish] }, default);
+        Assert.Empty(result.Pending);
+        Assert.Equal(expected, string.Join(' ', result.Credentials.Select(static credential => credential.Name)));
+        Assert.Equal(expected, string.Join(' ', ledger.Image.Tenants.Find("acme")!.Credentials.Keys));
     }
 
     [Fact]

@@ -15,6 +15,9 @@ internal sealed record PlannedTenant(
     /// <summary>The tenant's position in the request.</summary>
     public int Index { get; init; }
 
+    /// <summary>Whether a new tenant does not keep the credential with which it is tested, because its file says that it has none.</summary>
+    public bool HasNoCredentials { get; init; }
+
     /// <summary>Settings to change on the clusters, when the topics and their mirrors exist.</summary>
     public IReadOnlyList<PlannedSettings> Settings { get; init; } = [];
 

@@ -107,7 +107,7 @@ internal sealed class TenantExport
     private Dictionary<string, string> Principals()
     {
         var principals = _account.Credentials.Values.Where(static c => c.Principal != c.Name).ToDictionary(static c => c.Name, static c => c.Principal);
-        if (principals.Remove(FirstCredential) || (!_account.Credentials.ContainsKey(FirstCredential) && _account.Id != Kernel.Ids.TenantId.Development))
+        if (principals.Remove(FirstCredential) || (!_account.Credentials.IsEmpty && !_account.Credentials.ContainsKey(FirstCredential) && _account.Id != Kernel.Ids.TenantId.Development))
         {
             Note($"a tenant that is created from the file also gets the credential {FirstCredential}, which signs in as {FirstCredential}");
         }

@@ -106,7 +106,10 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         var first = topics.Created.Where(t => account is null && t is { Configs.Count: 0, Failover: FailoverMode.Manual }).Take(OnboardingTopic.MaxPerOnboarding).ToList();
         var start = account is not null ? null : new FederationCommand.StartOnboarding(
             name, regions, wish.Plan, quotas?.Changes ?? [], [.. first.Select(t => new OnboardingTopic(t.Name, t.Partitions, t.Home, t.Mirrors))], "");
-        return new(name, start, commands, [.. topics.Created.Except(first)], credentials, newRegions) { Settings = topics.Settings, Principals = wish.Principals };
+        return new(name, start, commands, [.. topics.Created.Except(first)], credentials, newRegions)
+        {
+            Settings = topics.Settings, Principals = wish.Principals, HasNoCredentials = wish.Credentials is [],
+        };
 
         List<string> PlanCredentials()
         {

@@ -84,7 +84,7 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
 
         if (tenant.Start is { } start)
         {
-            var (reply, result) = await onboarder.RunAsync(start, left, cancel).ConfigureAwait(false);
+            var (reply, result) = await (tenant.HasNoCredentials ? onboarder.RunWithoutCredentialAsync(start, left, cancel) : onboarder.RunAsync(start, left, cancel)).ConfigureAwait(false);
             Note(reply, tenant, "tenant", pending);
             if (result is { IsComplete: false })
             {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Serialization.Metadata;
+using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
@@ -54,13 +55,18 @@ internal static class TopicCommands
                     Home = parsed.GetValue(home),
                     Mirrors = Regions(parsed.GetValue(mirror)),
                     ActiveActive = parsed.GetValue(activeActive) is { } regions ? Regions([regions]) : null,
-                    Configs = Pairs(parsed.GetValue(config) ?? []),
+                    Configs = Pairs(parsed.GetValue(config) ?? [], static name => $"leave it out for the cluster's default. Later, `fed topic alter --delete-config {name}` returns to that"),
                     Failover = parsed.GetValue(failover),
                     Tenant = parsed.GetValue(Tenant),
                     Adopt = parsed.GetValue(adopt),
                 };
+                if (body.ActiveActive is not null && (body.Home is not null || body.Adopt || body.Failover == "auto"))
+                {
+                    throw new CliException("an active-active topic has a home in each of its regions: leave out --home, --adopt and --failover", ExitCode.Usage);
+                }
+
                 var (made, code) = await client.PostAsync("/v1/topics", body, ControlJson.Default.CreateTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
-                return Print(made, code, format);
+                return Print(parsed, made, code, format);
             });
     }
 
@@ -77,23 +83,32 @@ internal static class TopicCommands
         {
             Description = "Further regions that write to an active-active topic, separated by commas. Each gets a topic NAME.REGION of its own, which its clients then use under the name NAME",
         };
-        var config = Config("A setting to change, such as retention.ms=7d; repeatable. Other settings stay. Mirrors get it too, except min.insync.replicas, "
-            + "unclean.leader.election.enable and compression settings, which apply to the present home's brokers");
+        var config = Config("A setting to change, such as retention.ms=7d; repeatable. Other settings stay. Mirrors get it too");
         var reset = new Option<string[]>("--delete-config") { Description = "A setting that returns to the cluster's default; repeatable", AllowMultipleArgumentsPerToken = true };
         const string Description = "Changes settings or the failover mode, or adds partitions, mirrors, or regions that write to an active-active topic";
         return new Command("alter", Description) { Name, config, reset, partitions, failover, mirror, activeActive, Tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
-                var settings = Pairs([.. parsed.GetValue(config) ?? [], .. (parsed.GetValue(reset) ?? []).SelectMany(Resets)]);
+                var settings = Changes(parsed.GetValue(config) ?? [], parsed.GetValue(reset) ?? []);
                 var body = new AlterTopicBody
                 {
                     Configs = settings.Count > 0 ? settings : null,
                     Partitions = parsed.GetValue(partitions), Failover = parsed.GetValue(failover), Mirrors = Regions(parsed.GetValue(mirror)),
                     ActiveActive = parsed.GetValue(activeActive) is { } regions ? Regions([regions]) : null,
                 };
+                if (body == new AlterTopicBody())
+                {
+                    throw new CliException("nothing to alter: use --config, --delete-config, --partitions, --failover, --mirror or --active-active", ExitCode.Usage);
+                }
+
                 var (topic, code) = await client.PatchAsync(
                     PathOf(parsed), body, ControlJson.Default.AlterTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
-                Print(topic, code, format);
+                Print(parsed, topic, code, format);
+                if (body.Configs is not null && code == ExitCode.Partial)
+                {
+                    Output.Say("fed: a failover to a region that lacks the new settings would undo the change");
+                }
+
                 if (body.Configs is not null && format == Output.Table)
                 {
                     PrintSettings(topic);
@@ -105,20 +120,38 @@ internal static class TopicCommands
 
     private static Option<string[]> Config(string description) => new("--config", "-c") { Description = description, AllowMultipleArgumentsPerToken = true };
 
-    /// <summary>The values of --config that reset settings, whose names are separated by commas.</summary>
-    private static IEnumerable<string> Resets(string names) => names.Contains('=', StringComparison.Ordinal)
-        ? throw new CliException($"--delete-config {names}: write only the setting's name", ExitCode.Usage)
-        : names.Split(',', StringSplitOptions.TrimEntries).Select(static name => $"{name}={AlterTopicBody.DefaultValue}");
+    /// <summary>The values of --config and --delete-config, as the API takes them.</summary>
+    private static Dictionary<string, string> Changes(string[] pairs, string[] resets)
+    {
+        var changes = Pairs(pairs, static name => $"to return to the cluster's default, write `--delete-config {name}`");
+        foreach (var name in resets.SelectMany(static names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct())
+        {
+            if (name.Contains('=', StringComparison.Ordinal))
+            {
+                throw new CliException($"--delete-config {name}: write only the setting's name", ExitCode.Usage);
+            }
+
+            if (!changes.TryAdd(name, AlterTopicBody.DefaultValue))
+            {
+                throw new CliException($"--delete-config {name}: --config sets it, too", ExitCode.Usage);
+            }
+        }
+
+        return changes;
+    }
 
     /// <summary>Scripts may expect only the topic's line, as in the first release. So in a pipe or a file, this goes to standard error.</summary>
     private static void PrintSettings(TopicResource topic)
     {
         var to = Output.IsTerminal(Console.Out) ? Console.Out : Console.Error;
         to.WriteLine($"\nFailover: {topic.Failover ?? "manual"}");
-        to.WriteLine(topic.Configs.Count == 0 ? "Settings: the cluster's defaults" : "Settings:");
-        foreach (var (name, value) in topic.Configs.OrderBy(static setting => setting.Key, StringComparer.Ordinal))
+        foreach (var part in topic.RegionalTopics ?? [topic])
         {
-            to.WriteLine($"  {name}={value}");
+            to.WriteLine($"Settings{(topic.RegionalTopics is null ? "" : $" of {part.Name}")}:{(part.Configs.Count == 0 ? " the cluster's defaults" : "")}");
+            foreach (var (name, value) in part.Configs.OrderBy(static setting => setting.Key, StringComparer.Ordinal))
+            {
+                to.WriteLine($"  {name}={value}");
+            }
         }
     }
 
@@ -168,7 +201,7 @@ internal static class TopicCommands
 
             // Scripts may expect only the topic's line, as in the first release.
             var partitions = format == Output.Table && !Output.IsTerminal(Console.Out) ? null : await PartitionsAsync(client, parsed, cancel).ConfigureAwait(false);
-            Print(topic with { Layout = partitions }, format);
+            Print(parsed, topic with { Layout = partitions }, format);
             if (format == Output.Table)
             {
                 PrintSettings(topic);
@@ -176,7 +209,7 @@ internal static class TopicCommands
 
             if (partitions is not null && format == Output.Table)
             {
-                Console.Out.WriteLine();
+                Console.Out.WriteLine(topic.RegionalTopics is null ? "" : $"\nPartitions of {topic.Name}:");
                 Output.Print(
                     new PartitionList(partitions),
                     ClusterJson.Default.PartitionList,
@@ -272,7 +305,8 @@ internal static class TopicCommands
     private static string PathOf(ParseResult parsed, string part = "") =>
         ControlClient.OfTenant($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(Name)!)}{part}", parsed.GetValue(Tenant));
 
-    private static Dictionary<string, string> Pairs(string[] texts)
+    /// <param name="howToReset">What to write instead of `NAME=default`, which only files and the API take.</param>
+    private static Dictionary<string, string> Pairs(string[] texts, Func<string, string> howToReset)
     {
         var pairs = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var text in texts)
@@ -281,6 +315,11 @@ internal static class TopicCommands
             if (at <= 0)
             {
                 throw new CliException($"--config {text}: name=value is expected", ExitCode.Usage);
+            }
+
+            if (Choice.Find(text[(at + 1)..], AlterTopicBody.DefaultValue) is not null)
+            {
+                throw new CliException($"--config {text}: {howToReset(text[..at])}", ExitCode.Usage);
             }
 
             if (!pairs.TryAdd(text[..at], text[(at + 1)..]))
@@ -317,9 +356,9 @@ internal static class TopicCommands
         Output.Print(value, type, format, columns, rows);
     }
 
-    private static int Print(TopicResource topic, int code, string format)
+    private static int Print(ParseResult parsed, TopicResource topic, int code, string format)
     {
-        Print(topic, format);
+        Print(parsed, topic, format);
         if (code == ExitCode.Partial)
         {
             Output.Say($"fed: not yet everywhere: {topic.Reason}");
@@ -328,5 +367,12 @@ internal static class TopicCommands
         return code;
     }
 
-    private static void Print(TopicResource topic, string format) => PrintTable(topic, ControlJson.Default.TopicResource, topic.RegionalTopics ?? [topic], format);
+    private static void Print(ParseResult parsed, TopicResource topic, string format)
+    {
+        PrintTable(topic, ControlJson.Default.TopicResource, topic.RegionalTopics ?? [topic], format);
+        foreach (var warning in topic.Warnings ?? [])
+        {
+            parsed.InvocationConfiguration.Error.WriteLine($"fed: {warning}");
+        }
+    }
 }

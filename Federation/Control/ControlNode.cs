@@ -46,6 +46,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Changes settings of topics.</summary>
     internal TopicSettings Settings => field ??= new(this, ledger, options);
 
+    /// <summary>Reads settings of topics from their homes.</summary>
+    internal CurrentSettings CurrentSettings { get; } = new(ledger, options);
+
     /// <summary>Lists the topics that are not federated.</summary>
     internal LocalTopics LocalTopics { get; } = new(ledger, options);
 

@@ -12,14 +12,10 @@ public static class ForeignTopicConfigs
     private const string OldTimestampBound = "message.timestamp.difference.max.ms";
     private static readonly string[] TimestampBounds = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
 
-    // The link does not send these settings, because they depend on a cluster's own brokers.
-    private static readonly string[] Local =
-    [
-        "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level", "min.insync.replicas", "preallocate",
-        "unclean.leader.election.enable",
-    ];
+    // The link does not send these settings, because they name a cluster's own brokers.
+    private static readonly string[] Local = ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas"];
 
-    /// <summary>Adds the settings that the link does not send. A former home has them, and needs them when it becomes the home again.</summary>
+    /// <summary>Adds the settings that the link does not send. A mirror needs them while its replicas move.</summary>
     /// <param name="present">The present settings of the mirror.</param>
     public static ImmutableSortedDictionary<string, string> WithLocal(ImmutableSortedDictionary<string, string> sent, ImmutableSortedDictionary<string, string> present) =>
         sent.SetItems(present.Where(config => Local.Contains(config.Key) && !sent.ContainsKey(config.Key)));

@@ -33,11 +33,12 @@ internal static class ApplyCommand
 
                 if (format == Output.Table)
                 {
-                    Print(plan.Changes, tenants.Count);
+                    Print(plan, tenants.Count);
                 }
 
                 wishes.SelectMany(static w => QuotaCommands.WithoutEffect(w.Quotas)).Distinct().ToList().ForEach(Output.Say);
-
+                plan.Pending.ToList().ForEach(Output.Say);
+                var code = plan.Pending.Length > 0 ? ExitCode.Partial : ExitCode.Ok;
                 if (parsed.GetValue(dryRun) || plan.Changes.Length == 0)
                 {
                     if (format == Output.Json)
@@ -49,12 +50,11 @@ internal static class ApplyCommand
                         Output.Say("Nothing was changed: this was a dry run.");
                     }
 
-                    return ExitCode.Ok;
+                    return code;
                 }
 
                 // One request per tenant, so that many tenants do not exceed the time limit of one request.
                 var done = new List<ApplyResult>();
-                var code = ExitCode.Ok;
                 foreach (var wish in wishes.Where(w => plan.Changes.Any(c => c.Tenant == w.Name)))
                 {
                     var (result, status) = await SendAsync(client, [wish], isDryRun: false, cancel).ConfigureAwait(false);
@@ -66,7 +66,7 @@ internal static class ApplyCommand
                     code = Math.Max(code, status);
                     done.Add(result);
                     await SaveAsync(result.Credentials, parsed.GetValue(secrets), cancel).ConfigureAwait(false);
-                    result.Pending.ToList().ForEach(Output.Say);
+                    result.Pending.Except(plan.Pending).ToList().ForEach(Output.Say);
                 }
 
                 if (format == Output.Json)
@@ -74,7 +74,8 @@ internal static class ApplyCommand
                     Output.PrintJson(
                         new ApplyResult
                         {
-                            Changes = [.. done.SelectMany(static r => r.Changes)], Problems = [], Pending = [.. done.SelectMany(static r => r.Pending)], Credentials = [],
+                            Changes = [.. done.SelectMany(static r => r.Changes)], Problems = [], Credentials = [],
+                            Pending = [.. plan.Pending.Union(done.SelectMany(static r => r.Pending))],
                         },
                         ApplyJson.Default.ApplyResult,
                         Console.Out);
@@ -100,6 +101,7 @@ internal static class ApplyCommand
         return first with
         {
             Changes = [.. first.Changes, .. second.Changes],
+            Pending = [.. first.Pending.Union(second.Pending)],
             Problems = [.. first.Problems, .. second.Problems.Select(problem => problem with { Tenant = half + problem.Tenant })],
         };
     }
@@ -107,8 +109,9 @@ internal static class ApplyCommand
     private static Task<ControlAnswer<ApplyResult>> SendAsync(ControlClient client, TenantWish[] wishes, bool isDryRun, CancellationToken cancel) => client.PostAsync(
         "/v1/apply", new ApplyBody { Tenants = wishes, DryRun = isDryRun }, ApplyJson.Default.ApplyBody, ApplyJson.Default.ApplyResult, cancel);
 
-    private static void Print(ApplyChange[] changes, int tenants)
+    private static void Print(ApplyResult plan, int tenants)
     {
+        var changes = plan.Changes;
         foreach (var change in changes)
         {
             var (sign, colour) = change.Action switch { "add" => ("+", "green"), "remove" => ("-", "red"), _ => ("~", "yellow") };
@@ -123,7 +126,7 @@ internal static class ApplyCommand
 
         var changed = changes.Select(static c => c.Tenant).Distinct().Count();
         Output.Say(changes.Length == 0
-            ? $"{Count(tenants, "tenant")}: everything is as described."
+            ? $"{Count(tenants, "tenant")}: {(plan.Pending.Length > 0 ? "no difference is known" : "everything is as described")}."
             : $"{changed} of {Count(tenants, "tenant")} to change: {Count(changes.Length, "difference")}.");
     }
 

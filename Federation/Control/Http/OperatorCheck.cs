@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Authentication;
 using Hosting;
 using Microsoft.AspNetCore.Http;
@@ -18,7 +19,7 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
     private static readonly string[] LoggedFields =
     [
         "tenant", "name", "topic", "home", "mirrors", "partitions", "from", "to", "region", "regions", "failover", "acceptLoss", "brokers", "without", "replicas",
-        "application", "limits", "rules", "resourceType", "principal", "operation", "permission",
+        "application", "limits", "rules", "resourceType", "principal", "operation", "permission", "activeActive", "adopt",
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.
@@ -84,6 +85,13 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
     private static IEnumerable<string> Describe(IQueryCollection parameters) =>
         LoggedParameters.Where(parameters.ContainsKey).Select(name => $"{name}=\"{JsonEncodedText.Encode(parameters[name].ToString())}\"");
 
+    /// <summary>Of a topic's settings, only the known ones are logged. The endpoints ignore the case of a field's name.</summary>
+    private static IEnumerable<string> Describe(JsonProperty field) =>
+        (field.Name.Equals("configs", StringComparison.OrdinalIgnoreCase) && field.Value.ValueKind == JsonValueKind.Object
+            ? field.Value.EnumerateObject().Where(static setting => SettingNames.OfTopics.Contains(setting.Name))
+            : LoggedFields.Contains(field.Name, StringComparer.OrdinalIgnoreCase) ? [field] : [])
+        .Select(static logged => $"{logged.Name}={logged.Value.GetRawText()}");
+
     private static async Task<string> DescribeAsync(HttpRequest request)
     {
         if (request.ContentLength is 0 || !request.HasJsonContentType())
@@ -96,7 +104,7 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
         {
             using var body = await JsonDocument.ParseAsync(request.Body, cancellationToken: request.HttpContext.RequestAborted).ConfigureAwait(false);
             return body.RootElement.ValueKind != JsonValueKind.Object ? ""
-                : string.Join(' ', body.RootElement.EnumerateObject().Where(static p => LoggedFields.Contains(p.Name)).Select(static p => $"{p.Name}={p.Value.GetRawText()}"));
+                : string.Join(' ', body.RootElement.EnumerateObject().SelectMany(Describe));
         }
         catch (JsonException)
         {

@@ -24,8 +24,11 @@ internal static class TopicEndpoints
         app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
-            return await options.Control.TopicAsync(whose, options.Control.ActiveActive.NameIn(options.Region, whose, name), cancel).ConfigureAwait(false) is { } topic
-                ? Results.Json(topic, ControlJson.Default.TopicResource)
+            var control = options.Control;
+            var topic = await control.ActiveActive.DescribeAsync(whose, name, control.ActiveActive.NameIn(options.Region, whose, name), cancel).ConfigureAwait(false)
+                ?? await control.TopicAsync(whose, name, cancel).ConfigureAwait(false);
+            return topic is not null
+                ? Results.Json(await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false), ControlJson.Default.TopicResource)
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no federated topic {name}");
         });
         app.MapPost("/v1/topics", (CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, body, cancel));
@@ -58,6 +61,7 @@ internal static class TopicEndpoints
             return Problems.Result(StatusCodes.Status400BadRequest, wrong);
         }
 
+        var settings = new SettingChanges(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value));
         if (body.ActiveActive is { } regions)
         {
             if (body.Home is not null || body.Adopt || failover != FailoverMode.Manual)
@@ -67,7 +71,7 @@ internal static class TopicEndpoints
             }
 
             var join = new FederationCommand.JoinRegions(tenant, body.Name, regions, body.Partitions ?? 1, body.Mirrors ?? [], configs);
-            return Answer(await options.Control.ActiveActive.CreateAsync(join, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
+            return await CreatedAsync(await options.Control.ActiveActive.CreateAsync(join, cancel).ConfigureAwait(false)).ConfigureAwait(false);
         }
 
         if (failover == FailoverMode.Auto && options.Control.Failover.WhyNotAutomatic() is { } why)
@@ -77,15 +81,32 @@ internal static class TopicEndpoints
 
         var command = new FederationCommand.CreateTopic(
             tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
-        var outcome = await (body.Adopt ? options.Control.AdoptTopicAsync(command, cancel) : options.Control.CreateTopicAsync(command, adopt: false, cancel)).ConfigureAwait(false);
+        return body.Adopt
+            ? Answer(await AdoptAsync(options, command, settings, cancel).ConfigureAwait(false), StatusCodes.Status201Created)
+            : await CreatedAsync(await options.Control.CreateTopicAsync(command, adopt: false, cancel).ConfigureAwait(false)).ConfigureAwait(false);
 
-        // The cluster does not create an adopted topic, so it has not got the settings yet.
-        if (body.Adopt && configs.Count > 0 && body.Name != FederatedTopic.SchemaLogName)
+        async Task<IResult> CreatedAsync(ControlOutcome outcome) => Answer(
+            outcome.Topic is null ? outcome : WithWarnings(outcome, await options.Control.Settings.WarningsAsync(tenant, body.Name, settings, cancel).ConfigureAwait(false)),
+            StatusCodes.Status201Created);
+    }
+
+    /// <summary>The cluster does not create an adopted topic, so its settings are checked before the adoption, and changed after it.</summary>
+    private static async Task<ControlOutcome> AdoptAsync(RegionHttpOptions options, FederationCommand.CreateTopic command, SettingChanges settings, CancellationToken cancel)
+    {
+        var control = options.Control;
+        if (settings.Values.Count == 0 || command.Name == FederatedTopic.SchemaLogName)
         {
-            outcome = await ThenAlterAsync(options, outcome, tenant, body.Name, new(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value)), cancel).ConfigureAwait(false);
+            var adopted = await control.AdoptTopicAsync(command, cancel).ConfigureAwait(false);
+            return adopted.Topic is { } topic ? adopted with { Topic = await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false) } : adopted;
         }
 
-        return Answer(outcome, StatusCodes.Status201Created);
+        // The adoption may replace a topic that only the ledger has.
+        var replaced = control.Tenants.Ledger.Image.Topics.GetValueOrDefault($"{command.Tenant}.{command.Name}")?.HomeId;
+        var refusal = control.Preview(command with { Replaces = replaced }).Topic is { } wanted
+            ? await control.Settings.WhyNotAdoptedAsync(wanted, settings, cancel).ConfigureAwait(false)
+            : null;
+        return refusal
+            ?? await ThenAlterAsync(options, await control.AdoptTopicAsync(command, cancel).ConfigureAwait(false), command.Tenant, command.Name, settings, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Changes settings unless the request's earlier part has failed. If that part is incomplete, so is the result.</summary>
@@ -117,9 +138,17 @@ internal static class TopicEndpoints
         }
 
         // Settings are changed last, because rpo.max may need the new mirrors. An invalid one must not leave the other changes behind.
-        if (settings.Values.Count > 0 && await options.Control.Settings.WhyInvalidAsync(tenant, name, settings, cancel).ConfigureAwait(false) is { } invalid)
+        string[] newRegions = [.. body.Mirrors ?? [], .. body.ActiveActive ?? []];
+        if (settings.Values.Count > 0 && await options.Control.Settings.WhyRefusedAsync(tenant, name, settings, newRegions, cancel).ConfigureAwait(false) is { } invalid)
         {
             return Answer(invalid, StatusCodes.Status200OK);
+        }
+
+        // Scripts may name all regions, wherever the home is. So only a request that asks for nothing else is refused.
+        var needless = options.Control.Mirrors.WhyNotNeeded(tenant, name, body.Mirrors ?? []);
+        if (needless is not null && newRegions.Distinct().Count() == 1 && settings.Values.Count == 0 && body is { Failover: null, Partitions: null })
+        {
+            return Problems.Result(StatusCodes.Status400BadRequest, needless);
         }
 
         var outcome = body.Failover is null ? null : await options.Control.Failover.SetAsync(tenant, name, failover, cancel).ConfigureAwait(false);
@@ -145,8 +174,11 @@ internal static class TopicEndpoints
 
         return outcome is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`")
-            : Answer(outcome, StatusCodes.Status200OK);
+            : Answer(WithWarnings(outcome, needless is null ? [] : [needless]), StatusCodes.Status200OK);
     }
+
+    private static ControlOutcome WithWarnings(ControlOutcome outcome, string[] warnings) =>
+        outcome.Topic is { } topic && warnings.Length > 0 ? outcome with { Topic = topic with { Warnings = warnings } } : outcome;
 
     /// <summary>Reads a failover mode; manual if there is none.</summary>
     private static bool TryReadFailover(string? text, out FailoverMode mode)

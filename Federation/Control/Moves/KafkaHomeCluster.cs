@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Hosting;
 using Protocol.Transport;
@@ -97,7 +98,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             PartitionCount = partitions,
             SourceRegion = topic.Home.Name,
             FencingEpoch = topic.FencingEpoch,
-            Configs = [.. topic.Configs.Select(static config => new MirrorOpenRequest.ConfigEntry { Name = config.Key, Value = config.Value })],
+            Configs = [.. MirroredConfigs.Choose(topic.Configs).Select(static config => new MirrorOpenRequest.ConfigEntry { Name = config.Key, Value = config.Value })],
             Proof = LinkProof.Of(secret.Span, topic.HomeId!.Value, topic.FencingEpoch),
         };
         var opened = await calls.AskAsync<MirrorOpenRequest, MirrorOpenResponse>(open, 0, cancel).ConfigureAwait(false);

@@ -157,13 +157,26 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         try
         {
             var answer = await RegionOf(request.Region).AlterSettingsAsync(request.Topic, changes, request.ValidateOnly, context.CancellationToken).ConfigureAwait(false);
-            var reply = new SettingsReply { Error = (int)answer.Error, Configs = { answer.Configs.ToDictionary() } };
+            var reply = new SettingsReply { Error = (int)answer.Error, Configs = { answer.Configs.ToDictionary() }, Replicas = answer.Replicas };
             if (answer.Message is not null)
             {
                 reply.Message = answer.Message;
             }
 
             return reply;
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
+
+    public override async Task<ReadSettingsReply> ReadSettings(ReadSettingsRequest request, ServerCallContext context)
+    {
+        try
+        {
+            var topics = await RegionOf(request.Region).ReadSettingsAsync(request.Topics, context.CancellationToken).ConfigureAwait(false);
+            return new() { Topics = { topics.ToDictionary(static t => t.Key, static t => new ReadSettingsReply.Types.Settings { Configs = { t.Value.ToDictionary() } }) } };
         }
         catch (IOException e)
         {

@@ -161,7 +161,24 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         try
         {
             var reply = await channel.Client.AlterSettingsAsync(request, deadline: Deadline(AdminLimit), cancellationToken: cancel).ConfigureAwait(false);
-            return new((ErrorCode)reply.Error, reply.HasMessage ? reply.Message : null, reply.Configs);
+            return new((ErrorCode)reply.Error, reply.HasMessage ? reply.Message : null, reply.Configs) { Replicas = reply.Replicas };
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+        }
+    }
+
+    public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        try
+        {
+            var request = new ReadSettingsRequest { Region = region.Name, Topics = { clusterNames } };
+            var reply = await channel.Client.ReadSettingsAsync(request, deadline: Deadline(AdminLimit), cancellationToken: cancel).ConfigureAwait(false);
+            return reply.Topics.ToDictionary(static topic => topic.Key, static IReadOnlyDictionary<string, string> (topic) => topic.Value.Configs);
         }
         catch (RpcException e)
         {

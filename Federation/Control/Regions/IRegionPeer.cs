@@ -64,6 +64,9 @@ public sealed record TopicVerdict(ErrorCode Error, string? Message, int Partitio
 /// <param name="Configs">The topic's own settings, without the cluster's defaults; empty with an error.</param>
 public sealed record SettingsAnswer(ErrorCode Error, string? Message, IReadOnlyDictionary<string, string> Configs)
 {
+    /// <summary>If the change sets min.insync.replicas: the lowest number of replicas among the topic's partitions. Otherwise 0.</summary>
+    public int Replicas { get; init; }
+
     internal static SettingsAnswer Refused(ErrorCode error, string? message) => new(error, message, ReadOnlyDictionary<string, string>.Empty);
 }
 
@@ -101,10 +104,17 @@ public interface IRegionPeer
     /// Changes settings of a federated topic whose home is this region, and returns the topic's settings. Throws <see cref="IOException"/> when the region or its
     /// cluster does not answer.
     /// </summary>
-    /// <param name="changes">New values by name; null returns a setting to the cluster's default. Without changes, the region may also be one with a mirror.</param>
-    /// <param name="validateOnly">Only check the changes.</param>
+    /// <param name="changes">New values by name; null returns a setting to the cluster's default.</param>
+    /// <param name="validateOnly">Only check the changes. Then the topic need not be federated yet.</param>
     Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
         Task.FromException<SettingsAnswer>(new IOException("it does not change settings"));
+
+    /// <summary>
+    /// The own settings of those of some topics that the region's cluster has, by their names there. Throws <see cref="IOException"/> when the region or its cluster does
+    /// not answer.
+    /// </summary>
+    Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
+        Task.FromException<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>>(new IOException("it does not read settings"));
 
     /// <summary>
     /// The numbers of partitions of all topics of the region's cluster, by their names there. Throws <see cref="IOException"/> when the region or its cluster does not answer.

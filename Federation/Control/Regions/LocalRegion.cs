@@ -152,9 +152,12 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     }
 
     public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
-        changes.Count == 0 || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
+        validateOnly || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
             ? _cluster.AlterSettingsAsync(clusterName, changes, validateOnly, cancel)
             : Task.FromException<SettingsAnswer>(new IOException("it is not the topic's home at the moment"));
+
+    public Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
+        _cluster.ReadSettingsAsync(clusterNames, cancel);
 
     public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => _cluster.ListAsync(cancel);
 

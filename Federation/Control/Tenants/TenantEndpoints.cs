@@ -45,9 +45,13 @@ internal static class TenantEndpoints
         app.MapDelete("/v1/tenants/{tenant}/credentials/{name}", async (string tenant, string name, CancellationToken cancel) =>
             Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false))).AddEndpointFilter(control.Access);
 
-        app.MapMethods("/v1/export", Reads.Methods, (string? tenant) => Wishes.TenantExport.Of(tenants.Ledger.Image, tenant) is var export && (tenant is null || export.Tenants.Length > 0)
-            ? Results.Json(export, ApplyJson.Default.ExportResult)
-            : NoTenant(tenant));
+        app.MapMethods("/v1/export", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
+        {
+            var (image, warnings) = await control.CurrentSettings.ReadAsync(
+                topic => !topic.IsSchemaLog && topic.Tenant.Name == (tenant ?? topic.Tenant.Name), cancel).ConfigureAwait(false);
+            var export = Wishes.TenantExport.Of(image, tenant);
+            return tenant is null || export.Tenants.Length > 0 ? Results.Json(export with { Notes = [.. export.Notes, .. warnings] }, ApplyJson.Default.ExportResult) : NoTenant(tenant);
+        });
 
         AclEndpoints.Map(app, tenants.Ledger, control.Access);
         PolicyEndpoints.Map(app, tenants.Ledger, control.Access);

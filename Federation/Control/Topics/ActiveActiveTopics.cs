@@ -85,6 +85,15 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
             : First(await Task.WhenAll(parts.Select(part => control.RemoveAsync(part, cancel))).ConfigureAwait(false));
     }
 
+    /// <summary>Describes the topics of all regions. Null: there is no active-active topic of this name.</summary>
+    /// <param name="first">The regional topic whose members the description itself has, if there is one with this name.</param>
+    internal async Task<TopicResource?> DescribeAsync(string tenant, string name, string? first, CancellationToken cancel)
+    {
+        var names = ledger.Image.ActiveActive.GetValueOrDefault($"{tenant}.{name}")?.RegionalNames.Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>();
+        var parts = (await Task.WhenAll(names.Select(part => control.TopicAsync(tenant, part, cancel))).ConfigureAwait(false)).OfType<TopicResource>().ToArray();
+        return parts.Length == 0 ? null : (Array.Find(parts, part => part.Name == first) ?? parts[0]) with { RegionalTopics = parts };
+    }
+
     /// <summary>The topic's real name in a region. It differs from the given name only for active-active topics.</summary>
     public string NameIn(RegionId region, string tenant, string name) => ActiveActiveTopic.NameIn(region, ledger.Image, new(tenant), name) ?? name;
 

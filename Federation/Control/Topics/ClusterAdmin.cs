@@ -15,7 +15,11 @@ namespace Federation.Control.Topics;
 
 /// <summary>A topic on a cluster.</summary>
 /// <param name="Id">The topic's id on the cluster.</param>
-public sealed record ClusterTopic(Guid Id, int Partitions);
+public sealed record ClusterTopic(Guid Id, int Partitions)
+{
+    /// <summary>The lowest number of replicas among its partitions.</summary>
+    public int Replicas { get; init; }
+}
 
 /// <summary>
 /// The admin client of a region's cluster: creates and removes topics through the Kafka protocol. Connects when needed, one call at a time. A call that is not
@@ -34,6 +38,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
 
     /// <summary>The time limit for listing topics and for changing settings, including the wait for other calls. An operator waits for both.</summary>
     internal static readonly TimeSpan OperatorTimeout = TimeSpan.FromSeconds(8);
+
+    /// <summary>The most topics whose settings are read with one request.</summary>
+    internal const int TopicsPerRead = 500;
 
     // A broker describes changed settings a moment after the controller has accepted them.
     private const int MaxReadsAfterChange = 20;
@@ -139,7 +146,8 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
         var request = new MetadataRequest { Topics = [new() { Name = clusterName }], AllowAutoTopicCreation = false };
         using var reply = await CallAsync<MetadataRequest, MetadataResponse>(request, MetadataVersion, cancel).ConfigureAwait(false);
         var topic = reply.Message.Topics[0];
-        return ((ErrorCode)topic.ErrorCode, topic.ErrorCode == (short)ErrorCode.None ? new(topic.TopicId, topic.Partitions.Count) : null);
+        var replicas = topic.Partitions.Select(static partition => partition.ReplicaNodes.Count).DefaultIfEmpty().Min();
+        return ((ErrorCode)topic.ErrorCode, topic.ErrorCode == (short)ErrorCode.None ? new(topic.TopicId, topic.Partitions.Count) { Replicas = replicas } : null);
     }
 
     /// <summary>The topics' own settings, without the cluster's defaults, by topic. Topics that do not exist are left out.</summary>
@@ -157,6 +165,13 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
             StringComparer.Ordinal);
     }
 
+    /// <summary>See <see cref="IRegionPeer.ReadSettingsAsync"/>.</summary>
+    internal Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
+        WithAnyBrokerAsync<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>>(
+            async limited => (await SettingsAsync(clusterNames, limited).ConfigureAwait(false))
+                .ToDictionary(static topic => topic.Key, static IReadOnlyDictionary<string, string> (topic) => topic.Value),
+            cancel);
+
     /// <summary>See <see cref="IRegionPeer.AlterSettingsAsync"/>.</summary>
     internal Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
         WithAnyBrokerAsync(
@@ -167,7 +182,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
                     return SettingsAnswer.Refused(ErrorCode.UnknownTopicOrPartition, "its cluster does not have the topic");
                 }
 
-                if (changes.Count > 0 && await SendChangesAsync(clusterName, changes, validateOnly, limited).ConfigureAwait(false) is { } refusal)
+                if (await SendChangesAsync(clusterName, changes, validateOnly, limited).ConfigureAwait(false) is { } refusal)
                 {
                     return refusal;
                 }
@@ -181,7 +196,8 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
                     after = await ReadAsync(limited).ConfigureAwait(false) ?? before;
                 }
 
-                return new(ErrorCode.None, null, after);
+                var topic = changes.GetValueOrDefault(SettingChanges.MinInSync) is null ? null : (await FindAsync(clusterName, limited).ConfigureAwait(false)).Topic;
+                return new(ErrorCode.None, null, after) { Replicas = topic?.Replicas ?? 0 };
 
                 async Task<ImmutableSortedDictionary<string, string>?> ReadAsync(CancellationToken c) =>
                     (await SettingsAsync([clusterName], c).ConfigureAwait(false)).GetValueOrDefault(clusterName);

@@ -10,22 +10,25 @@ using Protocol.Transport.Clusters;
 namespace Federation.Control.Topics;
 
 /// <summary>
-/// Copies topic settings from one region's cluster to the ledger, for topics whose home is this region. Operators change settings on the cluster with Kafka's
-/// tools; the mirror links and other readers get them from the ledger.
+/// Copies topic settings from one region's cluster to the ledger, for topics whose home is this region. The home's cluster decides them, because clients
+/// change them there. A change of the ledger's copy makes the links read them at once.
 /// </summary>
-public sealed class HomeSettings : IAsyncDisposable
+public sealed partial class HomeSettings : IAsyncDisposable
 {
-    private const int TopicsPerQuestion = 500;
-
-    // Pause 50 times as long as a check took, so that checks take at most 2 % of the time, however many topics there are.
+    // Pause 50 times as long as the cluster needed to answer, so that checks of many topics take about 2 % of its time.
     private const int PausesPerLook = 50;
     private static readonly TimeSpan ShortestPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
 
     private readonly RegionId _region;
     private readonly IControlLedger _ledger;
     private readonly ClusterAdmin _cluster;
     private readonly TimeSpan _pause;
+    private readonly ILogger _logger;
     private readonly BackgroundLoop _loop;
+
+    // The topics that had another home at the last complete check.
+    private HashSet<Guid> _elsewhere = [];
 
     /// <param name="cluster">The region's cluster; owned by the caller.</param>
     /// <param name="pause">The shortest pause between two checks; null: five seconds.</param>
@@ -34,6 +37,7 @@ public sealed class HomeSettings : IAsyncDisposable
         _region = region;
         _ledger = ledger;
         _cluster = cluster;
+        _logger = logger;
         _pause = pause ?? ShortestPause;
         _loop = new("comparing the settings of the region's topics with the ledger", _pause, Clock.System, logger);
         _loop.Start(RunAsync);
@@ -43,32 +47,49 @@ public sealed class HomeSettings : IAsyncDisposable
 
     private async Task<TimeSpan> RunAsync(CancellationToken cancel)
     {
-        var started = Stopwatch.GetTimestamp();
         try
         {
-            await LookAsync(cancel).ConfigureAwait(false);
+            var pause = PausesPerLook * await LookAsync(cancel).ConfigureAwait(false);
+            return pause < _pause ? _pause : pause < LongestPause ? pause : LongestPause;
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
-            // The cluster or the ledger is unreachable. TopicReconciler reports that.
+            // The cluster or the ledger is unreachable. TopicReconciler reports that. Waiting for them was no work, and a failover may follow.
+            return _pause;
         }
-
-        var pause = PausesPerLook * Stopwatch.GetElapsedTime(started);
-        return pause > _pause ? pause : _pause;
     }
 
-    private async Task LookAsync(CancellationToken cancel)
+    /// <summary>Returns how long the cluster needed to answer.</summary>
+    private async Task<TimeSpan> LookAsync(CancellationToken cancel)
     {
-        foreach (var topics in _ledger.Image.Topics.Values.Where(t => t.Home == _region && t.HomeId is not null).Chunk(TopicsPerQuestion))
+        var took = TimeSpan.Zero;
+        var isHere = _ledger.Image.Topics.Values.Where(static t => t.HomeId is not null).ToLookup(t => t.Home == _region);
+        foreach (var topics in isHere[true].Chunk(ClusterAdmin.TopicsPerRead))
         {
+            var started = Stopwatch.GetTimestamp();
             var settings = await _cluster.SettingsAsync([.. topics.Select(static t => t.ClusterName)], cancel).ConfigureAwait(false);
+            took += Stopwatch.GetElapsedTime(started);
             foreach (var topic in topics)
             {
                 if (settings.TryGetValue(topic.ClusterName, out var present) && !present.SequenceEqual(topic.Configs))
                 {
                     await _ledger.ExecuteAsync(new FederationCommand.NoteSettings(topic.Tenant.Name, topic.Name, _region.Name, present), cancel).ConfigureAwait(false);
+
+                    // If the mirror lacked a change when it became the home, nothing else remembers the former values.
+                    if (_elsewhere.Contains(topic.HomeId!.Value))
+                    {
+                        LogOtherSettings(topic.ClusterName, _region.Name, Text(present), Text(topic.Configs));
+                    }
                 }
             }
         }
+
+        _elsewhere = [.. isHere[false].Select(static topic => topic.HomeId!.Value)];
+        return took;
     }
+
+    private static string Text(ImmutableSortedDictionary<string, string> settings) => string.Join(' ', settings.Select(static setting => $"{setting.Key}={setting.Value}"));
+
+    [LoggerMessage(Level = LogLevel.Warning, Message = "topic {Topic}: its new home {Home} applies the settings [{Now}], but its former home had [{Before}]")]
+    private partial void LogOtherSettings(string topic, string home, string now, string before);
 }

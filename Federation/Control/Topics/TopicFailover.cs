@@ -22,6 +22,14 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
     /// <summary>Changes a topic's mode, and waits until its home has confirmed it.</summary>
     public async Task<ControlOutcome> SetAsync(string tenant, string name, FailoverMode mode, CancellationToken cancel)
     {
+        if (ledger.Image.ActiveActive.ContainsKey($"{tenant}.{name}"))
+        {
+            // Its regional topics are always manual.
+            return mode == FailoverMode.Auto
+                ? new(FederationError.Invalid, $"topic {name} is active-active and has no automatic failover: if a region is lost, the others still accept writes", null, true)
+                : new(FederationError.None, null, await control.ActiveActive.DescribeAsync(tenant, name, null, cancel).ConfigureAwait(false), true);
+        }
+
         if (mode == FailoverMode.Auto && WhyNotAutomatic() is { } why)
         {
             return new(FederationError.Invalid, why, null, true);

@@ -40,6 +40,10 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
         return ActiveActiveTopics.First(await Task.WhenAll(opening.Select(topic => control.CompleteAsync(topic, cancel, hasRecords: true))).ConfigureAwait(false));
     }
 
+    /// <summary>Why one of the regions gets no mirror although <see cref="AddAsync"/> accepts it; null if none of them is the topic's home.</summary>
+    internal string? WhyNotNeeded(string tenant, string name, IReadOnlyList<string> regions) =>
+        ledger.Image.Topics.TryGetValue($"{tenant}.{name}", out var topic) && regions.Contains(topic.Home.Name) ? $"{topic.Home} is the home: it needs no mirror" : null;
+
     /// <summary>Why a region cannot have the mirror: the ledger refuses it, or the region's cluster has another topic with this name or is Apache Kafka.</summary>
     private async Task<ControlOutcome?> WhyRefusedAsync(FederationCommand.AddMirror add, CancellationToken cancel)
     {

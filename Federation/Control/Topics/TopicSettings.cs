@@ -13,34 +13,62 @@ namespace Federation.Control.Topics;
 internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, ControlOptions options)
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(100);
-    private static readonly Dictionary<string, string?> NoChanges = [];
 
-    /// <summary>Why the homes' clusters would refuse the changes; null if they accept them. Throws <see cref="IOException"/> when one does not answer.</summary>
-    public async Task<ControlOutcome?> WhyInvalidAsync(string tenant, string name, SettingChanges changes, CancellationToken cancel) =>
-        (await ValidateAsync(tenant, name, changes, cancel).ConfigureAwait(false)).Refusal;
+    /// <summary>Why a topic must not get the changes; null if it may. Throws <see cref="IOException"/> when a home does not answer.</summary>
+    /// <param name="newRegions">Regions that get a mirror before the settings are changed.</param>
+    public async Task<ControlOutcome?> WhyRefusedAsync(string tenant, string name, SettingChanges changes, IEnumerable<string> newRegions, CancellationToken cancel) =>
+        (await ValidateAsync(tenant, name, changes, newRegions, cancel).ConfigureAwait(false)).Refusal;
+
+    /// <summary>
+    /// Why a topic that is about to be adopted must not get the changes. Null if it may, or if there is nothing to adopt. Throws <see cref="IOException"/> when its home does
+    /// not answer.
+    /// </summary>
+    public async Task<ControlOutcome?> WhyNotAdoptedAsync(FederatedTopic topic, SettingChanges changes, CancellationToken cancel) =>
+        options.PeerOf(topic.Home) is { } home && (await home.ReadSettingsAsync([topic.ClusterName], cancel).ConfigureAwait(false)).Count > 0
+            ? (await ValidateAsync([topic], changes, cancel).ConfigureAwait(false)).Refusal
+            : null;
+
+    /// <summary>What the settings with which a topic was created demand, but cannot have. Such topics work, for example on a single broker for development.</summary>
+    public async Task<string[]> WarningsAsync(string tenant, string name, SettingChanges settings, CancellationToken cancel)
+    {
+        var warnings = new List<string?>();
+        foreach (var topic in ActiveActiveTopic.TopicsOf(ledger.Image, tenant, name))
+        {
+            warnings.Add(settings.WhyTooFewMirrors(topic));
+            try
+            {
+                if (settings.Values.ContainsKey(SettingChanges.MinInSync)
+                    && settings.WhyTooFewReplicas(topic, (await AskHomeAsync(topic, settings, validateOnly: true, cancel).ConfigureAwait(false)).Replicas) is { } why)
+                {
+                    warnings.Add($"{why}, so writes wait for no more than that");
+                }
+            }
+            catch (IOException)
+            {
+                // The topic was created, and its state says what is wrong with its home.
+            }
+        }
+
+        return [.. warnings.OfType<string>().Distinct()];
+    }
 
     /// <summary>
     /// Changes the settings, and waits until the mirrors have them: only then do they survive a failover. Throws <see cref="IOException"/> when a home does not answer.
     /// </summary>
     public async Task<ControlOutcome> AlterAsync(string tenant, string name, SettingChanges changes, CancellationToken cancel)
     {
-        var (topics, refusal) = await ValidateAsync(tenant, name, changes, cancel).ConfigureAwait(false);
+        var (topics, refusal) = await ValidateAsync(tenant, name, changes, [], cancel).ConfigureAwait(false);
         if (refusal is not null)
         {
             return refusal;
-        }
-
-        if (topics.Select(changes.WhyRefused).FirstOrDefault(static why => why is not null) is { } reason)
-        {
-            return new(FederationError.Invalid, reason, null, true);
         }
 
         var outcomes = await Task.WhenAll(topics.Select(topic => AlterAsync(topic, changes, cancel))).ConfigureAwait(false);
         return Array.Find(outcomes, static outcome => outcome.Error != FederationError.None) ?? ActiveActiveTopics.First(outcomes);
     }
 
-    /// <summary>Returns the topics with the settings that their homes have now, or the refusal.</summary>
-    private async Task<(FederatedTopic[] Topics, ControlOutcome? Refusal)> ValidateAsync(string tenant, string name, SettingChanges changes, CancellationToken cancel)
+    private async Task<(FederatedTopic[] Topics, ControlOutcome? Refusal)> ValidateAsync(
+        string tenant, string name, SettingChanges changes, IEnumerable<string> newRegions, CancellationToken cancel)
     {
         var topics = ActiveActiveTopic.TopicsOf(ledger.Image, tenant, name);
         if (topics.Count == 0)
@@ -53,10 +81,23 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
             return ([], new(FederationError.Conflict, $"topic {moving.Name} is moving to {move.To}; change its settings afterwards", null, true));
         }
 
+        var regions = newRegions.Distinct().Select(static region => new RegionId(region)).ToList();
+        return await ValidateAsync([.. topics.Select(topic => topic with { Mirrors = topic.Mirrors.AddRange(regions.Where(region => !topic.IsIn(region))) })], changes, cancel)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the topics with the settings that their homes have now, and the refusal if there is one.</summary>
+    private async Task<(FederatedTopic[] Topics, ControlOutcome? Refusal)> ValidateAsync(FederatedTopic[] topics, SettingChanges changes, CancellationToken cancel)
+    {
         var answers = await Task.WhenAll(topics.Select(topic => AskHomeAsync(topic, changes, validateOnly: true, cancel))).ConfigureAwait(false);
-        return (
-            [.. topics.Zip(answers, static (topic, answer) => topic with { Configs = topic.Configs.Clear().AddRange(answer.Configs) })],
-            topics.Zip(answers, RefusalOf).FirstOrDefault(static refusal => refusal is not null));
+        FederatedTopic[] present = [.. topics.Zip(answers, static (topic, answer) => topic with { Configs = topic.Configs.Clear().AddRange(answer.Configs) })];
+
+        // A topic may have been created with more than it has replicas. Naming that value again changes nothing.
+        var tooFew = present.Zip(answers, (topic, answer) => topic.Configs.GetValueOrDefault(SettingChanges.MinInSync) == changes.Values.GetValueOrDefault(SettingChanges.MinInSync)
+            ? null
+            : changes.WhyTooFewReplicas(topic, answer.Replicas));
+        var why = changes.WhyRefused(present) ?? tooFew.OfType<string>().FirstOrDefault();
+        return (present, topics.Zip(answers, RefusalOf).OfType<ControlOutcome>().FirstOrDefault() ?? (why is null ? null : new(FederationError.Invalid, why, null, true)));
     }
 
     private async Task<ControlOutcome> AlterAsync(FederatedTopic topic, SettingChanges changes, CancellationToken cancel)
@@ -95,7 +136,7 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
         var end = options.Clock.Monotonic + options.Patience;
         try
         {
-            while (changes.MissingIn((await PeerOf(region).AlterSettingsAsync(topic.ClusterName, NoChanges, validateOnly: false, cancel).ConfigureAwait(false)).Configs, home) is { } setting)
+            while (changes.MissingIn(await ReadAsync().ConfigureAwait(false), home) is { } setting)
             {
                 if (options.Clock.Monotonic >= end)
                 {
@@ -111,6 +152,9 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
         {
             return $"{region} has not confirmed the settings: {e.Message}";
         }
+
+        async Task<IReadOnlyDictionary<string, string>> ReadAsync() =>
+            (await PeerOf(region).ReadSettingsAsync([topic.ClusterName], cancel).ConfigureAwait(false)).GetValueOrDefault(topic.ClusterName) ?? topic.Configs.Clear();
     }
 
     private async Task<SettingsAnswer> AskHomeAsync(FederatedTopic topic, SettingChanges changes, bool validateOnly, CancellationToken cancel)

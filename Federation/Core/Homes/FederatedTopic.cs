@@ -10,7 +10,7 @@ namespace Federation.Core.Homes;
 /// <param name="Home">The only region that accepts writes.</param>
 /// <param name="Mirrors">Regions with a read-only copy at identical offsets; without the home.</param>
 /// <param name="FencingEpoch">Rises whenever the home moves. Appends of a lower one are refused everywhere.</param>
-/// <param name="Configs">Topic settings in all regions.</param>
+/// <param name="Configs">The settings that the home's cluster last reported, or those with which it creates the topic.</param>
 public sealed record FederatedTopic(
     TenantId Tenant,
     string Name,

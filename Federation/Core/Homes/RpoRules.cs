@@ -26,7 +26,14 @@ internal static class RpoRules
     {
         var regions = RegionsOf(configs);
         return mirrors >= regions ? null
-            : $"with {MaxConfig}, producers wait until {regions} other region{(regions == 1 ? " has" : "s have")} their records, but the topic has "
-                + (mirrors == 0 ? "no mirror" : $"only {mirrors} mirror{(mirrors == 1 ? "" : "s")}");
+            : $"with {MaxConfig}, producers wait until {regions} other region{(regions == 1 ? " has" : "s have")} their records, but the topic has {Only(mirrors)}";
     }
+
+    /// <summary>Why rpo.max could not be added to these settings; null if it could, or if they have no rpo.regions.</summary>
+    public static string? WhyTooFewMirrors(IReadOnlyDictionary<string, string> configs, int mirrors) =>
+        int.TryParse(configs.GetValueOrDefault(RegionsConfig), CultureInfo.InvariantCulture, out var regions) && regions > mirrors
+            ? $"{RegionsConfig} is {regions}, but the topic has {Only(mirrors)}"
+            : null;
+
+    private static string Only(int mirrors) => mirrors == 0 ? "no mirror" : $"only {mirrors} mirror{(mirrors == 1 ? "" : "s")}";
 }

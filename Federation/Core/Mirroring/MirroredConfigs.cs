@@ -2,17 +2,15 @@ using System.Collections.Immutable;
 
 namespace Federation.Core.Mirroring;
 
-/// <summary>Which of a topic's settings its copies take over: those that say what the records are and how long they stay, not how a cluster keeps them.</summary>
+/// <summary>
+/// Which of a topic's settings its mirrors take over: all that another cluster can have. A mirror may become the home at any time, and must then treat writes as the
+/// former home did.
+/// </summary>
 public static class MirroredConfigs
 {
-    // Settings of the cluster that they stand on: replicas, tiers, in-sync counts and leader choice differ between clusters, and the copy takes no
-    // client's writes. A copy keeps the source's bytes whatever compression.type says.
+    // The throttles name the brokers of one cluster. Only Apache Kafka has tiered storage, and it cannot have mirrors.
     private static readonly ImmutableHashSet<string> Local =
-    [
-        "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level", "follower.replication.throttled.replicas",
-        "leader.replication.throttled.replicas", "local.retention.bytes", "local.retention.ms", "min.insync.replicas", "preallocate",
-        "remote.copy.disable", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable", "unclean.leader.election.enable",
-    ];
+        ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas", "remote.copy.disable", "remote.storage.enable"];
 
     /// <summary>Whether mirrors take over the setting with this name.</summary>
     public static bool IsMirrored(string name) => !Local.Contains(name);

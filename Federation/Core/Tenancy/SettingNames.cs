@@ -8,17 +8,20 @@ namespace Federation.Core.Tenancy;
 /// </summary>
 public static class SettingNames
 {
-    private static readonly FrozenSet<string> Known = new[]
+    /// <summary>The settings of topics in Federation's brokers and in Apache Kafka 3 and 4.</summary>
+    public static IReadOnlySet<string> OfTopics { get; } = new[]
     {
-        // Topics.
         "cleanup.policy", "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level", "delete.retention.ms",
         "file.delete.delay.ms", "flush.messages", "flush.ms", "follower.replication.throttled.replicas", "index.interval.bytes",
         "leader.replication.throttled.replicas", "local.retention.bytes", "local.retention.ms", "max.compaction.lag.ms", "max.message.bytes",
         "message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type", "min.cleanable.dirty.ratio",
         "min.compaction.lag.ms", "min.insync.replicas", "remote.log.copy.disable", "remote.log.delete.on.disable", "remote.storage.enable",
         "retention.bytes", "retention.ms", "rpo.max", "rpo.regions", "segment.bytes", "segment.index.bytes", "segment.jitter.ms", "segment.ms",
-        "unclean.leader.election.enable",
+        "unclean.leader.election.enable", "preallocate", "message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms",
+    }.ToFrozenSet(StringComparer.Ordinal);
 
+    private static readonly FrozenSet<string> Others = new[]
+    {
         // Groups.
         "consumer.heartbeat.interval.ms", "consumer.session.timeout.ms", "share.auto.offset.reset", "share.heartbeat.interval.ms",
         "share.isolation.level", "share.record.lock.duration.ms", "share.session.timeout.ms", "streams.heartbeat.interval.ms",
@@ -31,5 +34,5 @@ public static class SettingNames
     }.ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>Whether the word is a setting's name.</summary>
-    public static bool IsKnown(string word) => Known.Contains(word);
+    public static bool IsKnown(string word) => OfTopics.Contains(word) || Others.Contains(word);
 }

@@ -87,8 +87,11 @@ public sealed record TopicResource
     /// <summary>The partitions in one region's cluster, from `GET /v1/topics/NAME/partitions`. `fed topic describe` adds them to its output.</summary>
     public PartitionResource[]? Layout { get; init; }
 
-    /// <summary>In the answer to a change of an active-active topic: the topics of all its regions, including this one.</summary>
+    /// <summary>If the request names an active-active topic: the topics of all its regions, including this one.</summary>
     public TopicResource[]? RegionalTopics { get; init; }
+
+    /// <summary>Parts of the request that have no effect, or of the answer that may be out of date; absent if there are none.</summary>
+    public string[]? Warnings { get; init; }
 }
 
 /// <summary>Answer of `GET /v1/topics`.</summary>

@@ -1,4 +1,6 @@
+using System.Net.Http.Json;
 using System.Text.Json;
+using Broker.Core.Configs;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Federation.Control;
@@ -35,8 +37,14 @@ public sealed class TopicSettingsTests : IDisposable
         await eu.CreateTopicsAsync([new() { Name = "orders", NumPartitions = 1, ReplicationFactor = -1, Configs = new() { ["segment.ms"] = "5000" } }]);
         await us.CreateTopicsAsync([new() { Name = "clicks", NumPartitions = 2, ReplicationFactor = -1 }]);
 
-        await SucceedsAsync("topic", "create", "orders", "--mirror", "us", "--adopt", "--config", "retention.bytes=1GB");
-        Assert.Equal("retention.bytes=1000000000 segment.ms=5000", await SettingsAsync(us));
+        // These are refused before the adoption, or the last command would find a federated topic.
+        var file = Path.Combine(_folder, "demo.yaml");
+        await File.WriteAllTextAsync(file, "tenant: demo\ntopics:\n  orders:\n    configs: { retention.ms: -7 }\n");
+        Assert.Contains("demo.yaml:4: eu refuses the settings", (await Fed.RunAsync("apply", "-f", file, "--url", url)).Errors, StringComparison.Ordinal);
+        var tooMany = await Fed.RunAsync("topic", "create", "orders", "--adopt", "--config", "min.insync.replicas=2", "--url", url);
+        Assert.Equal((2, "fed: min.insync.replicas is 2, but topic orders has only 1 replica in eu\n"), (tooMany.Code, tooMany.Errors));
+        await SucceedsAsync("topic", "create", "orders", "--mirror", "us", "--adopt", "--config", "retention.bytes=1GB", "compression.type=gzip", "min.insync.replicas=1");
+        Assert.Equal("compression.type=gzip min.insync.replicas=1 retention.bytes=1000000000 segment.ms=5000", await SettingsAsync(us));
         var listed = (await Fed.RunProgramAsync("NO_COLOR", "1", "topic", "list", "--url", url)).Output.ReplaceLineEndings("\n").Split('\n');
         Assert.Equal("demo\tclicks\t2\tus\t-\tlocal", Assert.Single(listed, static line => line.EndsWith("local", StringComparison.Ordinal)));
         Assert.Single(listed, static line => line.StartsWith("demo\torders\t1\teu\tus\t", StringComparison.Ordinal));
@@ -44,23 +52,23 @@ public sealed class TopicSettingsTests : IDisposable
         // The ledger does not have the client's change yet when the operator's arrives.
         await eu.IncrementalAlterConfigsAsync(new() { [orders] = [new() { Name = "segment.ms", Value = "6000", IncrementalOperation = AlterConfigOpType.Set }] });
         await SucceedsAsync("topic", "alter", "orders", "--config", "retention.ms=1d", "--delete-config", "retention.bytes");
-        Assert.Equal("retention.ms=86400000 segment.ms=6000", await SettingsAsync(us));
+        Assert.Equal("compression.type=gzip min.insync.replicas=1 retention.ms=86400000 segment.ms=6000", await SettingsAsync(us));
 
         var refused = await Fed.RunAsync("topic", "alter", "orders", "--partitions", "5", "--config", "retention.sm=1", "--url", url);
         Assert.Equal((2, "fed: eu refuses the settings: Unknown config name: retention.sm\n"), (refused.Code, refused.Errors));
         await SucceedsAsync("topic", "move", "orders", "--to", "us");
-        var file = Path.Combine(_folder, "demo.yaml");
+        await SucceedsAsync("topic", "alter", "orders", "--delete-config", "min.insync.replicas");
         const string Topics = "tenant: demo\ntopics:\n  orders:\n    configs: { segment.ms: default, max.message.bytes: 2MB }\n  sales:\n    active-active: [eu, us]\n";
         await File.WriteAllTextAsync(file, Topics + "    configs: { retention.ms: -7 }\n");
         Assert.Contains("demo.yaml:7: eu refuses the topic", (await Fed.RunAsync("apply", "-f", file, "--url", url)).Errors, StringComparison.Ordinal);
         await File.WriteAllTextAsync(file, Topics + "    configs: { retention.ms: 1h }\n");
         await SucceedsAsync("apply", "-f", file);
-        Assert.Equal("max.message.bytes=2000000 retention.ms=86400000", await SettingsAsync(eu));
+        Assert.Equal("compression.type=gzip max.message.bytes=2000000 retention.ms=86400000", await SettingsAsync(eu));
         Assert.Contains("retention.ms: \"3600000\"", await SucceedsAsync("export"), StringComparison.Ordinal);
 
         var described = await Fed.RunProgramAsync("NO_COLOR", "1", "topic", "describe", "orders", "--url", url);
         Assert.Contains("\torders\t1\tus\teu\t", described.Output, StringComparison.Ordinal);
-        Assert.Equal("\nFailover: manual\nSettings:\n  max.message.bytes=2000000\n  retention.ms=86400000\n", described.Errors.ReplaceLineEndings("\n"));
+        Assert.Equal("\nFailover: manual\nSettings:\n  compression.type=gzip\n  max.message.bytes=2000000\n  retention.ms=86400000\n", described.Errors.ReplaceLineEndings("\n"));
 
         async Task<string> SucceedsAsync(params string[] words)
         {
@@ -70,13 +78,14 @@ public sealed class TopicSettingsTests : IDisposable
         }
 
         async Task<string> SettingsAsync(IAdminClient admin) => string.Join(' ', (await admin.DescribeConfigsAsync([orders]))[0].Entries.Values
-            .Where(static entry => entry.Source == ConfigSource.DynamicTopicConfig).Select(static entry => $"{entry.Name}={entry.Value}").Order(StringComparer.Ordinal));
+            .Where(static entry => entry.Source == Confluent.Kafka.Admin.ConfigSource.DynamicTopicConfig).Select(static entry => $"{entry.Name}={entry.Value}").Order(StringComparer.Ordinal));
     }
 
     [Theory]
     [InlineData("retention.ms", true, "the mirror in us does not have the new retention.ms yet")]
     [InlineData("retention.ms", false, "us has not confirmed the settings: no answer")]
-    [InlineData("min.insync.replicas", true, null)]
+    [InlineData("min.insync.replicas", true, "the mirror in us does not have the new min.insync.replicas yet")]
+    [InlineData("leader.replication.throttled.replicas", true, null)]
     public async Task A_change_is_incomplete_while_a_mirror_lacks_it(string setting, bool answers, string? reason)
     {
         await using var api = await ControlApi.StartAsync();
@@ -92,7 +101,14 @@ public sealed class TopicSettingsTests : IDisposable
     [InlineData("t --config rpo.max=5s", 2, "the topic has no mirror")]
     [InlineData("_schemas --config cleanup.policy=delete", 2, "schemas could expire")]
     [InlineData("t --config retention.ms=soon", 2, "retention.ms: ")]
-    [InlineData("t --config retention.ms=1 --delete-config retention.ms", 2, "retention.ms is set twice")]
+    [InlineData("t --config retention.ms=1 --delete-config retention.ms", 2, "--delete-config retention.ms: --config sets it, too")]
+    [InlineData("t --config retention.ms=default", 2, "write `--delete-config retention.ms`")]
+    [InlineData("t --delete-config retention.sm", 2, "topics have no setting 'retention.sm'; did you mean retention.ms?")]
+    [InlineData("t --config min.insync.replicas=4", 2, "topic t has only 3 replicas in eu")]
+    [InlineData("t --config rpo.regions=2 --mirror us", 2, "rpo.regions is 2, but the topic has only 1 mirror")]
+    [InlineData("t --mirror eu", 2, "eu is the home: it needs no mirror")]
+    [InlineData("t", 2, "nothing to alter: use --config")]
+    [InlineData("sales --failover auto", 2, "topic sales is active-active")]
     [InlineData("t --delete-config retention.ms=1", 2, "write only the setting's name")]
     [InlineData("sales --config unknown=1 --partitions 3", 2, "refuses the settings: Unknown topic config name")]
     [InlineData("missing --config retention.ms=1", 3, "no federated topic missing")]
@@ -111,6 +127,57 @@ public sealed class TopicSettingsTests : IDisposable
         Assert.Contains(says, run.Errors, StringComparison.Ordinal);
         Assert.Same(before, api.Ledger.Image);
         Assert.Empty(eu.Settings!);
+    }
+
+    [Theory]
+    [InlineData("create new --config min.insync.replicas=4", "fed: min.insync.replicas is 4, but topic new has only 3 replicas in eu, so writes wait for no more than that\n")]
+    [InlineData("create new --config rpo.regions=2", "fed: rpo.regions is 2, but the topic has no mirror\n")]
+    [InlineData("alter t --mirror eu --failover manual", "fed: eu is the home: it needs no mirror\n")]
+    [InlineData("alter t --delete-config preallocate", "")]
+    [InlineData("alter sales --failover manual", "")]
+    public async Task A_request_that_works_succeeds_with_a_warning_for_what_it_cannot_have(string words, string warning)
+    {
+        await using var api = await ControlApi.StartAsync();
+        api.Ledger.Execute(new FederationCommand.CreateTopic("demo", "t", 1, "eu", [], NoSettings));
+        api.Ledger.Execute(new FederationCommand.JoinRegions("demo", "sales", ["eu", "us"], 1, [], NoSettings));
+        var run = await api.FedAsync($"topic {words}");
+        Assert.Equal((0, warning), (run.Code, run.Errors));
+    }
+
+    [Fact]
+    public void Every_setting_of_the_brokers_can_be_reset() =>
+        Assert.Empty(TopicConfigs.All.Concat(TopicConfigs.Own).Select(static setting => setting.Name).Except(Federation.Core.Tenancy.SettingNames.OfTopics));
+
+    /// <summary>As after a client's change, or a failover to a mirror that lacked the last change.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Settings_are_those_of_the_home_or_else_the_last_known_ones(bool answers)
+    {
+        await using var api = await ControlApi.StartAsync();
+        api.Regions["us"] = new FakeRegion("us") { Settings = answers ? new() { ["acme.sales.us"] = new Dictionary<string, string> { ["retention.ms"] = "1" } } : null };
+        var known = new Dictionary<string, string> { ["retention.ms"] = "30" };
+        api.Ledger.Execute(new FederationCommand.JoinRegions("acme", "sales", ["eu", "us"], 1, [], known));
+        string[] warnings = answers ? [] : ["the settings of topics whose home is us are the last known ones: no answer"];
+        using var http = new HttpClient { BaseAddress = api.Url };
+
+        var topic = JsonSerializer.Deserialize(await http.GetStringAsync("/v1/topics/sales?tenant=acme"), ControlJson.Default.TopicResource)!;
+        Assert.Equal("sales.eu", topic.Name);
+        Assert.Equal([("sales.eu", "30"), ("sales.us", answers ? "1" : "30")], topic.RegionalTopics!.Select(static part => (part.Name, part.Configs["retention.ms"])));
+        Assert.Equal(warnings, topic.Warnings ?? []);
+
+        var export = JsonSerializer.Deserialize(await http.GetStringAsync("/v1/export?tenant=acme"), ApplyJson.Default.ExportResult)!;
+        Assert.Equal(answers ? [] : known, export.Tenants[0].Topics![0].Configs);
+        Assert.Empty(warnings.Except(export.Notes));
+
+        var file = Path.Combine(_folder, "acme.yaml");
+        await File.WriteAllTextAsync(file, "tenant: acme\ntopics:\n  sales:\n    configs: { retention.ms: 30 }\n");
+        Assert.Equal(answers ? 0 : 8, (await Fed.RunAsync("apply", "-f", file, "--dry-run", "--url", $"{api.Url}")).Code);
+        var body = new ApplyBody { DryRun = true, Tenants = [new() { Name = "acme", Topics = [new() { Name = "sales", Configs = known }] }] };
+        using var answer = await http.PostAsJsonAsync("/v1/apply", body, ApplyJson.Default.ApplyBody);
+        var plan = (await answer.Content.ReadFromJsonAsync(ApplyJson.Default.ApplyResult))!;
+        Assert.Equal(answers ? ["1 30"] : [], plan.Changes.Select(static change => $"{change.Before} {change.After}"));
+        Assert.Equal(warnings, plan.Pending);
     }
 
     [Fact]
@@ -142,6 +209,8 @@ public sealed class TopicSettingsTests : IDisposable
         var changes = new Dictionary<string, string?> { ["a"] = null, ["c"] = "" };
         Assert.Equal(["a", "b"], (await region.AlterSettingsAsync("demo.t", changes, validateOnly: true, CancellationToken.None)).Configs.Keys.Order(StringComparer.Ordinal));
         Assert.Equal(["b", "c"], (await region.AlterSettingsAsync("demo.t", changes, validateOnly: false, CancellationToken.None)).Configs.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(3, (await region.AlterSettingsAsync("demo.t", changes, validateOnly: true, CancellationToken.None)).Replicas);
+        Assert.Equal("2", Assert.Single(await region.ReadSettingsAsync(["demo.t", "demo.missing"], CancellationToken.None)).Value["b"]);
         var refusal = await region.AlterSettingsAsync("demo.t", new Dictionary<string, string?> { ["unknown"] = "1" }, validateOnly: false, CancellationToken.None);
         Assert.Equal((Protocol.Wire.ErrorCode.InvalidConfig, "Unknown topic config name: unknown"), (refusal.Error, refusal.Message));
         Assert.Equal(Enumerable.Range(0, 20_000), (await region.ListTopicsAsync(CancellationToken.None)).Values.Order());

@@ -78,7 +78,15 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         {
             var present = Settings.GetValueOrDefault(clusterName) ?? new Dictionary<string, string>();
             return Task.FromResult(changes.ContainsKey("unknown") ? SettingsAnswer.Refused(ErrorCode.InvalidConfig, "Unknown topic config name: unknown")
-                : new(ErrorCode.None, null, validateOnly ? present : Settings[clusterName] = new SettingChanges(changes).ApplyTo(present)));
+                : new(ErrorCode.None, null, validateOnly ? present : Settings[clusterName] = new SettingChanges(changes).ApplyTo(present)) { Replicas = 3 });
+        }
+    }
+
+    public Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel)
+    {
+        lock (Settings ?? throw new IOException("no answer"))
+        {
+            return Task.FromResult<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>>(Settings.Where(topic => clusterNames.Contains(topic.Key)).ToDictionary());
         }
     }
 

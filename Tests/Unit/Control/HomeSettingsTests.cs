@@ -67,6 +67,27 @@ public sealed class HomeSettingsTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_new_home_logs_the_settings_that_it_lacks()
+    {
+        _broker.Answer = received => new(new DescribeConfigsResponse
+        {
+            Results = ((DescribeConfigsRequest)received.Message).Resources.ConvertAll(resource => new DescribeConfigsResponse.DescribeConfigsResult
+            {
+                ResourceName = resource.ResourceName, Configs = [new() { Name = "retention.ms", Value = "1", ConfigSource = 1 }],
+            }),
+        });
+        var log = new Transport.LogLines();
+        await using var admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], Clock.System);
+        await using var settings = new HomeSettings(new("eu"), _store, admin, log, TimeSpan.FromMilliseconds(10));
+        await Wait.UntilAsync(() => _store.Image.Topics["demo.a"].Configs.Count == 1);
+        _store.Execute(new FederationCommand.AddMirror("demo", "b", "eu"));
+        Assert.Equal(FederationError.None, _store.Execute(new FederationCommand.FailOverTopic("demo", "b", "us", "eu")).Error);
+        await Wait.UntilAsync(() => log.Lines.Count > 0);
+        Assert.Contains(
+            "topic demo.b: its new home eu applies the settings [retention.ms=1], but its former home had [retention.ms=5 segment.ms=7]", Assert.Single(log.Lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void What_a_former_home_says_changes_nothing()
     {
         var before = _store.Image;

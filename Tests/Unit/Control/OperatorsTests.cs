@@ -59,11 +59,11 @@ public sealed class OperatorsTests : IDisposable, ILoggerProvider, ILogger
         Assert.Equal(HttpStatusCode.OK, await AskAsync(api, "/Metrics", null));
         Assert.Equal(HttpStatusCode.NotFound, await AskAsync(api, "/subjects", null));
 
-        const string topic = """{"name":"orders","home":"ap","configs":{"secret":"hidden"}}""";
+        const string topic = """{"name":"orders","home":"ap","configs":{"secret":"hidden","retention.ms":"7d"}}""";
         Assert.Equal(HttpStatusCode.Forbidden, await AskAsync(api, "/v1/topics", "v", topic));
         Assert.Equal(HttpStatusCode.BadRequest, await AskAsync(api, "/v1/topics", "a", topic));
         var line = Assert.Single(await ChangesAsync(1));
-        Assert.Contains("""adam: POST /v1/topics name="orders" home="ap" answered 400""", line, StringComparison.Ordinal);
+        Assert.Contains("""adam: POST /v1/topics name="orders" home="ap" retention.ms="7d" answered 400""", line, StringComparison.Ordinal);
         Assert.DoesNotContain("hidden", line, StringComparison.Ordinal);
 
         // If an endpoint throws, its error response is written later.

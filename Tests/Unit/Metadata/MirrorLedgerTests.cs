@@ -70,16 +70,15 @@ public class MirrorLedgerTests
         Assert.Null(Open(ledger, configs: ("retention.ms", "5")).Message);
     }
 
-    /// <summary>Otherwise, acks=all would mean less after the home has moved away and back.</summary>
     [Fact]
-    public void A_former_home_keeps_the_settings_that_depend_on_its_brokers()
+    public void A_former_home_keeps_only_the_settings_that_name_its_brokers()
     {
         var ledger = Ledgers.Started();
-        ledger.Create(Ledgers.Topic("t", 1, ("min.insync.replicas", "2"), ("retention.ms", "5"), ("segment.ms", "7")));
+        ledger.Create(Ledgers.Topic("t", 1, ("min.insync.replicas", "2"), ("retention.ms", "5"), ("leader.replication.throttled.replicas", "*")));
         var id = ledger.Image.Find("t")!.Id;
         ledger.Run(new ClusterCommand.AlterHome(id, "us", 2, []));
         Assert.Equal(ErrorCode.None, Open(ledger, epoch: 2, region: "us", name: "t", partitions: 1, id: id, configs: ("retention.ms", "6")).Error);
-        Assert.Equal([KeyValuePair.Create("min.insync.replicas", "2"), KeyValuePair.Create("retention.ms", "6")], ledger.Image.Find("t")!.Configs);
+        Assert.Equal([KeyValuePair.Create("leader.replication.throttled.replicas", "*"), KeyValuePair.Create("retention.ms", "6")], ledger.Image.Find("t")!.Configs);
     }
 
     [Fact]

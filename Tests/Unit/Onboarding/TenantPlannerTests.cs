@@ -216,6 +216,7 @@ public sealed class TenantPlannerTests
     [Theory]
     [InlineData("topics:\n  orders:\n    configs:\n      retention.ms: soon", "acme.yaml:5: retention.ms: ")]
     [InlineData("topics:\n  orders:\n    configs:\n      retention.ms: none", "acme.yaml:5: retention.ms: ")]
+    [InlineData("topics:\n  orders:\n    configs: { retention.sm: default }", "acme.yaml:4: topics have no setting 'retention.sm'")]
     [InlineData("topics:\n  orders:\n    failover: always", "acme.yaml:4: `failover` is manual or auto")]
     [InlineData("topics:\n  orders:\n    configs: { rpo.max: 0, rpo.regions: 2 }", "acme.yaml:4: with rpo.max, producers wait until 2 other regions")]
     [InlineData("topics:\n  orders:\n    active-active: [eu, us]", "acme.yaml:4: topic orders has one home")]

@@ -30,4 +30,7 @@ internal sealed record PlannedSettings(string Topic, SettingChanges Changes)
 {
     /// <summary>The topic, or one of its regional topics, if the plan creates it; null if it exists.</summary>
     public FederatedTopic? NewTopic { get; init; }
+
+    /// <summary>The regions that have the topic when the settings are changed.</summary>
+    public IReadOnlyList<string> Regions { get; init; } = [];
 }

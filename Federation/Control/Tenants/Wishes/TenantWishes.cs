@@ -23,17 +23,18 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             return Answer([], [new(ApplyBody.MaxTenants, "", $"one request takes at most {ApplyBody.MaxTenants} tenants")], [], []);
         }
 
-        var planner = new TenantPlanner(ledger.Image, region, clock.Now) { WhyNotAutomatic = control.Failover.WhyNotAutomatic() };
+        var end = clock.Monotonic + Patience;
+        var (image, warnings) = await ReadSettingsAsync(wishes, cancel).ConfigureAwait(false);
+        var planner = new TenantPlanner(image, region, clock.Now) { WhyNotAutomatic = control.Failover.WhyNotAutomatic() };
         for (var i = 0; i < wishes.Length; i++)
         {
             planner.Plan(i, wishes[i]);
         }
 
-        var end = clock.Monotonic + Patience;
         var checks = planner.Tenants.SelectMany(tenant => tenant.Settings.Select(settings => CheckAsync(tenant, settings, cancel)));
         planner.Problems.AddRange((await Task.WhenAll(checks).ConfigureAwait(false)).OfType<ApplyProblem>());
 
-        var pending = new List<string>();
+        var pending = new List<string>(warnings);
         var credentials = new List<IssuedCredential>();
         if (!body.DryRun && planner.Problems.Count == 0)
         {
@@ -57,6 +58,16 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
     private static ApplyResult Answer(List<ApplyChange> changes, List<ApplyProblem> problems, List<string> pending, List<IssuedCredential> credentials) =>
         new() { Changes = [.. changes], Problems = [.. problems], Pending = [.. pending], Credentials = [.. credentials] };
 
+    /// <summary>The ledger's image, with the present settings of the topics for which the files have some.</summary>
+    private Task<(FederationImage Image, string[] Warnings)> ReadSettingsAsync(TenantWish[] wishes, CancellationToken cancel)
+    {
+        // JSON may have null instead of a tenant or a topic.
+        var image = ledger.Image;
+        var names = wishes.SelectMany(wish => (wish?.Topics ?? []).Where(static topic => topic?.Configs is { Count: > 0 })
+            .SelectMany(topic => ActiveActiveTopic.TopicsOf(image, wish!.Name ?? "", topic.Name ?? ""))).Select(static topic => topic.ClusterName).ToHashSet(StringComparer.Ordinal);
+        return control.CurrentSettings.ReadAsync(topic => names.Contains(topic.ClusterName), cancel);
+    }
+
     /// <summary>Only the home's cluster knows which settings and values it accepts. If it does not answer, the change fails later, as pending.</summary>
     private async Task<ApplyProblem?> CheckAsync(PlannedTenant tenant, PlannedSettings settings, CancellationToken cancel)
     {
@@ -64,7 +75,12 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         {
             var refusal = await (settings.NewTopic is { } topic
                 ? control.WhyRefusedAsync(topic, topic.Home, cancel)
-                : control.Settings.WhyInvalidAsync(tenant.Name, settings.Topic, settings.Changes, cancel)).ConfigureAwait(false);
+                : control.Settings.WhyRefusedAsync(tenant.Name, settings.Topic, settings.Changes, settings.Regions, cancel)).ConfigureAwait(false);
+            if (refusal is { Error: FederationError.Conflict } && settings.NewTopic is { } existing)
+            {
+                refusal = await control.Settings.WhyNotAdoptedAsync(existing, settings.Changes, cancel).ConfigureAwait(false);
+            }
+
             return refusal is { Error: FederationError.Invalid, Message: { } why } ? new(tenant.Index, $"topics/{settings.Topic}/configs", why) : null;
         }
         catch (Exception e) when (e is IOException or SocketException)

@@ -177,6 +177,12 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
     private void PlanSettings(string name, string path, SettingChanges wanted)
     {
         var parts = ActiveActiveTopic.TopicsOf(draft.Image, draft.Tenant, name);
+        if (wanted.WhyUnknown(parts) is { } unknown)
+        {
+            draft.Problem($"{path}/configs", unknown);
+            return;
+        }
+
         var changes = new Dictionary<string, string?>(StringComparer.Ordinal);
         foreach (var (setting, value) in wanted.Values)
         {
@@ -198,12 +204,13 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
             return;
         }
 
-        if (ActiveActiveTopic.TopicsOf(draft.Image, draft.Tenant, planned.Topic).Select(planned.Changes.WhyRefused).FirstOrDefault(static why => why is not null) is { } reason)
+        var parts = ActiveActiveTopic.TopicsOf(draft.Image, draft.Tenant, planned.Topic);
+        if (planned.Changes.WhyRefused(parts) is { } reason)
         {
             draft.Problem($"{path}/configs", reason);
         }
 
-        Settings.Add(planned);
+        Settings.Add(planned with { Regions = [.. parts[0].Mirrors.Add(parts[0].Home).Select(static region => region.Name)] });
     }
 
     /// <summary>Adds a command to the plan, if it is possible.</summary>

@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Control;
 using Federation.Control.Http;
+using Federation.Control.Onboarding;
 using Federation.Control.Quotas;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
@@ -16,6 +17,7 @@ namespace Tests.Unit.Cli;
 internal sealed class ControlApi : IAsyncDisposable
 {
     private RegionHttp _http = null!;
+    private TenantOnboarder _onboarder = null!;
 
     private ControlApi()
     {
@@ -44,11 +46,18 @@ internal sealed class ControlApi : IAsyncDisposable
             }
         };
         var options = new ControlOptions { Regions = () => regions, PeerOf = region => api.Regions.GetValueOrDefault(region.Name), Clock = Clock.System };
+        var control = new ControlNode(options, api.Ledger);
+        api._onboarder = new(new OnboardingOptions
+        {
+            Region = new RegionId("eu"), Ledger = api.Ledger, Control = control, Regions = () => regions, Bus = static handle => new ChannelBus(handle), Clock = Clock.System,
+            Logger = NullLogger.Instance,
+        });
         api._http = await RegionHttp.StartAsync(new RegionHttpOptions
         {
             Region = new RegionId("eu"),
             Bind = new IPEndPoint(IPAddress.Loopback, 0),
-            Control = new ControlNode(options, api.Ledger),
+            Control = control,
+            Onboarder = api._onboarder,
             IsTenant = name => api.Ledger.Image.Tenants.Find(name) is not null,
             WriteMetrics = static _ => { },
             IsReady = static () => true,
@@ -61,5 +70,9 @@ internal sealed class ControlApi : IAsyncDisposable
     /// <summary>Runs a command line, whose words have no spaces.</summary>
     public Task<FedRun> FedAsync(string line) => Fed.RunAsync([.. line.Split(' '), "--url", $"{Url}"]);
 
-    public ValueTask DisposeAsync() => _http.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _http.DisposeAsync();
+        await _onboarder.DisposeAsync();
+    }
 }

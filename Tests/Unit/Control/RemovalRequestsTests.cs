@@ -10,7 +10,7 @@ using static Federation.Core.Homes.FederationCommand;
 
 namespace Tests.Unit.Control;
 
-/// <summary>What an operator is told about a removal that has begun and is not finished.</summary>
+/// <summary>The control node reports an unfinished removal to the operator.</summary>
 public sealed class RemovalRequestsTests
 {
     private static readonly RegionId Us = new("us");

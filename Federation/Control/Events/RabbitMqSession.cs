@@ -22,8 +22,10 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
     private const string RefusedCommands = "federation.refused";
     private static readonly ContentType Json = new(MediaTypeNames.Application.Json);
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
+
+    /// <summary>In real time, like the client's own limits. It ends waits in which the client and a handler wait for each other, so it must pass with any clock.</summary>
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>After this time, this node leaves a command and all later ones to another control node, which may reach the ledger.</summary>
     private static readonly TimeSpan MaxCommandWait = TimeSpan.FromSeconds(30);
@@ -84,7 +86,7 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
     {
         var isConnected = Problem is null;
         var stopped = Task.Run(StopAsync);
-        await stopped.WaitAsync(isConnected ? StopTimeout : TimeSpan.Zero, _clock.Provider).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stopped.WaitAsync(isConnected ? StopTimeout : TimeSpan.Zero).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     Task IReceiveEndpointObserver.Faulted(ReceiveEndpointFaulted faulted)
@@ -171,7 +173,7 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
             // Closing the channel returns the command and makes another node the receiver, in one step. MassTransit then opens a new one.
             // The wait has a limit, because the client also waits for this handler.
             await RabbitMQ.Client.IChannelExtensions.AbortAsync(received.GetPayload<ChannelContext>().Channel, CancellationToken.None)
-                .WaitAsync(StopTimeout, _clock.Provider, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                .WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }

@@ -26,10 +26,11 @@ public sealed class CommandOrderTests
 
         async Task<RabbitMqSession> ConnectAsync(string node, Clock clock)
         {
-            Task<FederationReply> BeginAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
+            async Task<FederationReply> BeginAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
             {
                 attempts.Enqueue((node, start.Tenant));
-                return node == Volatile.Read(ref cutOff) ? throw new IOException("the ledger is unreachable") : ledger.ExecuteAsync(start, cancel).AsTask();
+                await Task.Delay(start.Tenant == "endless" ? Timeout.Infinite : 0, cancel);
+                return node == Volatile.Read(ref cutOff) ? throw new IOException("the ledger is unreachable") : await ledger.ExecuteAsync(start, cancel);
             }
 
             var session = new RabbitMqSession(RabbitMqOptions.Parse(rabbitMq.Url)!, new OnboardCommands(ledger, BeginAsync, null, clock, NullLogger.Instance), clock);
@@ -64,5 +65,11 @@ public sealed class CommandOrderTests
         await SendAsync("last");
         await Wait.UntilAsync(() => ledger.Image.Onboardings.ContainsKey("last"));
         Assert.Contains(("first", "last"), attempts);
+
+        // It can stop in the middle of a command.
+        await SendAsync("endless");
+        await Wait.UntilAsync(() => attempts.Contains(("first", "endless")));
+        var stopping = first.DisposeAsync().AsTask();
+        await Wait.UntilAsync(() => stopping.IsCompleted, "the node does not stop");
     }
 }

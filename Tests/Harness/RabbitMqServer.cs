@@ -16,6 +16,7 @@ internal sealed class RabbitMqServer : IAsyncDisposable
     // One scheduler of each kind, which sleeps when it has no work.
     private const string ErlangFlags = "+S 1:1 +SDcpu 1:1 +SDio 2 +sbwt none +sbwtdcpu none +sbwtdio none -noinput -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan EndTimeout = TimeSpan.FromMinutes(1);
     private readonly string _folder;
     private readonly (int Plain, int Tls, int Names, int Nodes) _ports = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
     private readonly StringBuilder _output = new();
@@ -88,7 +89,9 @@ internal sealed class RabbitMqServer : IAsyncDisposable
     private static async Task EndAsync(Process process)
     {
         process.Kill(entireProcessTree: true);
-        await process.WaitForExitAsync();
+
+        // This also waits for the end of its output, which a process that it has left behind could keep open.
+        await process.WaitForExitAsync().WaitAsync(EndTimeout);
         process.Dispose();
     }
 

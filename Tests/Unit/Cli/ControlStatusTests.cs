@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace Tests.Unit.Cli;
 
 /// <summary>`fed control status` is in the program of the servers, and behaves as the commands of the other program.</summary>
@@ -51,12 +49,6 @@ public sealed class ControlStatusTests
     private static async Task<FedRun> RunAsync(string variable, string value, params string[] options)
     {
         string[] command = [Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "control", "status", .. options];
-        var start = new ProcessStartInfo("dotnet", command) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment[variable] = value;
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return new(process.ExitCode, await output, await errors);
+        return await Programs.RunAsync(new("dotnet", command) { Environment = { [variable] = value } });
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Diagnostics;
 using Federation.Cli;
 using Microsoft.AspNetCore.Http;
 using Tests.Unit.HttpDoor;
@@ -22,13 +21,7 @@ internal static class Fed
     public static async Task<FedRun> RunProgramAsync(string variable, string value, params string[] args)
     {
         string[] command = [Path.Combine(AppContext.BaseDirectory, "Federation.Cli.dll"), .. args];
-        var start = new ProcessStartInfo("dotnet", command) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment[variable] = value;
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return new(process.ExitCode, await output, await errors);
+        return await Programs.RunAsync(new("dotnet", command) { Environment = { [variable] = value } });
     }
 
     /// <summary>A server that answers all requests with the same status and text.</summary>

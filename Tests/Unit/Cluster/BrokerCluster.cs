@@ -66,10 +66,23 @@ internal sealed class BrokerCluster : IAsyncDisposable
         },
     };
 
-    public async Task StartAsync(params int[] ids)
+    /// <summary>Starts a broker, which the caller has to stop. Fails after <see cref="Limit"/>: a broker waits for its controllers without a limit.</summary>
+    public static async Task<BrokerNode> StartNodeAsync(BrokerOptions options)
     {
         using var limit = new CancellationTokenSource(Limit);
-        var starts = ids.Select(id => BrokerNode.StartAsync(OptionsOf(id), limit.Token)).ToList();
+        try
+        {
+            return await BrokerNode.StartAsync(options, limit.Token);
+        }
+        catch (OperationCanceledException e) when (limit.IsCancellationRequested)
+        {
+            throw new TimeoutException($"broker {options.NodeId} has not started after {Limit}", e);
+        }
+    }
+
+    public async Task StartAsync(params int[] ids)
+    {
+        var starts = ids.Select(id => StartNodeAsync(OptionsOf(id))).ToList();
         try
         {
             await Task.WhenAll(starts);

@@ -48,7 +48,7 @@ public class ClusterTests
     public async Task A_single_broker_grows_to_a_cluster_with_all_that_it_has()
     {
         await using var cluster = new BrokerCluster(3);
-        var alone = await BrokerNode.StartAsync(cluster.OptionsOf(2) with { Controllers = [] });
+        var alone = await BrokerCluster.StartNodeAsync(cluster.OptionsOf(2) with { Controllers = [] });
         await CreateAsync(alone, "old", 1);
         var id = alone.Metadata.Image.Find("old")!.Id;
         await alone.StopAsync();
@@ -64,7 +64,7 @@ public class ClusterTests
         }
 
         await cluster.StopAsync(2);
-        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(cluster.OptionsOf(2) with { Controllers = [] }));
+        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(cluster.OptionsOf(2) with { Controllers = [] }));
         Assert.Contains("--controllers", refused.Message, StringComparison.Ordinal);
     }
 
@@ -128,12 +128,12 @@ public class ClusterTests
         await cluster.StartAsync(1);
         await cluster.StopAsync(1);
         var options = cluster.OptionsOf(1);
-        var other = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(options with { ClusterId = "other" }));
+        var other = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(options with { ClusterId = "other" }));
         Assert.Contains($"belongs to cluster {BrokerCluster.Id}, not to other", other.Message, StringComparison.Ordinal);
-        var node = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(options with { NodeId = 5 }));
+        var node = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(options with { NodeId = 5 }));
         Assert.Contains("belongs to broker 1, not to 5", node.Message, StringComparison.Ordinal);
         var nameless = options with { DataDirectory = cluster.FolderOf(9), ClusterId = null };
-        Assert.Contains("--cluster-id", (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(nameless))).Message, StringComparison.Ordinal);
+        Assert.Contains("--cluster-id", (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(nameless))).Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -146,7 +146,7 @@ public class ClusterTests
         await cluster.StopAsync(1);
         var path = Path.Combine(cluster.FolderOf(1), "quorum", file);
         await File.WriteAllBytesAsync(path, new byte[100]);
-        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(cluster.OptionsOf(1)));
+        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(cluster.OptionsOf(1)));
         Assert.Contains(path, refused.Message, StringComparison.Ordinal);
     }
 }

@@ -46,7 +46,7 @@ public sealed class WaitingBrokerTests
     {
         await using var cluster = new BrokerCluster(3);
         var options = cluster.OptionsOf(1) with { Properties = new Dictionary<string, string> { ["initial.broker.registration.timeout.ms"] = "1" } };
-        Assert.StartsWith("No quorum", (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(options))).Message, StringComparison.Ordinal);
+        Assert.StartsWith("No quorum", (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(options))).Message, StringComparison.Ordinal);
     }
 
     /// <summary>The new brokers start first, and are a majority of the controllers.</summary>
@@ -54,15 +54,15 @@ public sealed class WaitingBrokerTests
     public async Task New_brokers_wait_for_the_single_one_and_need_not_know_its_cluster_id()
     {
         await using var cluster = new BrokerCluster(3);
-        var alone = await BrokerNode.StartAsync(cluster.OptionsOf(1) with { Controllers = [], ClusterId = "earlier" });
+        var alone = await BrokerCluster.StartNodeAsync(cluster.OptionsOf(1) with { Controllers = [], ClusterId = "earlier" });
         await alone.StopAsync();
-        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(cluster.OptionsOf(1)));
+        var refused = await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(cluster.OptionsOf(1)));
         Assert.Contains("belongs to cluster earlier", refused.Message, StringComparison.Ordinal);
 
         var log = new LogLines();
         async Task StartAsync(int id)
         {
-            var node = await BrokerNode.StartAsync(cluster.OptionsOf(id, log) with { KeepsEarlierClusterId = true });
+            var node = await BrokerCluster.StartNodeAsync(cluster.OptionsOf(id, log) with { KeepsEarlierClusterId = true });
             lock (cluster.Nodes)
             {
                 cluster.Nodes[id] = node;

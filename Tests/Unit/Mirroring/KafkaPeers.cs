@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -133,12 +132,7 @@ public sealed class KafkaPeers : IAsyncLifetime
 
     private static async Task RunAsync(string program, params string[] arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment["KAFKA_HEAP_OPTS"] = "-Xmx512m -Xms128m";
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{program} {string.Join(' ', arguments)}: {await output}{await errors}");
+        var run = await Programs.RunAsync(new(program, arguments) { Environment = { ["KAFKA_HEAP_OPTS"] = "-Xmx512m -Xms128m" } });
+        Assert.True(run.Code == 0, $"{program} {string.Join(' ', arguments)}: {run.Output}{run.Errors}");
     }
 }

@@ -19,7 +19,7 @@ public class ClusterSettingsTests
     public async Task A_controller_without_a_broker_votes_and_stores_nothing()
     {
         await using var cluster = new BrokerCluster(3);
-        var starting = BrokerNode.StartAsync(cluster.OptionsOf(1) with { IsOnlyController = true });
+        var starting = BrokerCluster.StartNodeAsync(cluster.OptionsOf(1) with { IsOnlyController = true });
         await cluster.StartAsync(2, 3);
         cluster.Nodes[1] = await starting;
         var topic = new ClusterCommand.CreateTopics([Ledgers.Topic("t", 3) with { ReplicationFactor = 2 }], false, 7);
@@ -38,7 +38,7 @@ public class ClusterSettingsTests
         await using var cluster = new BrokerCluster(1);
         await cluster.StartAsync(1);
         var options = New(cluster, 9);
-        async Task<string> RefusalAsync(BrokerOptions wrong) => (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerNode.StartAsync(wrong))).Message;
+        async Task<string> RefusalAsync(BrokerOptions wrong) => (await Assert.ThrowsAsync<BrokerStartException>(() => BrokerCluster.StartNodeAsync(wrong))).Message;
 
         Assert.Contains(
             "has the controllers 1, and the sender has 1, 9: start all with the same list",
@@ -83,7 +83,7 @@ public class ClusterSettingsTests
         using var frozen = new TcpListener(IPAddress.Loopback, 0);
         frozen.Start();
         var port = ((IPEndPoint)frozen.LocalEndpoint).Port;
-        cluster.Nodes[9] = await BrokerNode.StartAsync(New(cluster, 9) with { Controllers = [new(1, "127.0.0.1", port), .. cluster.Controllers.Skip(1)] });
+        cluster.Nodes[9] = await BrokerCluster.StartNodeAsync(New(cluster, 9) with { Controllers = [new(1, "127.0.0.1", port), .. cluster.Controllers.Skip(1)] });
     }
 
     [Theory]
@@ -92,7 +92,7 @@ public class ClusterSettingsTests
     public async Task The_limit_of_connections_can_be_changed_while_the_broker_runs(bool isCluster)
     {
         await using var cluster = new BrokerCluster(1);
-        var node = await BrokerNode.StartAsync(cluster.OptionsOf(1) with { Controllers = isCluster ? cluster.Controllers : [] });
+        var node = await BrokerCluster.StartNodeAsync(cluster.OptionsOf(1) with { Controllers = isCluster ? cluster.Controllers : [] });
         cluster.Nodes[1] = node;
         async Task LimitAsync(string connections)
         {

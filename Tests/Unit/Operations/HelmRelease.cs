@@ -1,5 +1,4 @@
 using System.Collections;
-using System.Diagnostics;
 using System.Text.Json;
 using Federation.Standalone;
 using Federation.Standalone.Run;
@@ -36,12 +35,7 @@ internal sealed class HelmRelease(IReadOnlyList<YamlNode> resources, string note
         var helm = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator).Select(static folder => Path.Combine(folder, "helm")).FirstOrDefault(File.Exists);
         Assert.SkipWhen(helm is null, "helm is not on this machine");
         string[] arguments = ["install", "eu", Path.Combine(Folder, "federation"), "--namespace", "fed", "--dry-run=client", "--values", "-", "--output", "json"];
-        using var process = Process.Start(new ProcessStartInfo(helm, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.StandardInput.WriteAsync(values);
-        process.StandardInput.Close();
-        await process.WaitForExitAsync();
-        return new(process.ExitCode, await output, await errors);
+        return await Programs.RunAsync(new(helm, arguments), values);
     }
 
     public IEnumerable<YamlNode> OfKind(string kind) => resources.Where(resource => (string?)resource["kind"] == kind);

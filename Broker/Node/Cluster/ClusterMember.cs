@@ -246,8 +246,14 @@ internal sealed partial class ClusterMember : IAsyncDisposable
         return reply.Message;
     }
 
-    /// <summary>Hands the broker's partitions over to other brokers, within a time limit.</summary>
-    public Task LeaveAsync() => _lifecycle?.LeaveAsync(LeaveTimeout) ?? Task.CompletedTask;
+    /// <summary>Hands the broker's partitions over to other brokers, within a time limit, and stops its controller. Call this before the listeners close.</summary>
+    public async Task LeaveAsync()
+    {
+        await (_lifecycle?.LeaveAsync(LeaveTimeout) ?? Task.CompletedTask).ConfigureAwait(false);
+
+        // The node may lead the metadata log until it is disposed. Without listeners it hears no heartbeats, so its controller would fence the healthy brokers.
+        _controller?.Dispose();
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -3,6 +3,7 @@ using Broker.Node;
 using Federation.Standalone.Parts;
 using Hosting.Ledgers;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 using Tests.Unit.Metadata;
 
 namespace Tests.Unit.Cluster;
@@ -42,6 +43,20 @@ public class ClusterTests
         await cluster.StartAsync(controller);
         Assert.NotNull(cluster.Nodes[controller].Metadata.Image.Find("after"));
         await Wait.UntilAsync(() => cluster.Nodes[controller].Metadata.Image.IsActive(controller), "the restarted broker does not know that it is active");
+    }
+
+    /// <summary>Its listeners close next, and it would take the end of their connections for the end of the other brokers.</summary>
+    [Fact]
+    public async Task A_controller_that_has_left_keeps_no_sessions_of_brokers()
+    {
+        await using var cluster = new BrokerCluster(1);
+        await cluster.StartAsync(1);
+        var (member, broker) = (cluster.Nodes[1].Cluster!, cluster.Nodes[1].Metadata.Image.Brokers[1]);
+        var heartbeat = new BrokerHeartbeatRequest { BrokerId = 1, BrokerEpoch = broker.BrokerEpoch };
+        Assert.Equal(ErrorCode.None, (ErrorCode)member.Controller!.Hear(heartbeat, CancellationToken.None).ErrorCode);
+
+        await member.LeaveAsync();
+        Assert.Equal(ErrorCode.NotController, (ErrorCode)member.Controller.Hear(heartbeat, CancellationToken.None).ErrorCode);
     }
 
     [Fact]

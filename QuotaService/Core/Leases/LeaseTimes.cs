@@ -18,6 +18,9 @@ public sealed record LeaseTimes
     /// </summary>
     public TimeSpan Silence { get; init; } = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>How long the quota service waits for the store's answer. Meanwhile holders use their shares.</summary>
+    public TimeSpan StoreTimeout { get; init; } = TimeSpan.FromMilliseconds(250);
+
     /// <summary>
     /// How long a holder may use its share. If a holder crashes, its share stays unused for this long, unless it restarts with the same name. If the store is unreachable
     /// for longer, the quota service gives all gateways of the region equal shares.

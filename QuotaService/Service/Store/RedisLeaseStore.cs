@@ -14,9 +14,6 @@ namespace QuotaService.Service.Store;
 /// </summary>
 public sealed class RedisLeaseStore : ILeaseStore
 {
-    /// <summary>How long a call may take. Meanwhile gateways use their shares.</summary>
-    private const int PatienceMs = 250;
-
     /// <summary>
     /// How often to ask the servers which of them is the master. If an operator makes a replica the master while both run, nothing else tells the client, and the new
     /// replica refuses all calls.
@@ -53,8 +50,10 @@ public sealed class RedisLeaseStore : ILeaseStore
     internal static async Task<RedisLeaseStore> ConnectAsync(ConfigurationOptions options, LeaseTimes times, ILogger log, string? region = null, bool mayBeSharded = true)
     {
         options.AbortOnConnectFail = false;
-        options.AsyncTimeout = PatienceMs;
-        options.ConnectTimeout = 1000;
+        options.AsyncTimeout = (int)times.StoreTimeout.TotalMilliseconds;
+
+        // Connecting takes several round trips.
+        options.ConnectTimeout = 4 * options.AsyncTimeout;
         options.ConfigCheckSeconds = RoleCheckSeconds;
         options.BacklogPolicy = BacklogPolicy.FailFast;
         options.ClientName = "federation-quotas";

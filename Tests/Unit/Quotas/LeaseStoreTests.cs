@@ -13,11 +13,14 @@ public class LeaseStoreTests
 {
     private const int Steps = 1500;
 
+    /// <summary>A busy machine can delay one of thousands of answers for longer than production waits.</summary>
+    private static readonly LeaseTimes Patient = new() { StoreTimeout = TimeSpan.FromSeconds(10) };
+
     [Fact]
     public async Task Redis_and_the_machine_give_the_same_answers()
     {
         await using var redis = await RedisServer.StartAsync(Ports.Free());
-        await using var store = await RedisLeaseStore.ConnectAsync(redis.Connection, LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await RedisLeaseStore.ConnectAsync(redis.Connection, Patient, NullLogger.Instance);
         await CompareAsync(store.TakeAsync);
     }
 
@@ -31,7 +34,7 @@ public class LeaseStoreTests
         RedisServer[] nodes = [first, second, third];
         await JoinAsync(nodes);
         var connection = $"127.0.0.1:{first.Port},127.0.0.1:{second.Port},{third.Connection}";
-        await using var store = await RedisLeaseStore.ConnectAsync(connection, LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await RedisLeaseStore.ConnectAsync(connection, Patient, NullLogger.Instance);
         await CompareAsync(store.TakeAsync);
         foreach (var node in nodes)
         {
@@ -46,7 +49,7 @@ public class LeaseStoreTests
         var port = Ports.Block(2);
         await using var redis = await RedisServer.StartAsync(port, "--cluster-enabled", "yes", "--cluster-port", $"{port + 1}");
         await JoinAsync([redis]);
-        await using var store = await RedisLeaseStore.ConnectAsync($"{redis.Connection},$CLUSTER=,$INFO=,$HELLO=", LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await RedisLeaseStore.ConnectAsync($"{redis.Connection},$CLUSTER=,$INFO=,$HELLO=", Patient, NullLogger.Instance);
         await Wait.UntilAsync(() => AnswersAsync(store, Probe, Probe with { Key = new QuotaKey(new QuotaEntity("acme"), QuotaDimension.Produce) }));
     }
 
@@ -60,7 +63,7 @@ public class LeaseStoreTests
         await using var first = await RedisServer.StartAsync(Ports.Free(), options);
         await using var second = await RedisServer.StartAsync(Ports.Free(), [.. options, "--replicaof", "127.0.0.1", $"{first.Port}"]);
         var connection = $"127.0.0.1:{first.Port},127.0.0.1:{second.Port},user=quotas,password=word";
-        await using var store = await RedisLeaseStore.ConnectAsync(connection, LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await RedisLeaseStore.ConnectAsync(connection, Patient, NullLogger.Instance);
         await Wait.UntilAsync(() => AnswersAsync(store, Probe));
 
         await (isPrimaryLost ? first.KillAsync() : first.SendAsync($"REPLICAOF 127.0.0.1 {second.Port}"));
@@ -94,7 +97,7 @@ public class LeaseStoreTests
             }
 
             Environment.SetEnvironmentVariable(TrustedFile, trusted);
-            await using var store = await RedisLeaseStore.ConnectAsync(connection, LeaseTimes.Default, NullLogger.Instance);
+            await using var store = await RedisLeaseStore.ConnectAsync(connection, Patient, NullLogger.Instance);
             await CompareAsync(store.TakeAsync);
         }
         finally
@@ -113,7 +116,7 @@ public class LeaseStoreTests
     {
         await using var master = await RedisServer.StartAsync(Ports.Free(), "--repl-diskless-sync-delay", "0");
         await using var replica = await RedisServer.StartAsync(Ports.Free(), "--replicaof", "127.0.0.1", $"{master.Port}", "--masterauth", "secret");
-        await using var store = await RedisLeaseStore.ConnectAsync($"127.0.0.1:{master.Port},{replica.Connection}", LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await RedisLeaseStore.ConnectAsync($"127.0.0.1:{master.Port},{replica.Connection}", Patient, NullLogger.Instance);
         const long Start = 1_700_000_000_000_000;
         const long Later = Start + 10_000_000;
         var limit = BucketLimit.Of(1000);
@@ -152,7 +155,7 @@ public class LeaseStoreTests
     [Fact]
     public async Task The_embedded_store_and_the_machine_give_the_same_answers()
     {
-        await using var store = await EmbeddedStore.StartAsync(LeaseTimes.Default, NullLogger.Instance);
+        await using var store = await EmbeddedStore.StartAsync(Patient, NullLogger.Instance);
         await CompareAsync(store.TakeAsync);
     }
 

@@ -11,11 +11,13 @@ public static class SkippedRules
 {
     /// <summary>
     /// The topics whose home in this region should be asked which records producers have left out. Once the lost home has returned, it knows exactly which ones are missing.
+    /// In a regional topic, a gap proves nothing: the records may be in another region's topic, which the plain name has meant in between.
     /// </summary>
     public static IReadOnlyList<FederatedTopic> Due(FederationImage image, RegionId region) =>
     [
         .. image.Topics.Values.Where(topic => topic is { Move: null, HomeId: not null, LastMove: { IsFailover: true } last }
-            && topic.Home == region && topic.Cuts.Any(cut => cut.Region == last.From)),
+            && topic.Home == region && topic.Cuts.Any(cut => cut.Region == last.From)
+            && ActiveActiveTopic.WholeOf(image, topic.Tenant, topic.Name) is null),
     ];
 
     /// <summary>Whether the ledger lacks some of these numbers.</summary>

@@ -222,7 +222,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Conflict, $"topic {create.Name} was deleted and is still being removed from the clusters; try again");
         }
 
-        var record = new FederationRecord.TopicCreated(create.Tenant, create.Name, create.Partitions, create.Home, create.Mirrors, FencingEpoch: 1, create.Configs);
+        // An operator may create the log of the schema registry to choose its home. With a cluster's default settings, its schemas would expire.
+        var configs = create.Name == FederatedTopic.SchemaLogName && !create.Configs.ContainsKey("cleanup.policy")
+            ? new Dictionary<string, string>(create.Configs) { ["cleanup.policy"] = "compact" }
+            : create.Configs;
+        var record = new FederationRecord.TopicCreated(create.Tenant, create.Name, create.Partitions, create.Home, create.Mirrors, FencingEpoch: 1, configs);
         var topic = TopicOf(record);
         if (create.Failover == topic.Failover)
         {

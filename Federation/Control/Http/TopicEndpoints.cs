@@ -70,6 +70,11 @@ internal static class TopicEndpoints
                     StatusCodes.Status400BadRequest, "an active-active topic has a home in each of its regions: leave out `home`, `adopt` and `failover`");
             }
 
+            if (regions.Length < 2)
+            {
+                return Problems.Result(StatusCodes.Status400BadRequest, ActiveActiveTopic.TooFewRegions);
+            }
+
             var join = new FederationCommand.JoinRegions(tenant, body.Name, regions, body.Partitions ?? 1, body.Mirrors ?? [], configs);
             return await CreatedAsync(await options.Control.ActiveActive.CreateAsync(join, cancel).ConfigureAwait(false)).ConfigureAwait(false);
         }
@@ -172,9 +177,10 @@ internal static class TopicEndpoints
             outcome = await ThenAlterAsync(options, outcome, tenant, name, settings, cancel).ConfigureAwait(false);
         }
 
+        var differing = body.ActiveActive is { Length: > 0 } ? ActiveActiveTopic.WhyUnequal(ActiveActiveTopic.TopicsOf(options.Control.Tenants.Ledger.Image, tenant, name)) : null;
         return outcome is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`")
-            : Answer(WithWarnings(outcome, needless is null ? [] : [needless]), StatusCodes.Status200OK);
+            : Answer(WithWarnings(outcome, [.. new[] { needless, differing }.OfType<string>()]), StatusCodes.Status200OK);
     }
 
     private static ControlOutcome WithWarnings(ControlOutcome outcome, string[] warnings) =>

@@ -11,9 +11,10 @@ internal static class ActiveActiveRules
 {
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.JoinRegions join)
     {
-        if (join.Regions.Count < 2 || join.Regions.Distinct().Count() != join.Regions.Count)
+        // One region is enough here: an exported topic may have lost its other ones.
+        if (join.Regions.Count == 0 || join.Regions.Distinct().Count() != join.Regions.Count)
         {
-            return Refuse(FederationError.Invalid, "an active-active topic needs two or more different regions");
+            return Refuse(FederationError.Invalid, ActiveActiveTopic.TooFewRegions);
         }
 
         if (join.Name == FederatedTopic.SchemaLogName)
@@ -66,17 +67,20 @@ internal static class ActiveActiveRules
 
         // A region that has written before continues its regional topic.
         var continued = added.Where(region => whole.FormerRegions.Contains(new(region))).Select(region => image.Topics[$"{add.Tenant}.{ActiveActiveTopic.RegionalName(add.Name, region)}"]).ToList();
+        var partitions = present.Max(static part => part.Partitions);
+        var grown = continued.Where(part => part.Partitions < partitions)
+            .Select(part => PartitionRules.Decide(image, new FederationCommand.AddPartitions(add.Tenant, part.Name, partitions))).ToList();
         var parts = added.FindAll(region => !whole.FormerRegions.Contains(new(region))).ConvertAll(region => new FederationCommand.CreateTopic(
             add.Tenant,
             ActiveActiveTopic.RegionalName(add.Name, region),
-            present.Max(static part => part.Partitions),
+            partitions,
             region,
             [.. places.Where(other => other != region)],
             present[0].Configs));
         var mirrors = present.SelectMany(part => added.Select(region => (Topic: part, Region: new RegionId(region))))
             .Concat(continued.SelectMany(part => places.Select(region => (Topic: part, Region: new RegionId(region))))).Where(static mirror => !mirror.Topic.IsIn(mirror.Region)).ToList();
         if (mirrors.Select(mirror => PlacementRules.Decide(image, new FederationCommand.AddMirror(add.Tenant, mirror.Topic.Name, mirror.Region.Name)).Reply)
-            .FirstOrDefault(static reply => reply.Error != FederationError.None) is { } refused)
+            .Concat(grown.Select(static decision => decision.Reply)).FirstOrDefault(static reply => reply.Error != FederationError.None) is { } refused)
         {
             return new([], refused);
         }
@@ -95,6 +99,7 @@ internal static class ActiveActiveRules
             [
                 new FederationRecord.RegionsJoined(add.Tenant, add.Name, [.. whole.Regions.Select(static region => region.Name), .. added]),
                 .. parts.Select(Created),
+                .. grown.SelectMany(static decision => decision.Records),
                 .. mirrors.Select(mirror => new FederationRecord.MirrorAdded(add.Tenant, mirror.Topic.Name, mirror.Region.Name)),
             ],
             new FederationReply(FederationError.None, Topic: parts.Count == 0 ? continued[0] : FederationLedger.TopicOf(Created(parts[0]))));

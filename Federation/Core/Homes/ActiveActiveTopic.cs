@@ -11,6 +11,9 @@ namespace Federation.Core.Homes;
 /// <param name="Regions">The regions that write, in the order of the create command.</param>
 public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableArray<RegionId> Regions)
 {
+    /// <summary>The error for a new topic with fewer than two different regions.</summary>
+    public const string TooFewRegions = "an active-active topic needs two or more different regions";
+
     /// <summary>The tenant's name for the topic that a region writes to.</summary>
     public static string RegionalName(string name, string region) => $"{name}.{region}";
 
@@ -44,6 +47,13 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
         .. (image.ActiveActive.TryGetValue($"{tenant}.{name}", out var whole) ? whole.RegionalNames : [name])
             .Select(topic => image.Topics.GetValueOrDefault($"{tenant}.{topic}")).OfType<FederatedTopic>(),
     ];
+
+    /// <summary>A warning that names the settings in which regional topics differ; null if there are none. Only an operator can choose, because a setting may delete records.</summary>
+    public static string? WhyUnequal(IReadOnlyList<FederatedTopic> parts) =>
+        parts.SelectMany(static part => part.Configs).Where(setting => !parts.All(part => part.Configs.Contains(setting))).Select(static setting => setting.Key)
+            .Distinct().Order(StringComparer.Ordinal).ToList() is { Count: > 0 } names
+            ? $"the regional topics differ in {string.Join(", ", names)}; `fed topic alter --config` sets a value in all of them"
+            : null;
 
     /// <summary>The plain name of the active-active topic to which a regional topic belongs; null if it belongs to none.</summary>
     public static string? WholeOf(FederationImage image, TenantId tenant, string regional)

@@ -123,7 +123,7 @@ public sealed class ActiveActiveRulesTests
     [Fact]
     public void What_makes_no_sense_is_refused_in_words_and_changes_nothing()
     {
-        Assert.Equal("an active-active topic needs two or more different regions", Join("orders", ["eu"]).Message);
+        Assert.Equal("an active-active topic needs two or more different regions", Join("orders", []).Message);
         Assert.Equal("an active-active topic needs two or more different regions", Join("orders", ["eu", "eu"]).Message);
         Assert.Equal("'mars' is not a region here; there are ap, eu, sa, us", Join("orders", ["eu", "mars"]).Message);
         Assert.Equal("a region is named twice among the mirrors", Join("orders", ["eu", "us", "ap"], ["ap"]).Message);
@@ -162,6 +162,40 @@ public sealed class ActiveActiveRulesTests
         var access = new RequestAccess(acls, "User:alice", "h", _ => null, topic => NameIn(Eu, topic) ?? ActiveActiveTopic.WholeOf(_ledger.Image, Demo, topic));
         Assert.Equal(isAllowed, access.May(AclOperation.Read, AclResource.Topic, "orders"));
         Assert.Equal(isAllowed, access.May(AclOperation.Read, AclResource.Topic, "orders.eu"));
+    }
+
+    [Fact]
+    public void A_region_that_writes_again_gets_the_new_partitions_and_keeps_its_settings()
+    {
+        Join("orders", ["eu", "us"]);
+        Assert.Null(ActiveActiveTopic.WhyUnequal(Parts()));
+        Do(new FederationCommand.RemoveWriter("demo", "orders", "us"));
+        Do(new FederationCommand.AddPartitions("demo", "orders", 9));
+        Do(new FederationCommand.NoteSettings("demo", "orders.eu", "eu", new Dictionary<string, string> { ["retention.ms"] = "1" }));
+
+        Assert.Equal(FederationError.None, Add("orders", "us").Error);
+        Assert.Equal([9, 9], Parts().Select(static part => part.Partitions));
+        Assert.StartsWith("the regional topics differ in retention.ms;", ActiveActiveTopic.WhyUnequal(Parts()), StringComparison.Ordinal);
+
+        IReadOnlyList<FederatedTopic> Parts() => ActiveActiveTopic.TopicsOf(_ledger.Image, "demo", "orders");
+    }
+
+    /// <summary>Its producers may have written to another region's topic in between.</summary>
+    [Fact]
+    public void Gaps_in_the_sequences_of_a_regional_topic_are_no_evidence_of_a_loss()
+    {
+        Join("orders", ["eu", "us"]);
+        Do(new FederationCommand.CreateTopic("demo", "single", 6, "eu", ["us"], new Dictionary<string, string>()));
+        foreach (var name in (string[])["orders.eu", "single"])
+        {
+            Do(new FederationCommand.FailOverTopic("demo", name, "eu", "us"));
+            Do(new FederationCommand.NoteFenced("demo", name, 2, new long[6]));
+            Do(new FederationCommand.NotePromoted("demo", name, Us, 2, new long[6]));
+            Do(new FederationCommand.NoteHome("demo", name, Guid.NewGuid()));
+            Assert.Equal(Us, _ledger.Image.Topics[$"demo.{name}"].Home);
+        }
+
+        Assert.Equal("single", Assert.Single(SkippedRules.Due(_ledger.Image, Us)).Name);
     }
 
     private static (FederationError, string?) Refusal(FederationReply reply) => (reply.Error, reply.Message);

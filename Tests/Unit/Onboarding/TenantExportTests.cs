@@ -102,6 +102,29 @@ public sealed class TenantExportTests : IDisposable
     }
 
     [Fact]
+    public void An_active_active_topic_with_one_remaining_region_can_be_created_from_its_file()
+    {
+        var ledger = Empty();
+        ledger.Do(new FederationCommand.JoinRegions("demo", "sales", ["eu", "us"], 1, [], new Dictionary<string, string>()));
+        ledger.Do(new FederationCommand.RemoveWriter("demo", "sales", "us"));
+        var export = TenantExport.Of(ledger.Image, "demo");
+        Assert.Equal("tenant demo: topic sales.us is left out, because us no longer writes to sales", Assert.Single(export.Notes));
+
+        var other = Empty();
+        TenantPlannerTests.Do(other, Assert.Single(TenantPlannerTests.Plan(other, export.Tenants).Tenants));
+        Assert.Equal("eu", Assert.Single(other.Image.ActiveActive["demo.sales"].Regions).Name);
+        Assert.Equal("us", Assert.Single(other.Image.Topics["demo.sales.eu"].Mirrors).Name);
+    }
+
+    [Fact]
+    public async Task Only_a_file_creates_an_active_active_topic_with_one_region()
+    {
+        await using var api = await ControlApi.StartAsync();
+        var run = await api.FedAsync("topic create sales --active-active eu");
+        Assert.Equal((2, $"fed: {ActiveActiveTopic.TooFewRegions}"), (run.Code, run.Errors.TrimEnd()));
+    }
+
+    [Fact]
     public async Task Files_have_no_secrets_and_are_replaced_only_on_request()
     {
         await using var api = await ControlApi.StartAsync();

@@ -101,6 +101,11 @@ internal sealed class TenantExport
             Note($"the regional topics of {name} differ in settings or mirrors, and only what all of them have is exported");
         }
 
+        foreach (var region in whole.FormerRegions)
+        {
+            Note($"topic {ActiveActiveTopic.RegionalName(name, region.Name)} is left out, because {region} no longer writes to {name}");
+        }
+
         return topic with { ActiveActive = [.. whole.Regions.Select(static region => region.Name)], Mirrors = mirrors };
     }
 

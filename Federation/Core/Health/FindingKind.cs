@@ -70,7 +70,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
 
     // Homes, moves and failovers.
     public static readonly FindingKind TopicUnavailable = new(
-        "topic-unavailable", Severity.Critical, "Take the steps that the finding names, or repair the home's cluster. Do not use `fed topic delete`: a mirror may have the only copy.");
+        "topic-unavailable",
+        Severity.Critical,
+        "Take the steps that the finding names, or repair the home's cluster. Do not use `fed topic delete` unless it names that: a mirror may have the only copy.");
     public static readonly FindingKind TopicMissing = TopicUnavailable with { Code = "topic-missing" };
     public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
     public static readonly FindingKind HomeChangeStuck = new(

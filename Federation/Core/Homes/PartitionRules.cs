@@ -43,7 +43,7 @@ internal static class PartitionRules
             ? Refuse(FederationError.Conflict, $"topic {moving.Name} is moving to {move.To}; add partitions afterwards")
             : new(
                 [.. topics.Where(topic => topic.Partitions < add.Partitions).Select(topic => new FederationRecord.PartitionsAdded(add.Tenant, topic.Name, add.Partitions))],
-                new FederationReply(FederationError.None, Topic: topics[0] with { Partitions = add.Partitions }));
+                new FederationReply(FederationError.None, Topic: topics.First(topic => topic.Partitions == present) with { Partitions = add.Partitions }));
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.PartitionsAdded added) =>

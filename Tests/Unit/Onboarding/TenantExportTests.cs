@@ -96,7 +96,10 @@ public sealed class TenantExportTests : IDisposable
         ledger.Do(new FederationCommand.ChangeAcls("acme", [new(AclResource.Topic, "a,b", AclPattern.Literal, "User:app", "*", AclOperation.Read, AclPermission.Allow)], []));
         ledger.Do(new FederationCommand.JoinRegions("acme", "sales", ["eu", "us"], 1, [], new Dictionary<string, string>()));
         ledger.Do(new FederationCommand.NoteSettings("acme", "sales.us", "us", new Dictionary<string, string> { ["segment.ms"] = "5" }));
-        string[] words = ["suspended", "plan 'gold'", "regional topics of sales", "credential admin", "'a,b'"];
+        ledger.Do(new FederationCommand.FailOverTopic("acme", "sales.eu", "eu", "us"));
+        ledger.Do(new FederationCommand.NoteFenced("acme", "sales.eu", 2, [0]));
+        ledger.Do(new FederationCommand.NotePromoted("acme", "sales.eu", new("us"), 2, [0]));
+        string[] words = ["suspended", "plan 'gold'", "regional topics of sales", "home of topic sales.eu is us", "credential admin", "'a,b'"];
         var notes = TenantExport.Of(ledger.Image, null).Notes;
         Assert.Equal(words, notes.Select(note => Array.Find(words, word => note.Contains(word, StringComparison.Ordinal))));
     }

@@ -101,6 +101,11 @@ internal sealed class TenantExport
             Note($"the regional topics of {name} differ in settings or mirrors, and only what all of them have is exported");
         }
 
+        foreach (var part in parts.Where(part => part.Name != ActiveActiveTopic.RegionalName(name, part.Home.Name)))
+        {
+            Note($"the home of topic {part.Name} is {part.Home}, but a topic that is created from the file has its home in its own region");
+        }
+
         foreach (var region in whole.FormerRegions)
         {
             Note($"topic {ActiveActiveTopic.RegionalName(name, region.Name)} is left out, because {region} no longer writes to {name}");

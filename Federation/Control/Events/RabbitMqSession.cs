@@ -24,7 +24,7 @@ internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposab
     private static readonly TimeSpan Heartbeat = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>In real time, like the client's own limits. It ends waits in which the client and a handler wait for each other, so it must pass with any clock.</summary>
+    /// <summary>In real time, like the client's own limits. MassTransit's stop sometimes never ends, so this limit must pass with any clock.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>After this time, this node leaves a command and all later ones to another control node, which may reach the ledger.</summary>

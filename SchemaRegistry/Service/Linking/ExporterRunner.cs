@@ -244,8 +244,9 @@ internal sealed class ExporterRunner : IAsyncDisposable
                 return (run, false);
             }
 
-            _status[exporter.Name] = new ExporterStatus(IsRunning: true, applied - 1, _clock.WallMs, null);
+            // The log comes first. Otherwise, a restart right after the status has shown this copy would send it again.
             await KeepAsync(exporter, applied - 1, hasSent: run.Sent > sent);
+            _status[exporter.Name] = new ExporterStatus(IsRunning: true, applied - 1, _clock.WallMs, null);
             return (run, true);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)

@@ -63,6 +63,22 @@ public class LinkingTests
         }
     }
 
+    /// <summary>Otherwise a restart, or another region, would show less progress than the status did.</summary>
+    [Fact]
+    public async Task The_status_shows_progress_only_after_it_was_written_to_the_log()
+    {
+        await using var destination = await RegistryHost.StartAsync();
+        var storage = new MemorySchemaLog.Storage();
+        var log = new HeldProgressLog(new(storage));
+        await using var source = await RegistryHost.StartAsync(options => options with { OpenLog = _ => log, WriteTimeout = Patience.Limit }, storage);
+        await source.RegisterAsync("s", "a");
+        await CreateAsync(source, destination);
+        await log.Held.Task.WaitAsync(Patience.Limit);
+        Assert.Equal(-1, (await source.GetAsync("/exporters/x/status")).Json.GetProperty("offset").GetInt64());
+        log.Released.SetResult();
+        await UntilAsync(source, "x");
+    }
+
     [Fact]
     public async Task Other_subjects_make_the_copy_begin_anew_and_other_credentials_do_not()
     {
@@ -97,7 +113,7 @@ public class LinkingTests
         await CreateAsync(source, destination);
         await UntilAsync(source, "x");
         var progress = source.Node.Registry("demo").Image.ExporterProgresses["x"];
-        await reader.Node.Registry("demo").WaitForAsync(source.Node.Registry("demo").Applied - 1, TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
+        await reader.Node.Registry("demo").WaitForAsync(source.Storage.Records.Count - 1, TimeSpan.FromSeconds(30), TestContext.Current.CancellationToken);
         var status = (await reader.GetAsync("/exporters/x/status")).Json;
         Assert.Equal(("RUNNING", progress.Offset), (status.GetProperty("state").GetString(), status.GetProperty("offset").GetInt64()));
     }
@@ -261,5 +277,30 @@ public class LinkingTests
             Assert.False(now.TryGetProperty("trace", out var trace), trace.ToString());
             return now.GetProperty("offset").GetInt64() >= last;
         });
+    }
+
+    /// <summary>Lets writes of an exporter's progress wait until they are released.</summary>
+    private sealed class HeldProgressLog(MemorySchemaLog log) : ISchemaLog
+    {
+        public TaskCompletionSource Held { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource Released { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<SchemaLogBounds> OpenAsync(CancellationToken cancel) => log.OpenAsync(cancel);
+
+        public async Task<long> AppendAsync(IReadOnlyList<SchemaLogEntry> entries, long expectedOffset, CancellationToken cancel)
+        {
+            if (RecordCodec.Decode(entries[0].Key, entries[0].Value, 0) is ExporterProgressRecord)
+            {
+                Held.TrySetResult();
+                await Released.Task.WaitAsync(cancel);
+            }
+
+            return await log.AppendAsync(entries, expectedOffset, cancel);
+        }
+
+        public Task<SchemaLogPage> ReadAsync(long offset, CancellationToken cancel) => log.ReadAsync(offset, cancel);
+
+        public ValueTask DisposeAsync() => log.DisposeAsync();
     }
 }

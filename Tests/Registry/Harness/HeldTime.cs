@@ -17,8 +17,8 @@ internal sealed class HeldTime : TimeProvider
         return timer;
     }
 
-    /// <summary>Ends the timers that run for so long.</summary>
-    public void End(TimeSpan dueTime)
+    /// <summary>Ends the timers that run for so long. Returns how many were still in use.</summary>
+    public int End(TimeSpan dueTime)
     {
         HeldTimer[] due;
         lock (_gate)
@@ -27,7 +27,7 @@ internal sealed class HeldTime : TimeProvider
             _timers.RemoveAll(timer => timer.DueTime == dueTime);
         }
 
-        Array.ForEach(due, timer => timer.Fire());
+        return due.Count(timer => timer.Fire());
     }
 
     private sealed class HeldTimer(TimerCallback callback, object? state, TimeSpan dueTime) : ITimer
@@ -36,12 +36,15 @@ internal sealed class HeldTime : TimeProvider
 
         public TimeSpan DueTime => dueTime;
 
-        public void Fire()
+        public bool Fire()
         {
-            if (!_isDisposed)
+            if (_isDisposed)
             {
-                callback(state);
+                return false;
             }
+
+            callback(state);
+            return true;
         }
 
         public bool Change(TimeSpan dueTime, TimeSpan period) => true;

@@ -1,4 +1,5 @@
 using System.Net;
+using Hosting;
 using Kernel;
 using Microsoft.AspNetCore.Http;
 using Tests.Registry.Harness;
@@ -45,10 +46,13 @@ public class ExportTargetTests
             await Task.Delay(Timeout.Infinite, http.RequestAborted).ContinueWith(_ => { }, TaskScheduler.Default);
         });
         await using var destination = await RegistryHost.StartAsync();
-        await using var source = await RegistryHost.StartAsync(options => options with { ExporterProbeTimeout = TimeSpan.FromSeconds(5) });
+        var (time, atMost) = (new HeldTime(), TimeSpan.FromMinutes(7));
+        await using var source = await RegistryHost.StartAsync(options => options with { Clock = new Clock(time), ExporterProbeTimeout = atMost });
         await source.RegisterAsync("s", "a");
-        await CreateAsync(source, "a", silent.Url);
+        var creating = CreateAsync(source, "a", silent.Url);
         await asked.Task.WaitAsync(Patience.Limit);
+        time.End(atMost);
+        await creating;
         await CreateAsync(source, "b", destination.Node.Url);
         await UntilCopiedAsync(source, "b", destination);
         Assert.Equal("STARTING", (await source.GetAsync("/exporters/a/status")).Json.GetProperty("state").GetString());

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net.Http.Json;
 using Hosting;
 using Microsoft.AspNetCore.Http;
@@ -64,27 +63,14 @@ public class OwnRegistryProbeTests
         await StatusAsync("RUNNING");
         Assert.NotEqual(0, Volatile.Read(ref copies));
 
+        // Ends exactly one pause. A second one would start the next attempt before the test has seen the result of this one.
         async Task RetryAsync(Task asked)
         {
-            for (var patience = Stopwatch.StartNew(); !asked.IsCompleted;)
-            {
-                Assert.InRange(patience.Elapsed, TimeSpan.Zero, TimeSpan.FromMinutes(1));
-                time.End(TimeSpan.FromSeconds(5));
-                await Task.Yield();
-            }
+            await Patience.UntilAsync(() => Task.FromResult(time.End(TimeSpan.FromSeconds(5))), static ended => ended > 0);
+            await asked.WaitAsync(Patience.Limit);
         }
 
-        async Task StatusAsync(string wanted)
-        {
-            var patience = Stopwatch.StartNew();
-            Reply status;
-            do
-            {
-                status = await host.GetAsync("/exporters/x/status");
-            }
-            while (!status.Text.Contains(wanted, StringComparison.Ordinal) && patience.Elapsed < TimeSpan.FromMinutes(1));
-            Assert.Contains(wanted, status.Text, StringComparison.Ordinal);
-        }
+        Task StatusAsync(string wanted) => host.UntilStatusAsync("x", status => status.GetRawText().Contains(wanted, StringComparison.Ordinal));
     }
 
     /// <summary>A registry that knows a word answers itself; one that does not lets the region that writes answer.</summary>

@@ -17,7 +17,7 @@ public class FrontDoorTests
     [Fact]
     public async Task The_api_is_the_same_behind_the_door()
     {
-        await using var eu = await RegistryHost.StartAsync();
+        await using var eu = await StartAsync();
         await using var door = await OpenAsync(eu);
         using var client = new HttpClient(SeenCalls.Handler());
         (await SendAsync(client, door, "POST", "/subjects/a%2Fb%252F/versions", RegistryHost.Schema("a"))).Is("{\"id\":1}");
@@ -44,6 +44,7 @@ public class FrontDoorTests
         var directory = FileTenantDirectory.Parse(Encoding.UTF8.GetBytes(
             $"{{\"tenants\":[{{\"name\":\"acme\",\"hosts\":[\"acme.test\"],\"users\":[{{\"name\":\"alice\",\"password\":\"{password}\",{all}}}]}},{{\"name\":\"other\"}}]}}"));
         await using var eu = await RegistryHost.StartAsync(options => options with { Directory = directory });
+        await Task.WhenAll(directory.Names.Select(tenant => eu.Node.Registry(tenant).CaughtUp));
         await using var door = await OpenAsync(eu);
         using var client = new HttpClient(SeenCalls.Handler());
         (string, string)[] alice = [("Host", "acme.test"), ("Authorization", "Basic " + Convert.ToBase64String("alice:secret"u8))];
@@ -58,8 +59,8 @@ public class FrontDoorTests
     public async Task Another_regions_registry_stands_in_and_knows_what_was_written()
     {
         var storage = new MemorySchemaLog.Storage();
-        await using var us = new Stoppable(await RegistryHost.StartAsync(storage: storage));
-        await using var eu = new Stoppable(await StartOnFreePortAsync(options => options with { HomeOf = _ => WriteHome.At(us.Host.Node.Url) }, storage));
+        await using var us = new Stoppable(await StartAsync(storage, Ports.Free()));
+        await using var eu = new Stoppable(await StartAsync(storage, Ports.Free(), us.Host.Node.Url));
         var port = eu.Host.Node.Url.Port;
         await using var door = await OpenAsync(eu.Host, us.Host);
         using var client = new HttpClient(SeenCalls.Handler());
@@ -72,7 +73,7 @@ public class FrontDoorTests
         (await SendAsync(client, door, "GET", "/subjects")).IsError(503, 503, "No schema registry can be reached: neither eu's nor another region's");
 
         // It comes back where it was.
-        await using var back = await RegistryHost.StartAsync(options => options with { Port = port }, storage);
+        await using var back = await StartAsync(storage, port);
         await door.ProbeAsync();
         (await SendAsync(client, door, "GET", "/subjects/s/versions")).Is("[1,2]");
     }
@@ -81,9 +82,9 @@ public class FrontDoorTests
     public async Task Reads_do_not_notice_that_a_registry_is_restarted()
     {
         var storage = new MemorySchemaLog.Storage();
-        await using var us = await RegistryHost.StartAsync(storage: storage);
+        await using var us = await StartAsync(storage);
         var id = await us.RegisterAsync("s", "a");
-        var eu = new Stoppable(await StartOnFreePortAsync(options => options with { HomeOf = _ => WriteHome.At(us.Node.Url) }, storage));
+        var eu = new Stoppable(await StartAsync(storage, Ports.Free(), us.Node.Url));
         var port = eu.Host.Node.Url.Port;
         await using var door = await OpenAsync(eu.Host, us);
         using var client = new HttpClient(SeenCalls.Handler());
@@ -127,10 +128,10 @@ public class FrontDoorTests
     public async Task Writes_go_home_through_its_door_and_end_there()
     {
         var storage = new MemorySchemaLog.Storage();
-        await using var us = new Stoppable(await RegistryHost.StartAsync(storage: storage));
+        await using var us = new Stoppable(await StartAsync(storage, Ports.Free()));
         var regions = new KnownRegions(TableOf(null, us.Host));
         await using var home = await OpenAsync(regions, "us");
-        await using var eu = await RegistryHost.StartAsync(options => options with { HomeOf = _ => WriteHome.At(new Uri(home.Url, "registry")) }, storage);
+        await using var eu = await StartAsync(storage, home: new Uri(home.Url, "registry"));
         regions.Set(TableOf(eu, us.Host));
         await home.ProbeAsync();
         (await eu.SendAsync("POST", "/subjects/a%2Fb/versions", RegistryHost.Schema("a1?"))).Is("{\"id\":1}");
@@ -148,7 +149,7 @@ public class FrontDoorTests
     /// <summary>The door of eu, whose registry comes first; another one is the home's, us.</summary>
     private static Task<FrontDoor> OpenAsync(RegistryHost eu, RegistryHost? us = null) => OpenAsync(new KnownRegions(TableOf(eu, us)), "eu");
 
-    /// <summary>A region's door. Probes are sent when a test asks for them.</summary>
+    /// <summary>A region's door. Probes are sent when a test asks for them, and a busy machine does not fail them.</summary>
     private static async Task<FrontDoor> OpenAsync(IRegionView regions, string region)
     {
         var door = await FrontDoor.StartAsync(new FrontDoorOptions
@@ -157,6 +158,8 @@ public class FrontDoorTests
             Bind = new IPEndPoint(IPAddress.Loopback, 0),
             Regions = regions,
             ProbeInterval = TimeSpan.FromHours(1),
+            ProbeTimeout = Patience.Limit,
+            ConnectTimeout = Patience.Limit,
             ReactivationPeriod = TimeSpan.FromHours(1),
         });
         await door.ProbeAsync();
@@ -184,22 +187,13 @@ public class FrontDoorTests
         return new Reply(response.StatusCode, await response.Content.ReadAsStringAsync(), response.Content.Headers.ContentType?.ToString(), offset);
     }
 
-    /// <summary>A port that is found again after a stop: below the range from which the system takes ports for outgoing connections.</summary>
-    private static async Task<RegistryHost> StartOnFreePortAsync(Func<RegistryOptions, RegistryOptions> change, MemorySchemaLog.Storage storage)
+    /// <summary>Starts a registry, and waits until it has read its log: until then it fails the door's probes.</summary>
+    /// <param name="port">A registry that a test stops needs a reserved port, or another test's server may answer in its place.</param>
+    /// <param name="home">Where it sends writes; null: it writes itself.</param>
+    private static async Task<RegistryHost> StartAsync(MemorySchemaLog.Storage? storage = null, int port = 0, Uri? home = null)
     {
-        foreach (var port in Enumerable.Range(20_000, 12_000).OrderBy(_ => Random.Shared.Next()))
-        {
-            try
-            {
-                return await RegistryHost.StartAsync(options => change(options) with { Port = port }, storage);
-            }
-            catch (IOException)
-            {
-                // Taken.
-            }
-        }
-
-        throw new InvalidOperationException("no free port");
+        var host = await RegistryHost.StartAsync(options => options with { Port = port, HomeOf = _ => home is null ? WriteHome.Here : WriteHome.At(home) }, storage);
+        return await host.CaughtUpAsync();
     }
 
     /// <summary>A registry that a test may stop before its end.</summary>

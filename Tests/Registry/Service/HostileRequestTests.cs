@@ -89,34 +89,6 @@ public class HostileRequestTests
         Assert.Equal(1, (await host.GetAsync("/subjects/known/versions")).Json.GetArrayLength());
     }
 
-    /// <summary>Again and again: a round sends sixty megabytes. What the pools of some threads keep is a part of that, whatever comes after it.</summary>
-    [Fact]
-    public async Task Memory_does_not_grow_with_bad_requests()
-    {
-        const int Rounds = 6;
-        const long MostBytes = 96L * 1024 * 1024;
-        await using var host = await StartAsync(WithCycle());
-        await host.RegisterAsync("known", "{\"type\":\"string\"}", "\"schemaType\":\"JSON\"");
-        long before = 0;
-
-        // Made once: what the making leaves in pools is not the service's.
-        var made = Requests.Select(each => (each.Key, each.Value.Request, Body: each.Value.Body(), each.Value.Status, each.Value.Code)).ToList();
-        for (var round = 0; round < Rounds; round++)
-        {
-            foreach (var (name, request, body, status, code) in made)
-            {
-                var reply = await SendAsync(host, request, body);
-                Assert.True((int)reply.Status == status && reply.Code == code, $"{name}: {reply.Text[..Math.Min(500, reply.Text.Length)]}");
-            }
-
-            before = round == 0 ? GC.GetTotalMemory(forceFullCollection: true) : before;
-        }
-
-        TestContext.Current.TestOutputHelper?.WriteLine($"{before} bytes after the first round");
-        var grown = GC.GetTotalMemory(forceFullCollection: true) - before;
-        Assert.True(grown < MostBytes, $"{grown} bytes more after {Rounds - 1} rounds");
-    }
-
     /// <summary>CPU of the whole process, client and all, for each request: the first time and the cheapest of five.</summary>
     [Fact(Explicit = true)]
     public async Task What_each_costs()
@@ -214,5 +186,39 @@ public class HostileRequestTests
                 deleted = false,
             }),
             1);
+    }
+
+    /// <summary>Measures the heap of the whole process, so no other test may run at the same time.</summary>
+    [CollectionDefinition(nameof(WholeHeap), DisableParallelization = true)]
+    [Collection(nameof(WholeHeap))]
+    public sealed class WholeHeap
+    {
+        /// <summary>Again and again: a round sends sixty megabytes. What the pools of some threads keep is a part of that, whatever comes after it.</summary>
+        [Fact]
+        public async Task Memory_does_not_grow_with_bad_requests()
+        {
+            const int Rounds = 6;
+            const long MostBytes = 96L * 1024 * 1024;
+            await using var host = await StartAsync(WithCycle());
+            await host.RegisterAsync("known", "{\"type\":\"string\"}", "\"schemaType\":\"JSON\"");
+            long before = 0;
+
+            // Made once: what the making leaves in pools is not the service's.
+            var made = Requests.Select(each => (each.Key, each.Value.Request, Body: each.Value.Body(), each.Value.Status, each.Value.Code)).ToList();
+            for (var round = 0; round < Rounds; round++)
+            {
+                foreach (var (name, request, body, status, code) in made)
+                {
+                    var reply = await SendAsync(host, request, body);
+                    Assert.True((int)reply.Status == status && reply.Code == code, $"{name}: {reply.Text[..Math.Min(500, reply.Text.Length)]}");
+                }
+
+                before = round == 0 ? GC.GetTotalMemory(forceFullCollection: true) : before;
+            }
+
+            var grown = GC.GetTotalMemory(forceFullCollection: true) - before;
+            TestContext.Current.TestOutputHelper?.WriteLine($"{before} bytes after the first round, {grown} more after the last");
+            Assert.True(grown < MostBytes, $"{grown} bytes more after {Rounds - 1} rounds");
+        }
     }
 }

@@ -56,7 +56,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions that {{ $labels.instance }} leads refuse writes with acks=all, because too few replicas are in sync"
+          summary: "{{ $value }} partitions that {{ $labels.instance }} leads refuse writes with acks=all or, as mirrors, show no new records, because too few replicas are in sync"
           runbook: docs/runbooks/partitions-under-min-isr.md
       - alert: FederationPartitionsUnderReplicated
         expr: broker_under_replicated_partitions > 0

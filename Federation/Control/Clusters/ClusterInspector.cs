@@ -31,13 +31,14 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
 
     /// <summary>The cluster's findings, and the names of its topics. If no broker answers or there is no controller, that is the finding, and the names are null.</summary>
-    public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel)
+    /// <param name="isMirror">See <see cref="ClusterChecks.Of"/>.</param>
+    public async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(CancellationToken cancel, Func<string, bool>? isMirror = null)
     {
         using var late = new CancellationTokenSource(ExamineLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            return await InspectAsync(ExamineAsync, Limit, both.Token).ConfigureAwait(false);
+            return await InspectAsync((calls, members, within) => ExamineAsync(calls, members, isMirror, within), Limit, both.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
@@ -189,7 +190,8 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             moves.Length == 0 ? null : moves);
     }
 
-    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(ClusterCalls calls, Members members, CancellationToken cancel)
+    private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(
+        ClusterCalls calls, Members members, Func<string, bool>? isMirror, CancellationToken cancel)
     {
         if (members.Silent is { } silent)
         {
@@ -203,7 +205,8 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             .ToDictionary(move => (move.Topic, move.Partition), move => move.Adding);
         var findings = FindingSummary.Of(ClusterChecks.Of(
             [.. described.Brokers.Select(b => new BrokerFacts(b.BrokerId, $"{b.Host}:{b.Port}", b.IsFenced))],
-            partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p)));
+            partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p),
+            isMirror));
         return (findings, topics.Select(t => t.Name!).ToHashSet());
     }
 

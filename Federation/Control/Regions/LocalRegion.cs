@@ -109,7 +109,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
     {
         var (before, mirrors) = (_ledger.Image, _link.Mirrors());
-        var (findings, topics) = await _cluster.Inspector.ExamineAsync(cancel).ConfigureAwait(false);
+        var (findings, topics) = await _cluster.Inspector.ExamineAsync(cancel, name => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true).ConfigureAwait(false);
         return FindingSummary.Of(
         [
             .. findings,

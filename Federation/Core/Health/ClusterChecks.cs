@@ -18,7 +18,7 @@ public sealed record PartitionFacts(string Topic, int Index, int Leader, IReadOn
     /// <summary>It accepts no reads or writes.</summary>
     public bool IsOffline => Leader < 0;
 
-    /// <summary>It refuses writes with acks=all.</summary>
+    /// <summary>It refuses writes with acks=all, and consumers see no new records.</summary>
     public bool IsUnderMinIsr => InSync.Count < Math.Min(MinInSync, Replicas.Count);
 
     public bool IsUnderReplicated => InSync.Count < Replicas.Count;
@@ -27,7 +27,8 @@ public sealed record PartitionFacts(string Topic, int Index, int Leader, IReadOn
 /// <summary>Judges a region's cluster, which may be Apache Kafka: one finding for each broker that is down, and one for each topic and kind of problem.</summary>
 public static class ClusterChecks
 {
-    public static IEnumerable<Finding> Of(IReadOnlyList<BrokerFacts> brokers, IReadOnlyList<PartitionFacts> partitions)
+    /// <param name="isMirror">Whether the topic with this name on the cluster is a mirror; null if none is.</param>
+    public static IEnumerable<Finding> Of(IReadOnlyList<BrokerFacts> brokers, IReadOnlyList<PartitionFacts> partitions, Func<string, bool>? isMirror = null)
     {
         var running = brokers.Where(static broker => !broker.IsFenced).Select(static broker => broker.Id).ToHashSet();
 
@@ -47,8 +48,9 @@ public static class ClusterChecks
         {
             var (kind, first, count) = (same.Key.Kind!, same.First(), same.Count());
             var missing = string.Join(", ", same.SelectMany(static partition => partition.IsOffline ? partition.Replicas : partition.Replicas.Except(partition.InSync)).Distinct().Order());
+            var effect = isMirror?.Invoke(first.Topic) == true ? "this mirror shows no new records" : "writes with acks=all are refused";
             var problem = kind == FindingKind.PartitionsOffline ? "no leader, so clients can neither read nor write; brokers with replicas"
-                : kind == FindingKind.PartitionsUnderMinIsr ? $"fewer than {first.MinInSync} replicas in sync, so writes with acks=all are refused; brokers that are not in sync"
+                : kind == FindingKind.PartitionsUnderMinIsr ? $"fewer than {first.MinInSync} replicas in sync, so {effect}; brokers that are not in sync"
                 : "not all replicas in sync; brokers that are not in sync";
             yield return kind.About(FindingSubject.Topic(first.Topic), $"{Count(count, "partition")} of {first.Topic} {(count == 1 ? "has" : "have")} {problem}: {missing}")
                 with { Partitions = count };

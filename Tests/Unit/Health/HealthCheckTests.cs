@@ -147,6 +147,15 @@ public sealed class HealthCheckTests
         Assert.Equal(["broker-down 1", "partitions-offline 1"], Codes(lagging with { Leader = -1, Replicas = [9], InSync = [9] }));
     }
 
+    [Theory]
+    [InlineData("demo.t", "so this mirror shows no new records;")]
+    [InlineData("demo.other", "so writes with acks=all are refused;")]
+    public void Too_few_replicas_in_sync_refuse_writes_only_in_a_home(string mirror, string effect)
+    {
+        var found = ClusterChecks.Of([new(1, "a:1", false), new(2, "b:1", false)], [new("demo.t", 0, 1, [1, 2], [1], MinInSync: 2)], name => name == mirror);
+        Assert.Contains(effect, Assert.Single(found).Evidence, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_fork_waits_until_an_operator_decides()
     {

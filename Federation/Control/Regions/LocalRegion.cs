@@ -114,6 +114,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         [
             .. findings,
             .. topics is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, topics, _ledger.Image),
+            .. topics is null ? [] : RemovalChecks.OfStranded(Region, before, topics, _ledger.Image),
             .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
         ]);
     }

@@ -42,6 +42,22 @@ public static class RemovalChecks
                 with { Severity = Severity.Notice };
     }
 
+    /// <summary>
+    /// The topics that clients have created in a region which their tenant may no longer use. They are notices, because an operator may have accepted their loss.
+    /// </summary>
+    /// <param name="before">The ledger before the cluster was asked. A topic that it or <paramref name="after"/> knows is not judged.</param>
+    /// <param name="present">The names of the cluster's topics.</param>
+    public static IEnumerable<Finding> OfStranded(RegionId region, FederationImage before, IEnumerable<string> present, FederationImage after) =>
+        from name in RegionRemovalRules.AllLocalTopics(after, region, null, RegionRemovalRules.AllLocalTopics(before, region, null, present))
+            .Except(before.Leftovers.Where(left => left.Region == region).Select(static left => left.Name))
+        let tenant = name[..name.IndexOf('.', StringComparison.Ordinal)]
+        where after.Tenants.Find(tenant) is { State: not TenantState.Deleted, Regions: { IsEmpty: false } regions } && !regions.Contains(region.Name)
+        select FindingKind.RegionRemovalUnfinished.About(
+            FindingSubject.Topic(name),
+            $"{region} has the only copy of {name}, and no client can read it, because tenant {tenant} may no longer use {region}",
+            $"Let its clients connect with `fed tenant add-region {tenant} --region {region}`. Before you remove the region again, {RegionRemovalRules.HowToClear(name, region)}.")
+            with { Severity = Severity.Notice };
+
     /// <summary>The finding for a removed mirror that its region does not delete.</summary>
     public static Finding OfKept(RegionId region, string clusterName, string why, FederationImage image) => FindingKind.MirrorRemovalWaiting.About(
         FindingSubject.Topic(clusterName),

@@ -20,7 +20,11 @@ public static class RegionRemovalRules
 
     /// <summary>Those of the topics on a region's cluster that the ledger does not know there, such as topics that clients have created. Returns only the first few.</summary>
     /// <param name="tenant">Null for all tenants.</param>
-    public static IReadOnlyList<string> LocalTopics(FederationImage image, RegionId region, string? tenant, IEnumerable<string> present)
+    public static IReadOnlyList<string> LocalTopics(FederationImage image, RegionId region, string? tenant, IEnumerable<string> present) =>
+        [.. AllLocalTopics(image, region, tenant, present).Order(StringComparer.Ordinal).Take(MaxLocalTopics)];
+
+    /// <summary>Like <see cref="LocalTopics"/>, without a limit. Each name begins with a tenant and a dot.</summary>
+    internal static IEnumerable<string> AllLocalTopics(FederationImage image, RegionId region, string? tenant, IEnumerable<string> present)
     {
         var known = image.Topics.Values.Concat(image.Leaving.Values).SelectMany(topic => topic.Forks
             .Where(fork => fork.Region == region && fork.State != ForkState.Discarded).Select(fork => fork.ClusterNameOf(topic.Tenant))
@@ -30,7 +34,15 @@ public static class RegionRemovalRules
         bool IsWanted(string name) => name.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot && name[..dot] is var owner && TenantId.IsLegal(owner)
             && (tenant ?? owner) == owner && !TenantNames.IsKafkasOwn(name[(dot + 1)..]) && image.Tenants.Find(owner)?.IsSweepDue(region) != true;
 
-        return [.. present.Where(name => IsWanted(name) && !known.Contains(name)).Order(StringComparer.Ordinal).Take(MaxLocalTopics)];
+        return present.Where(name => IsWanted(name) && !known.Contains(name));
+    }
+
+    /// <summary>What to do about a topic that clients have created in a region, so that the region can be removed.</summary>
+    internal static string HowToClear(string name, RegionId region)
+    {
+        var dot = name.IndexOf('.', StringComparison.Ordinal);
+        return $"delete it with a Kafka client in {region}, or take it over with "
+            + $"`fed topic create {name[(dot + 1)..]} --tenant {name[..Math.Max(0, dot)]} --home {region} --mirror REGION --adopt` and move its home";
     }
 
     /// <summary>The names of the control nodes that belong to removed regions.</summary>
@@ -191,9 +203,7 @@ public static class RegionRemovalRules
 
         foreach (var name in localTopics ?? [])
         {
-            var dot = name.IndexOf('.', StringComparison.Ordinal);
-            yield return $"{region} has the only copy of {name}, which is not a federated topic there: delete it with a Kafka client in {region}, or take it over with "
-                + $"`fed topic create {name[(dot + 1)..]} --tenant {name[..Math.Max(0, dot)]} --home {region} --mirror REGION --adopt` and move its home";
+            yield return $"{region} has the only copy of {name}, which is not a federated topic there: {HowToClear(name, region)}";
         }
 
         if (localTopics is null && !acceptsLoss)

@@ -1,4 +1,5 @@
 using Federation.Control.Quorum;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
 using Kernel.Ids;
@@ -210,6 +211,23 @@ public sealed class RemovalRulesTests
         _ledger.Do(new SettleFork("acme", "orders", "orders.fork", Discard: true));
         _ledger.Do(new RemoveRegion("eu", null, AcceptsLoss: true));
         Assert.Equal(new Leftover(Eu, "acme.orders.fork", Orders.Forks[0].IdOf(Orders)), Assert.Single(_ledger.Image.Leftovers));
+    }
+
+    [Fact]
+    public void A_topic_of_clients_in_a_region_that_its_tenant_has_left_is_a_finding()
+    {
+        string[] present = ["acme.clicks", "acme.orders", "demo.clicks", "__consumer_offsets"];
+        Create("orders", "us");
+        Assert.Empty(RemovalChecks.OfStranded(Us, _ledger.Image, present, _ledger.Image));
+
+        // The removed mirror is deleted while the cluster is asked.
+        _ledger.Do(new RemoveTenantRegion("acme", "us", null, AcceptsLoss: true));
+        var before = _ledger.Image;
+        _ledger.Do(Note(FormerMirrorState.Deleted));
+        var finding = Assert.Single(RemovalChecks.OfStranded(Us, before, present, _ledger.Image));
+        Assert.Equal(("region-removal-unfinished", Severity.Notice, "acme.clicks"), (finding.Code, finding.Severity, finding.Subject.Name));
+        Assert.Contains("`fed tenant add-region acme --region us`", finding.Remedy, StringComparison.Ordinal);
+        Assert.Empty(RemovalChecks.OfStranded(Ap, _ledger.Image, present, _ledger.Image));
     }
 
     [Fact]

@@ -87,11 +87,6 @@ internal static class OnboardingEndpoints
             }
 
             var home = topic.Home ?? (usable.Contains(here) ? here : usable[0]);
-            if (!usable.Contains(home) && all.Contains(home))
-            {
-                return (null, $"topic {topic.Name} cannot have its home in {home}: the tenant may only use {string.Join(", ", usable)}");
-            }
-
             topics.Add(new OnboardingTopic(topic.Name, topic.Partitions ?? 1, home, [.. usable.Where(region => region != home)]));
         }
 

@@ -7,6 +7,7 @@ using Federation.Core.Homes;
 using Federation.Standalone.Run;
 using Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Contracts.Control;
 
 namespace Tests.Unit.Events;
 
@@ -48,7 +49,7 @@ public sealed class OnboardCommandsTests
     [InlineData("""{"tenant": {"name": "acme"}}""", null, "needs an `id`")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "pln": "small"}}""", "7", "`tenant.pln` is not a known member")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "topics": [{"name": "a"}, {"name": "a", "partitions": 2}]}}""", "7", "topic a is named twice")]
-    [InlineData("""{"id": "7", "tenant": {"name": "acme", "regions": ["eu"], "topics": [{"name": "a", "home": "us"}]}}""", "7", "the tenant may only use eu")]
+    [InlineData("""{"id": "7", "tenant": {"name": "acme", "regions": ["eu"], "topics": [{"name": "a", "home": "mars"}]}}""", "7", "'mars' is not a region")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "quotas": {"topics": "1"}, "topics": [{"name": "a"}, {"name": "b"}]}}""", "7", "topic b: Tenant acme has 1 topic(s)")]
     [InlineData("""{"id": "7", "tenant": {"name": "acme", "plan": "small", "topics": [{"name": "a", "partitions": 600}, {"name": "b", "partitions": 401}]}}""", "7", "quota is 1000")]
     [InlineData("""{"id": "7", "tenant": {"name": "A B"}}""", "7", "not a tenant's name")]
@@ -59,6 +60,19 @@ public sealed class OnboardCommandsTests
         var answer = await HandleAsync(new Ledger(), command);
         Assert.Equal((id, "refused", "invalid"), (answer.Id, answer.Status, answer.Error));
         Assert.Contains(reason, answer.Message, StringComparison.Ordinal);
+    }
+
+    /// <summary>Release 0.2.0 accepts this.</summary>
+    [Fact]
+    public async Task A_home_outside_the_regions_of_the_tenant_is_accepted_as_in_a_file()
+    {
+        var ledger = new Ledger();
+        Assert.Equal("accepted", (await HandleAsync(ledger, """{"id": "7", "tenant": {"name": "acme", "regions": ["eu"], "topics": [{"name": "a", "home": "us"}]}}""")).Status);
+        var topic = Assert.Single(ledger.Image.Onboardings["acme"].Topics);
+        Assert.Equal(("us", "eu"), (topic.Home, Assert.Single(topic.Mirrors)));
+
+        var planned = Onboarding.TenantPlannerTests.Plan(Tenancy.Accounts.Ledger(), new TenantWish { Name = "acme", Regions = ["eu"], Topics = [new() { Name = "a", Home = "us" }] });
+        Assert.Empty(planned.Problems);
     }
 
     [Fact]

@@ -50,6 +50,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, time: clock.Provider);
     private bool _canHaveMirrors;
 
+    /// <summary>The clock that times the calls.</summary>
+    internal Clock Clock => clock;
+
     /// <summary>The same cluster, for questions about the homes of its topics.</summary>
     internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(brokers, clock);
 

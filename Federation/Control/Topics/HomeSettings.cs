@@ -1,8 +1,6 @@
 using System.Collections.Immutable;
-using System.Diagnostics;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
-using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
@@ -30,7 +28,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
     // The topics that had another home at the last complete check.
     private HashSet<Guid> _elsewhere = [];
 
-    /// <param name="cluster">The region's cluster; owned by the caller.</param>
+    /// <param name="cluster">The region's cluster; owned by the caller. Its clock times the checks and the pauses.</param>
     /// <param name="pause">The shortest pause between two checks; null: five seconds.</param>
     public HomeSettings(RegionId region, IControlLedger ledger, ClusterAdmin cluster, ILogger logger, TimeSpan? pause = null)
     {
@@ -39,7 +37,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
         _cluster = cluster;
         _logger = logger;
         _pause = pause ?? ShortestPause;
-        _loop = new("comparing the settings of the region's topics with the ledger", _pause, Clock.System, logger);
+        _loop = new("comparing the settings of the region's topics with the ledger", _pause, cluster.Clock, logger);
         _loop.Start(RunAsync);
     }
 
@@ -66,9 +64,9 @@ public sealed partial class HomeSettings : IAsyncDisposable
         var isHere = _ledger.Image.Topics.Values.Where(static t => t.HomeId is not null).ToLookup(t => t.Home == _region);
         foreach (var topics in isHere[true].Chunk(ClusterAdmin.TopicsPerRead))
         {
-            var started = Stopwatch.GetTimestamp();
+            var started = _cluster.Clock.Monotonic;
             var settings = await _cluster.SettingsAsync([.. topics.Select(static t => t.ClusterName)], cancel).ConfigureAwait(false);
-            took += Stopwatch.GetElapsedTime(started);
+            took += _cluster.Clock.Monotonic - started;
             foreach (var topic in topics)
             {
                 if (settings.TryGetValue(topic.ClusterName, out var present) && !present.SequenceEqual(topic.Configs))

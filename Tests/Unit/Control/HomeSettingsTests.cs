@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Federation.Control.Ledger;
 using Federation.Control.Topics;
 using Federation.Core.Homes;
@@ -88,6 +89,21 @@ public sealed class HomeSettingsTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_pause_is_50_times_as_long_as_the_answer_took_on_the_clock()
+    {
+        var time = new SetTime();
+        _broker.Answer = _ =>
+        {
+            time.Advance(TimeSpan.FromMilliseconds(140));
+            return new(new DescribeConfigsResponse());
+        };
+        await using var admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], new Clock(time));
+        await using var settings = new HomeSettings(new("eu"), _store, admin, NullLogger.Instance);
+        await Wait.UntilAsync(() => time.Timers.Contains(TimeSpan.FromSeconds(7)));
+        Assert.Single(_broker.RequestsOf(Protocol.Wire.ApiKey.DescribeConfigs));
+    }
+
+    [Fact]
     public void What_a_former_home_says_changes_nothing()
     {
         var before = _store.Image;
@@ -105,5 +121,26 @@ public sealed class HomeSettingsTests : IAsyncDisposable
         await using var admin = new ClusterAdmin([new("127.0.0.1", dead.EndPoint.Port), new("127.0.0.1", _broker.EndPoint.Port)], Clock.System);
         await Assert.ThrowsAnyAsync<Exception>(() => admin.SettingsAsync(["demo.a"], default));
         Assert.Empty(await admin.SettingsAsync(["demo.a"], default));
+    }
+
+    /// <summary>A clock that only the test moves. It lists its timers, which never fire.</summary>
+    private sealed class SetTime : TimeProvider
+    {
+        private readonly HeldTimers _held = new();
+        private long _ticks;
+
+        public ConcurrentQueue<TimeSpan> Timers { get; } = new();
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
+
+        public void Advance(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Timers.Enqueue(dueTime);
+            return _held.CreateTimer(callback, state, dueTime, period);
+        }
     }
 }

@@ -63,8 +63,9 @@ internal sealed class RegionContainers : RegionTrio
     /// <summary>The service with a region's Redis.</summary>
     public static string RedisOf(string region) => $"{region}-redis";
 
-    /// <summary>The gateway of the region's first machine that runs. Clients learn the others from it.</summary>
-    public override string Gateway(string region) => $"127.0.0.1:{_ports[FirstOf(region)].Kafka}";
+    /// <summary>The gateways of the region's machines that run. When librdkafka loses all its connections, it forgets the gateways that it has only learned.</summary>
+    public override string Gateway(string region) =>
+        string.Join(',', MachinesOf(region).Except(_ended).DefaultIfEmpty(region).Select(machine => $"127.0.0.1:{_ports[machine].Kafka}"));
 
     public override string Url(string region) => UrlOf(FirstOf(region));
 

@@ -8,7 +8,7 @@ const toErrors = () => ({ namespace, log }) => console.error(namespace, log.mess
 // In kafkajs, idempotent producers should retry without a limit. The default is 5 retries, also for connections: a region that restarts can take longer.
 // The longest delay between retries is the one of fed client-config.
 const retry = { retries: Number.MAX_SAFE_INTEGER, maxRetryTime: 1000 };
-const kafka = new kafkajs.Kafka({ clientId: 'writer', brokers: [bootstrap], connectionTimeout: 60_000, retry, logLevel: kafkajs.logLevel.ERROR, logCreator: toErrors });
+const kafka = new kafkajs.Kafka({ clientId: 'writer', brokers: bootstrap.split(','), connectionTimeout: 60_000, retry, logLevel: kafkajs.logLevel.ERROR, logCreator: toErrors });
 const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 });
 let isStopped = false;
 process.on('SIGTERM', () => { isStopped = true; });

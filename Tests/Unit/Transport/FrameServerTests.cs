@@ -162,7 +162,9 @@ public class FrameServerTests
         Assert.True(peer.IsAtEnd());
         await server.Handlers[0].Closed.WaitAsync(Frames.Patience);
         Assert.Contains(what, Assert.Single(server.Log.Lines), StringComparison.Ordinal);
-        Assert.Equal(0, server.Server.ConnectionCount);
+
+        // The server counts a connection until its handler has cleaned up.
+        await Wait.UntilAsync(() => server.Server.ConnectionCount == 0);
     }
 
     [Fact]

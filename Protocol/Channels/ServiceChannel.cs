@@ -63,7 +63,7 @@ public static class ServiceChannel
                 $"{address.Authority} is no {service} of this federation: another service uses this port",
 
             // With TLS, the other side has closed the connection because it refuses this machine's certificate.
-            _ when address.Scheme == Uri.UriSchemeHttp && causes.Exists(static cause => cause is HttpIOException { HttpRequestError: HttpRequestError.InvalidResponse }) =>
+            _ when address.Scheme == Uri.UriSchemeHttp && causes.Exists(IsEndWithoutAnswer) =>
                 $"{address.Authority} does not answer as a {service}: it is starting or stopping, or another service uses this port",
             _ => $"{service} {address.Authority}: {reason}",
         };
@@ -72,4 +72,13 @@ public static class ServiceChannel
     /// <summary>Opens a connection for an HTTP client. While DNS does not answer, it uses the host's last known addresses.</summary>
     public static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext connection, CancellationToken cancel) => new NetworkStream(
         TcpRetries.Limit(await HostNames.ConnectAsync(connection.DnsEndPoint.Host, connection.DnsEndPoint.Port, cancel).ConfigureAwait(false)), ownsSocket: true);
+
+    /// <summary>
+    /// Whether the other side accepted the connection and ended it without an answer in HTTP/2. The exception depends on who notices that first: the reader,
+    /// the writer, or the pool that finds its new connection closed.
+    /// </summary>
+    private static bool IsEndWithoutAnswer(Exception cause) => cause
+        is HttpIOException { HttpRequestError: HttpRequestError.InvalidResponse }
+        or SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown }
+        or HttpRequestException { HttpRequestError: HttpRequestError.Unknown, InnerException: null };
 }

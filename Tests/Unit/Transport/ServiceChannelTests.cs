@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Grpc.Core;
 using Protocol.Channels;
 using Protocol.Contracts.Peers;
@@ -17,6 +18,21 @@ public sealed class ServiceChannelTests
         var why = ServiceChannel.Explain(e, "link", other.Url);
         Assert.StartsWith($"127.0.0.1:{other.Port} ", why, StringComparison.Ordinal);
         Assert.EndsWith("another service uses this port", why, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_connection_that_ends_without_an_answer_has_one_explanation_whoever_notices_it()
+    {
+        Exception[] causes =
+        [
+            new HttpRequestException("reader", new HttpIOException(HttpRequestError.InvalidResponse)),
+            new HttpRequestException("writer", new IOException("aborted", new SocketException((int)SocketError.Shutdown))),
+            new HttpRequestException("writer", new IOException("aborted", new SocketException((int)SocketError.ConnectionReset))),
+            new HttpRequestException("pool"),
+        ];
+        Assert.All(causes, static cause => Assert.Equal(
+            "eu:18080 does not answer as a link: it is starting or stopping, or another service uses this port",
+            ServiceChannel.Explain(new RpcException(new Status(StatusCode.Unavailable, "why", cause)), "link", new Uri("http://eu:18080"))));
     }
 
     [Theory]

@@ -2,6 +2,9 @@ using Loadtests.Scenarios;
 
 namespace Tests.Unit.Load;
 
+/// <summary>Sets an environment variable that `fed` reads too, in this process and in its children. So no other test may run at the same time.</summary>
+[CollectionDefinition(nameof(LoadTargetTests), DisableParallelization = true)]
+[Collection(nameof(LoadTargetTests))]
 public sealed class LoadTargetTests : IDisposable
 {
     private readonly string _file = Path.GetTempFileName();

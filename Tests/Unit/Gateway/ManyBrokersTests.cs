@@ -173,6 +173,7 @@ public class ManyBrokersTests
         }
 
         Assert.Equal(5, cluster.Brokers[0].RequestsOf(ApiKey.Fetch).Count());
+        await Wait.UntilAsync(() => cluster.Brokers[1].RequestsOf(ApiKey.Fetch).Any());
         var waiting = (FetchRequest)Assert.Single(cluster.Brokers[1].RequestsOf(ApiKey.Fetch)).Message;
 
         // What the second broker then has reaches the client with its next fetch, though that was asked before.
@@ -199,6 +200,7 @@ public class ManyBrokersTests
             await Door.CallAsync<FetchResponse>(client, 12, fetch);
         }
 
+        await Wait.UntilAsync(() => cluster.Brokers[1].RequestsOf(ApiKey.Fetch).Any());
         Assert.Single(cluster.Brokers[1].RequestsOf(ApiKey.Fetch));
     }
 

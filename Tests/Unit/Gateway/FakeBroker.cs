@@ -35,6 +35,9 @@ internal sealed class FakeBroker : IAsyncDisposable
 
     public ConcurrentQueue<Received> Requests { get; } = new();
 
+    /// <summary>The requests whose answers the kernel has taken.</summary>
+    public ConcurrentQueue<ApiKey> Answered { get; } = new();
+
     /// <summary>Answers a request; null: silence. An exception closes the connection.</summary>
     public Func<Received, ValueTask<IWireMessage?>> Answer { get; set; } = _ => throw new InvalidOperationException("the test did not say what to answer");
 
@@ -151,6 +154,8 @@ internal sealed class FakeBroker : IAsyncDisposable
             _before = answer.ContinueWith(_ => { }, TaskScheduler.Default);
             return new(answer);
         }
+
+        public void OnAnswerSent(ApiKey key, long queueTicks, long sendTicks) => broker.Answered.Enqueue(key);
 
         public void OnClosed()
         {

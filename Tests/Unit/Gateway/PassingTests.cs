@@ -190,7 +190,7 @@ public class PassingTests
         await using var door = await Door.OpenAsync(broker, brokers: 1);
         await using var client = await door.ConnectAsync();
         var calls = Enumerable.Range(0, 8).Select(i => Door.CallAsync(client, ApiKey.Produce, 9, Produce(i, new byte[2000]))).ToList();
-        await Wait.UntilAsync(() => Volatile.Read(ref arrived) > answeredFirst);
+        await Wait.UntilAsync(() => Volatile.Read(ref arrived) > answeredFirst && broker.Answered.Count(static key => key == ApiKey.Produce) == answeredFirst);
         await broker.DieAsync();
         for (var i = 0; i < calls.Count; i++)
         {

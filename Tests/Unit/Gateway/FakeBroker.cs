@@ -70,11 +70,12 @@ internal sealed class FakeBroker : IAsyncDisposable
     /// Gives a single broker twins with the next ids, until the cluster has so many brokers. They share its requests, answers and faults. They answer a gateway's
     /// look-ups of leaders and coordinators themselves, and spread partitions and groups over the cluster. Only the first call counts.
     /// </summary>
-    public void GrowTo(int brokers)
+    /// <param name="reservePort">Twins that are revived need reserved ports, or another test's server may take theirs meanwhile.</param>
+    public void GrowTo(int brokers, Func<int>? reservePort = null)
     {
         while (!_hasSize && _cluster.Count == 1 && _servers.Count < brokers)
         {
-            Listen(port: 0);
+            Listen(reservePort?.Invoke() ?? 0);
         }
 
         _hasSize = true;

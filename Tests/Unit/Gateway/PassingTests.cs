@@ -151,6 +151,7 @@ public class PassingTests
     public async Task A_broker_that_cannot_be_reached_is_a_leader_that_moved()
     {
         await using var broker = new FakeBroker(port: Ports.Free()) { Answer = r => new(Produced((ProduceRequest)r.Message)) };
+        broker.GrowTo(3, Ports.Free);
         await using var door = await Door.OpenAsync(broker);
         await broker.DieAsync();
         await Wait.UntilAsync(() => !door.Node.IsReady);

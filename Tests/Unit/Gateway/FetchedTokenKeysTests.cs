@@ -76,10 +76,12 @@ public sealed class FetchedTokenKeysTests : IDisposable
     {
         await using var provider = await FakeService.StartAsync("provider");
         provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
-        var time = new FakeTimeProvider();
+        var time = new ObservedTime();
         var keys = new FetchedTokenKeys(provider.Url, new Clock(time), new LogLines());
         await using var verifier = new TokenVerifier(new TokenOptions { Audience = "federation" }, keys, new Clock(time));
-        await Wait.UntilAsync(() => verifier.IsReady);
+
+        // The pause after a request begins when its keys are in use already. The clock must not advance before that.
+        await Wait.UntilAsync(() => verifier.IsReady && time.HasTimer);
 
         provider.Handler = http => http.Response.WriteAsync(KeySet(_second));
         var token = _second.Token(time.GetUtcNow().ToUnixTimeSeconds() + 3600);
@@ -109,4 +111,18 @@ public sealed class FetchedTokenKeysTests : IDisposable
     private static bool Knows(FetchedTokenKeys keys, string keyId) => keys.Current()?.For("ES256", keyId).Any() == true;
 
     private static string KeySet(TestIssuer issuer) => TestIssuer.KeySet(issuer.PublicKey);
+
+    private sealed class ObservedTime : FakeTimeProvider
+    {
+        private volatile bool _hasTimer;
+
+        public bool HasTimer => _hasTimer;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = base.CreateTimer(callback, state, dueTime, period);
+            _hasTimer = true;
+            return timer;
+        }
+    }
 }

@@ -42,7 +42,7 @@ public class FrameFuzz
 
         await using var client = await FrameClient.ConnectAsync("127.0.0.1", server.EndPoint.Port, "bystander");
         var answered = 0;
-        while (!over.IsCancellationRequested)
+        while (answered == 0 || !over.IsCancellationRequested)
         {
             var number = client.NextCorrelationId();
             using var answer = await client.SendAsync(Frame(number), number).AsTask().WaitAsync(Patience);
@@ -62,7 +62,7 @@ public class FrameFuzz
     private static async Task<int> AttackAsync(IPEndPoint target, Random random, CancellationToken over)
     {
         var connections = 0;
-        for (; !over.IsCancellationRequested; connections++)
+        for (; connections == 0 || !over.IsCancellationRequested; connections++)
         {
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = random.Next(2) == 0 };
             try
@@ -94,7 +94,7 @@ public class FrameFuzz
 
     private static async Task SendAsync(Socket socket, Random random, CancellationToken over)
     {
-        for (var i = random.Next(20); i >= 0 && !over.IsCancellationRequested; i--)
+        for (int i = 0, last = random.Next(20); i == 0 || (i <= last && !over.IsCancellationRequested); i++)
         {
             var bytes = Piece(random);
             for (var at = 0; at < bytes.Length;)

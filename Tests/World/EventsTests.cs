@@ -138,22 +138,36 @@ public sealed class EventsTests : IDisposable
 
         private async Task UntilAsync(Func<IChannel, Task<bool>> condition)
         {
-            await using var connection = await _connections.CreateConnectionAsync();
-            await Wait.UntilAsync(
-                async () =>
+            var connection = await _connections.CreateConnectionAsync();
+            try
+            {
+                await Wait.UntilAsync(TryAsync, () => $"{string.Join('\n', Events)}\n{output()}");
+            }
+            finally
+            {
+                await connection.DisposeAsync();
+            }
+
+            async Task<bool> TryAsync()
+            {
+                try
                 {
                     await using var channel = await connection.CreateChannelAsync(new(publisherConfirmationsEnabled: true, publisherConfirmationTrackingEnabled: true));
-                    try
-                    {
-                        return await condition(channel);
-                    }
-                    catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.NotFound)
-                    {
-                        // Control has not declared the queue yet.
-                        return false;
-                    }
-                },
-                () => $"{string.Join('\n', Events)}\n{output()}");
+                    return await condition(channel);
+                }
+                catch (OperationInterruptedException e) when (e.ShutdownReason?.ReplyCode == Constants.NotFound)
+                {
+                    // Control has not declared the queue yet.
+                    return false;
+                }
+                catch (OperationInterruptedException e) when (e.ShutdownReason is { ReplyCode: Constants.InternalError } why && why.ReplyText.EndsWith("noproc", StringComparison.Ordinal))
+                {
+                    // RabbitMQ knows a quorum queue before it has started the queue's process. It closes a connection that reads in between.
+                    await connection.DisposeAsync();
+                    connection = await _connections.CreateConnectionAsync();
+                    return false;
+                }
+            }
         }
     }
 }

@@ -14,6 +14,7 @@ namespace Tests.World.Harness;
 internal sealed class CheckedLoad : IAsyncDisposable
 {
     private const int Producers = 2;
+    private const int MemberLogLines = 60;
 
     // A value has the number of its producer, the number of the record, and zeros.
     private const int NumbersBytes = 2 * sizeof(int);
@@ -28,6 +29,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
     private readonly ConcurrentQueue<AcknowledgedRecord> _acks = [];
     private readonly ConcurrentQueue<string> _failures = [];
     private readonly ConcurrentQueue<string> _consumerErrors = [];
+    private readonly ConcurrentQueue<string> _memberLog = [];
     private readonly long[] _committed;
 
     // How many records each producer has sent. Complete when the producers have ended.
@@ -113,7 +115,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
         long Sum() => Enumerable.Range(0, _partitions).Sum(p => Volatile.Read(ref _committed[p]));
 
         var before = Sum();
-        return Wait.UntilAsync(() => Task.FromResult(Sum() > before), () => $"the group commits nothing: {otherwise()}");
+        return Wait.UntilAsync(() => Task.FromResult(Sum() > before), () => $"the group commits nothing. {DescribeMember()}\n{otherwise()}");
     }
 
     /// <summary>
@@ -234,14 +236,30 @@ internal sealed class CheckedLoad : IAsyncDisposable
         }
     }
 
-    private static IConsumer<Ignore, byte[]> NewConsumer(string bootstrap, string group) => new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig(Client(bootstrap))
+    private static IConsumer<Ignore, byte[]> NewConsumer(string bootstrap, string group, Action<string>? log = null) =>
+        new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig(Client(bootstrap))
+        {
+            GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, SessionTimeoutMs = 10_000, EnablePartitionEof = true,
+            Debug = log is null ? null : "consumer",
+        }).SetLogHandler((_, line) => log?.Invoke(line.Message)).SetErrorHandler((_, error) => log?.Invoke(error.Reason)).Build();
+
+    /// <summary>The brokers' logs do not show why a member neither reads nor commits.</summary>
+    private string DescribeMember() =>
+        $"Its member is {_running[^1].Status} {_running[^1].Exception?.InnerException}and has read {string.Join(", ", _read.Select(static records => records.Count))} " +
+        $"of {Acknowledged} records. Its last error: {_consumerErrors.LastOrDefault() ?? "none"}. Its log:\n{string.Join('\n', _memberLog)}";
+
+    private void LogForMember(string line)
     {
-        GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, SessionTimeoutMs = 10_000, EnablePartitionEof = true,
-    }).SetLogHandler((_, _) => { }).SetErrorHandler((_, _) => { }).Build();
+        _memberLog.Enqueue($"{DateTime.UtcNow:O} {line}");
+        if (_memberLog.Count > MemberLogLines)
+        {
+            _memberLog.TryDequeue(out _);
+        }
+    }
 
     private void Consume()
     {
-        using var consumer = NewConsumer(_bootstrap, _group);
+        using var consumer = NewConsumer(_bootstrap, _group, LogForMember);
         consumer.Subscribe(_topic);
         var read = 0;
         while (!_stop.IsCancellationRequested)

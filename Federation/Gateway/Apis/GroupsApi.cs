@@ -8,7 +8,7 @@ namespace Federation.Gateway.Apis;
 
 /// <summary>
 /// An API of several groups. With one broker, the request is forwarded whole. With several, it is split by coordinator. A group gets NOT_COORDINATOR if its
-/// coordinator is unknown or unreachable.
+/// coordinator is unknown or unreachable, unless <see cref="OnCoordinatorLost"/> changes that.
 /// </summary>
 internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : GatewayApi<TRequest, TResponse>
     where TRequest : class, IWireMessage<TRequest>, new()
@@ -27,6 +27,11 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
 
     /// <summary>Whether an answer says that its broker does not coordinate one of the groups.</summary>
     protected abstract bool IsElsewhere(TResponse response);
+
+    /// <summary>Changes an answer for which <see cref="IsElsewhere"/> holds, if the client can repeat its request at this gateway.</summary>
+    protected virtual void OnCoordinatorLost(TResponse response)
+    {
+    }
 
     /// <summary>Sets the error in answers whose version has it outside of the groups.</summary>
     protected virtual void Refuse(GatewayRequest r, TRequest request, TResponse response, ErrorCode error)
@@ -68,9 +73,10 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
         for (var i = 0; i < replies.Length; i++)
         {
             var response = replies[i]?.Message ?? Refused(r, parts[i].Request, ErrorCode.NotCoordinator, reason: null);
-            if (!r.Cluster.Routes.IsSingle && IsElsewhere(response))
+            if ((replies[i] is null || !r.Cluster.Routes.IsSingle) && IsElsewhere(response))
             {
                 Groups(r, parts[i].Request).ForEach(group => r.Cluster.Coordinators.Forget(transaction: false, GroupId(group)));
+                OnCoordinatorLost(response);
             }
 
             Clean(r, response);

@@ -65,6 +65,18 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         CoordinatorTable.IsElsewhere(response.ErrorCode) || response.Groups.Exists(static group => CoordinatorTable.IsElsewhere(group.ErrorCode))
         || response.Topics.Exists(static topic => topic.Partitions.Exists(static p => CoordinatorTable.IsElsewhere(p.ErrorCode)));
 
+    /// <summary>
+    /// After NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, librdkafka does not repeat this request, and its consumer never reads (librdkafka's issue 5586). It does
+    /// repeat it while a coordinator loads. The gateway then looks up the new coordinator.
+    /// </summary>
+    protected override void OnCoordinatorLost(OffsetFetchResponse response)
+    {
+        static short Repeatable(short error) => CoordinatorTable.IsElsewhere(error) ? (short)ErrorCode.CoordinatorLoadInProgress : error;
+
+        response.ErrorCode = Repeatable(response.ErrorCode);
+        response.Groups.ForEach(static group => group.ErrorCode = Repeatable(group.ErrorCode));
+    }
+
     protected override OffsetFetchRequest With(OffsetFetchRequest request, List<FetchGroup> groups) =>
         new() { GroupId = request.GroupId, Topics = request.Topics, Groups = groups, RequireStable = request.RequireStable };
 

@@ -336,6 +336,47 @@ public class ManyBrokersTests
         Assert.Equal(["g1", "g2", "g3"], listed.Groups.Select(g => g.GroupId).Order());
     }
 
+    /// <summary>librdkafka repeats OffsetFetch after COORDINATOR_LOAD_IN_PROGRESS, but not after the errors of the old coordinator.</summary>
+    /// <param name="refusal">What the old coordinator answers; null if it is dead.</param>
+    [Theory]
+    [InlineData(7, ErrorCode.NotCoordinator)]
+    [InlineData(9, ErrorCode.NotCoordinator)]
+    [InlineData(9, ErrorCode.CoordinatorNotAvailable)]
+    [InlineData(7, null)]
+    [InlineData(9, null)]
+    public async Task A_client_gets_its_offsets_from_a_new_coordinator_by_repeating_the_request(short version, ErrorCode? refusal)
+    {
+        var coordinator = 2;
+        await using var cluster = new Cluster(3);
+        cluster.AnswerAll((broker, r) =>
+        {
+            var error = (short)(broker.NodeId == coordinator ? ErrorCode.None : refusal ?? ErrorCode.UnknownServerError);
+            return new(r.Message switch
+            {
+                FindCoordinatorRequest => new FindCoordinatorResponse { Coordinators = [new() { Key = "demo.g", NodeId = coordinator, Host = "x", Port = 1 }] },
+                OffsetFetchRequest when r.Version < 8 => new OffsetFetchResponse { ErrorCode = error },
+                OffsetFetchRequest => new OffsetFetchResponse { Groups = [new() { GroupId = "demo.g", ErrorCode = error }] },
+                _ => null,
+            });
+        });
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        Assert.Equal(ErrorCode.None, await FetchOffsetsAsync());
+
+        coordinator = 3;
+        await (refusal is null ? cluster.Brokers[1].DieAsync() : Task.CompletedTask);
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, await FetchOffsetsAsync());
+        await Wait.UntilAsync(async () => await FetchOffsetsAsync() == ErrorCode.None);
+        Assert.Single(cluster.Brokers[2].RequestsOf(ApiKey.OffsetFetch));
+
+        async Task<ErrorCode> FetchOffsetsAsync()
+        {
+            OffsetFetchRequest request = version < 8 ? new() { GroupId = "g", Topics = null } : new() { Groups = [new() { GroupId = "g", Topics = null }] };
+            var answer = await Door.CallAsync<OffsetFetchResponse>(client, version, request);
+            return (ErrorCode)(version < 8 ? answer.ErrorCode : Assert.Single(answer.Groups).ErrorCode);
+        }
+    }
+
     /// <summary>If a region has several gateways, a client may get its metadata from one and produce through another.</summary>
     [Fact]
     public async Task Leaders_that_the_gateway_has_not_seen_or_that_have_moved_are_looked_up_and_requests_keep_their_order()

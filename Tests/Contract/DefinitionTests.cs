@@ -75,7 +75,7 @@ public class DefinitionTests
             .Select(property => (Property: property, Field: property.GetCustomAttribute<FieldAttribute>()))
             .Where(p => p.Field is { Tag: < FieldAttribute.FirstOwnTag } && !IsEmpty(Cut(VersionRange.Parse(p.Field.Versions), definition.Versions)))
             .OrderBy(p => p.Property.MetadataToken).ToList();
-        var theirs = fields.EnumerateArray().Where(f => !IsEmpty(Cut(Range(f, "versions"), definition.Versions))).ToList();
+        var theirs = fields.EnumerateArray().Where(f => !IsEmpty(Cut(VersionsOf(f), definition.Versions))).ToList();
         var names = theirs.Select(f => Capital(f.GetProperty("name").GetString()!)).ToList();
         if (!names.SequenceEqual(ours.Select(p => p.Property.Name)))
         {
@@ -100,7 +100,7 @@ public class DefinitionTests
             }
         }
 
-        Same("versions", Cut(Range(theirs, "versions"), definition.Versions), Cut(VersionRange.Parse(ours.Versions), definition.Versions));
+        Same("versions", Cut(VersionsOf(theirs), definition.Versions), Cut(VersionRange.Parse(ours.Versions), definition.Versions));
         var versions = Cut(VersionRange.Parse(ours.Versions), definition.Versions);
         Same("nullable", Cut(Range(theirs, "nullableVersions"), versions), Cut(VersionRange.Parse(ours.Nullable), versions));
         Same("tagged", Cut(Range(theirs, "taggedVersions"), versions), Cut(VersionRange.Parse(ours.Tagged), versions));
@@ -180,6 +180,9 @@ public class DefinitionTests
     private static VersionRange Range(JsonElement field, string name) =>
         field.TryGetProperty(name, out var text) ? VersionRange.Parse(text.GetString()!) : VersionRange.None;
 
+    /// <summary>A tagged field that names no versions exists in those in which it is tagged.</summary>
+    private static VersionRange VersionsOf(JsonElement field) => Range(field, field.TryGetProperty("versions", out _) ? "versions" : "taggedVersions");
+
     /// <summary>The part of a range that both sides have; all empty ranges are the same.</summary>
     private static VersionRange Cut(VersionRange range, VersionRange to) => range.Intersect(to) is var cut && IsEmpty(cut) ? VersionRange.None : cut;
 
@@ -195,7 +198,8 @@ public class DefinitionTests
     /// <summary>One of Kafka's definition files.</summary>
     private sealed class Definition(JsonElement root, bool isLatestUnstable)
     {
-        private static readonly string[] Folders = ["reference/kafka/message-definitions", "reference/kafka/record-schemas/group-coordinator"];
+        private static readonly string[] Folders =
+            ["reference/kafka/message-definitions", "reference/kafka/record-schemas/group-coordinator", "reference/kafka/record-schemas/transaction-coordinator"];
 
         /// <summary>The released versions: a broker does not offer an unstable latest one.</summary>
         public VersionRange Versions => Range(root, "validVersions") is var all && isLatestUnstable ? all with { Max = (short)(all.Max - 1) } : all;

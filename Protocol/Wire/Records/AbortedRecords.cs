@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Aborted = Protocol.Wire.Messages.FetchResponse.FetchableTopicResponse.PartitionData.AbortedTransaction;
 
 namespace Protocol.Wire.Records;
@@ -10,9 +9,6 @@ namespace Protocol.Wire.Records;
 /// <param name="transactions">The list of aborted transactions from the response.</param>
 public sealed class AbortedRecords(IReadOnlyCollection<Aborted>? transactions)
 {
-    private const short AbortMarker = 0;
-    private const int MarkerKeyBytes = 4;
-
     private readonly Queue<Aborted> _ahead = new((transactions ?? []).OrderBy(static t => t.FirstOffset));
     private readonly HashSet<long> _producers = [];
 
@@ -35,17 +31,11 @@ public sealed class AbortedRecords(IReadOnlyCollection<Aborted>? transactions)
             return _producers.Contains(header.ProducerId);
         }
 
-        if (IsAbort(batch))
+        if (TransactionMarker.TryRead(batch, out var marker) && !marker.IsCommit)
         {
             _producers.Remove(header.ProducerId);
         }
 
         return false;
-    }
-
-    private static bool IsAbort(ReadOnlySpan<byte> batch)
-    {
-        using var marker = new RecordReader(batch);
-        return marker.MoveNext() && marker.Key.Span.Length >= MarkerKeyBytes && BinaryPrimitives.ReadInt16BigEndian(marker.Key.Span[2..]) == AbortMarker;
     }
 }

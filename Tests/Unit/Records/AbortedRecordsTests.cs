@@ -37,7 +37,7 @@ public class AbortedRecordsTests
     private static byte[] Batch(long offset, long producer, byte[]? marker = null)
     {
         var builder = new RecordBatchBuilder { BaseOffset = offset, ProducerId = producer, IsTransactional = producer >= 0, IsControl = marker is not null };
-        builder.Append(1000, new NullableBytes(marker), new NullableBytes([1]));
+        builder.Append(1000, new NullableBytes(marker), new NullableBytes(new byte[6]));
         return builder.Build();
     }
 }

@@ -8,52 +8,41 @@ using Protocol.Wire.Records;
 namespace Broker.Node.Partitions;
 
 /// <summary>Reads committed batches. Takes the partition's lock only if the segments change meanwhile.</summary>
-public sealed partial class Partition
+internal sealed class PartitionReader(Partition partition) : PartitionPart(partition)
 {
     private const int VisitBytes = 1024 * 1024;
 
     /// <summary>A read is repeated if segments were deleted meanwhile, which rarely happens twice. After this many attempts, the log must have a gap.</summary>
     private const int MaxReadAttempts = 16;
 
-    /// <summary>
-    /// Reads committed batches for a fetch. The caller must dispose the external bytes of <see cref="FetchSlice.Records"/>; a response frame does this after it was
-    /// sent.
-    /// </summary>
-    /// <param name="offset">The first offset to read. The batch that contains it is returned whole.</param>
-    /// <param name="maxBytes">The largest number of bytes to return. Only whole batches are returned; none if this is negative, as in Kafka.</param>
-    /// <param name="minOneBatch">Whether to return the first batch even if it is larger than <paramref name="maxBytes"/>.</param>
-    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch) => Read(offset, maxBytes, minOneBatch, isFollower: false);
-
-    /// <summary>The same for a follower, which reads up to the log's end.</summary>
-    internal FetchSlice ReadForFollower(long offset, int maxBytes, bool minOneBatch) => Read(offset, maxBytes, minOneBatch, isFollower: true);
-
-    private FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower)
+    /// <summary>See <see cref="Partition.Read"/>. A follower reads up to the log's end.</summary>
+    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower)
     {
-        if (OpenOrNull() is not { } log)
+        if (Partition.OpenOrNull() is not { } log)
         {
-            return Refused(Unavailable().Error);
+            return Refused(Partition.Unavailable().Error);
         }
 
         try
         {
             for (var attempt = 0; attempt < MaxReadAttempts; attempt++)
             {
-                var committed = _committed!;
-                var start = Volatile.Read(ref _logStartOffset);
+                var committed = Commits.End;
+                var start = Log.StartOffset;
                 var (end, highWatermark) = (committed, committed.Offset);
-                if (isFollower && _replica is { } replica)
+                if (isFollower && Replication.State is { } replica)
                 {
                     // While a mirror removes records, followers do not get all that is committed.
                     end = replica.End;
                     (start, highWatermark) = (Math.Min(start, end.Offset), Math.Min(highWatermark, end.Offset));
                 }
 
-                if (_isDeleted)
+                if (Log.IsDeleted)
                 {
                     return Refused(ErrorCode.UnknownTopicOrPartition);
                 }
 
-                if (offset < start || offset > Volatile.Read(ref _logEndOffset))
+                if (offset < start || offset > Log.EndOffset)
                 {
                     return Refused(ErrorCode.OffsetOutOfRange);
                 }
@@ -70,9 +59,9 @@ public sealed partial class Partition
                 }
 
                 // A truncation holds the lock until the segments and the committed end fit together again. If it fails, they do not until the log is opened again.
-                lock (_gate)
+                lock (Log.Gate)
                 {
-                    if (_failure is not null)
+                    if (Log.Failure is not null)
                     {
                         return Refused(ErrorCode.KafkaStorageError);
                     }
@@ -83,12 +72,12 @@ public sealed partial class Partition
         }
         catch (IOException failure)
         {
-            if (_isDeleted)
+            if (Log.IsDeleted)
             {
                 return Refused(ErrorCode.UnknownTopicOrPartition);
             }
 
-            return offset < LogStartOffset ? Refused(ErrorCode.OffsetOutOfRange) : RefusedRead(failure);
+            return offset < Partition.LogStartOffset ? Refused(ErrorCode.OffsetOutOfRange) : RefusedRead(failure);
         }
     }
 
@@ -99,13 +88,13 @@ public sealed partial class Partition
     /// </summary>
     public long AvailableBytes(long offset)
     {
-        if (OpenOrNull() is not { } log)
+        if (Partition.OpenOrNull() is not { } log)
         {
             return 0;
         }
 
-        var committed = _committed!;
-        if (offset < Volatile.Read(ref _logStartOffset) || offset >= committed.Offset)
+        var committed = Commits.End;
+        if (offset < Log.StartOffset || offset >= committed.Offset)
         {
             return 0;
         }
@@ -133,13 +122,13 @@ public sealed partial class Partition
     /// <summary>Visits all committed batches from an offset on, in chunks of whole batches. For loading internal topics. Throws <see cref="IOException"/>.</summary>
     public void ReadCommitted(long fromOffset, BatchVisitor visitor)
     {
-        var offset = Math.Max(fromOffset, LogStartOffset);
+        var offset = Math.Max(fromOffset, Partition.LogStartOffset);
         while (true)
         {
-            var slice = Read(offset, VisitBytes, minOneBatch: true);
-            if (slice.Error == ErrorCode.OffsetOutOfRange && offset < LogStartOffset)
+            var slice = Read(offset, VisitBytes, minOneBatch: true, isFollower: false);
+            if (slice.Error == ErrorCode.OffsetOutOfRange && offset < Partition.LogStartOffset)
             {
-                offset = LogStartOffset;
+                offset = Partition.LogStartOffset;
                 continue;
             }
 
@@ -156,6 +145,30 @@ public sealed partial class Partition
             offset = Visit(external, visitor);
         }
     }
+
+    /// <summary>The index of the segment that contains an offset; -1 if the offset is below all segments.</summary>
+    public static int SegmentOf(Segment[] segments, long offset)
+    {
+        var (low, high) = (0, segments.Length);
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (segments[middle].BaseOffset <= offset)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
+        }
+
+        return low - 1;
+    }
+
+    /// <summary>How many bytes of a segment are committed.</summary>
+    public static int EndIn(Segment segment, LogEnd committed) =>
+        segment == committed.Segment ? committed.Position : segment.BaseOffset < committed.Segment.BaseOffset ? segment.SizeBytes : 0;
 
     private static long Visit(IExternalBytes external, BatchVisitor visitor)
     {
@@ -238,33 +251,9 @@ public sealed partial class Partition
         return false;
     }
 
-    /// <summary>The index of the segment that contains an offset; -1 if the offset is below all segments.</summary>
-    private static int SegmentOf(Segment[] segments, long offset)
-    {
-        var (low, high) = (0, segments.Length);
-        while (low < high)
-        {
-            var middle = (low + high) >>> 1;
-            if (segments[middle].BaseOffset <= offset)
-            {
-                low = middle + 1;
-            }
-            else
-            {
-                high = middle;
-            }
-        }
-
-        return low - 1;
-    }
-
-    /// <summary>How many bytes of a segment are committed.</summary>
-    private static int EndIn(Segment segment, LogEnd committed) =>
-        segment == committed.Segment ? committed.Position : segment.BaseOffset < committed.Segment.BaseOffset ? segment.SizeBytes : 0;
-
     private FetchSlice RefusedRead(IOException failure)
     {
-        _services.Options.Logger.LogError(failure, "{Partition} could not be read", Name);
+        Services.Options.Logger.LogError(failure, "{Partition} could not be read", Name);
         return Refused(ErrorCode.KafkaStorageError);
     }
 

@@ -6,14 +6,8 @@ using Protocol.Wire;
 namespace Broker.Node.Partitions;
 
 /// <summary>Syncs the log to disk. One sync covers all appends until then (group commit).</summary>
-public sealed partial class Partition : IFlushable
+internal sealed class PartitionFlusher(Partition partition) : PartitionPart(partition)
 {
-    /// <summary>
-    /// The flush lock: only one thread at a time syncs, truncates or deletes the log. A thread that also needs the partition's lock must
-    /// take this one first.
-    /// </summary>
-    private readonly object _flushing = new();
-
     /// <summary>If the disk takes longer, the broker logs it. Producers with acks=all wait for the disks of all brokers in the ISR.</summary>
     private static readonly TimeSpan SlowDisk = TimeSpan.FromSeconds(3);
 
@@ -28,10 +22,11 @@ public sealed partial class Partition : IFlushable
         RunningAndDirty,
     }
 
-    void IFlushable.Flush()
+    /// <summary>Syncs and commits what was appended so far. The caller holds no lock.</summary>
+    public void Flush()
     {
         Flushed flushed;
-        lock (_flushing)
+        lock (Log.FlushGate)
         {
             flushed = FlushOnce();
         }
@@ -43,19 +38,19 @@ public sealed partial class Partition : IFlushable
         }
 
         FailedLog? failed;
-        lock (_flushing)
+        lock (Log.FlushGate)
         {
             SyncSealedIndexes(out failed);
         }
 
-        Report(failed);
+        Commits.Report(failed);
     }
 
     /// <summary>
     /// Notes that there are new bytes to sync. If it returns true, the caller must put the log in the flush queue, after it has released
     /// the lock. The caller holds the lock.
     /// </summary>
-    private bool WantFlush()
+    public bool WantFlush()
     {
         switch (_flushState)
         {
@@ -70,21 +65,35 @@ public sealed partial class Partition : IFlushable
         }
     }
 
+    /// <summary>Notes that the disk refused to write. The caller holds the lock.</summary>
+    public AppendOutcome RefusedByDisk(IOException refused)
+    {
+        Log.IsRefused = true;
+        Services.Refusals.OnRefused(refused);
+        if (Log.Current is { Active: var active } && active.SyncedTrims != active.Trims && WantFlush())
+        {
+            // The next segment can only begin after this sync.
+            Services.Flushes.Enqueue(Partition);
+        }
+
+        return AppendOutcome.Refused(ErrorCode.KafkaStorageError, $"The disk refused to write: {refused.Message}");
+    }
+
     /// <summary>
     /// Syncs everything that was appended so far, and commits it. If the sync fails, the log has failed before this returns, so no other thread can
     /// repeat the sync: it would succeed although the records are lost, because the kernel reports a failed write only once. The caller holds the
     /// flush lock. After it has released all locks, it must complete the result.
     /// </summary>
-    private Flushed FlushOnce()
+    public Flushed FlushOnce()
     {
-        var log = _log!;
+        var log = Log.Current!;
         LogEnd end;
         UnsyncedSegment[] unsynced;
         try
         {
-            lock (_gate)
+            lock (Log.Gate)
             {
-                if (_failure is not null || _isDeleted)
+                if (!Log.IsUsable)
                 {
                     _flushState = FlushState.Clean;
                     return new Flushed { IsOver = true };
@@ -95,7 +104,7 @@ public sealed partial class Partition : IFlushable
                 unsynced = HoldUnsynced(log);
             }
 
-            var since = _services.Options.Clock.Monotonic;
+            var since = Services.Options.Clock.Monotonic;
             try
             {
                 foreach (var segment in unsynced)
@@ -117,10 +126,10 @@ public sealed partial class Partition : IFlushable
         catch (Exception failure)
         {
             // After any exception, it is unknown what is on disk. Catch all, because the thread must go on to sync the other logs.
-            return new Flushed { IsOver = true, Failed = Fail(failure) };
+            return new Flushed { IsOver = true, Failed = Commits.Fail(failure) };
         }
 
-        lock (_gate)
+        lock (Log.Gate)
         {
             foreach (var (segment, _, sizeBytes, trims) in unsynced)
             {
@@ -134,51 +143,70 @@ public sealed partial class Partition : IFlushable
 
             var again = _flushState == FlushState.RunningAndDirty;
             _flushState = again ? FlushState.Queued : FlushState.Clean;
-            if (_replica is { } replica && !_isDeleted)
-            {
-                replica.Machine.Synced(end.Offset);
-                return new Flushed { MustEnqueue = again, Waits = replica.SyncWaiters.TakeUpTo(end.Offset), Settled = Settle() };
-            }
-
-            var isReadable = end.Offset > _committed!.Offset && !_isDeleted;
-            if (isReadable)
-            {
-                _committed = end;
-            }
-
-            return new Flushed
-            {
-                IsReadable = isReadable,
-                MustEnqueue = again,
-                Waits = _isDeleted ? null : _commitWaiters.TakeUpTo(_committed!.Offset),
-            };
+            return new Flushed { MustEnqueue = again, Settled = Commits.Synced(end) };
         }
     }
 
-    private void WarnIfSlow(string what, Instant since)
+    public void WarnIfSlow(string what, Instant since)
     {
-        if (_services.Options.Clock.Monotonic - since is var time && time > SlowDisk)
+        if (Services.Options.Clock.Monotonic - since is var time && time > SlowDisk)
         {
-            _services.Options.Logger.LogWarning("{Partition}: the disk took {Seconds:0.0} s for a {What}", Name, time.TotalSeconds, what);
+            Services.Options.Logger.LogWarning("{Partition}: the disk took {Seconds:0.0} s for a {What}", Name, time.TotalSeconds, what);
         }
     }
 
     /// <summary>Puts the log in the flush queue again if there are newer appends, then calls the waiters. The caller holds no lock.</summary>
-    private void Complete(in Flushed flushed)
+    public void Complete(in Flushed flushed)
     {
         if (flushed.MustEnqueue)
         {
-            _services.Flushes.Enqueue(this);
+            Services.Flushes.Enqueue(Partition);
         }
 
-        CommitWaiters.Complete(flushed.Waits, ErrorCode.None, _services.Options.Logger);
-        Complete(flushed.Settled);
-        if (flushed.IsReadable)
+        Commits.Complete(flushed.Settled);
+        Commits.Report(flushed.Failed);
+    }
+
+    /// <summary>
+    /// Writes and syncs the indexes of closed segments, also of those whose records were synced earlier. The recovery point may pass a segment only after this, because
+    /// an opening trusts the indexes below it. Returns false if the log failed, or if the disk is full: then the next call writes the indexes again. The caller
+    /// holds the flush lock.
+    /// </summary>
+    public bool SyncSealedIndexes(out FailedLog? failed)
+    {
+        failed = null;
+        try
         {
-            _readWaiters.CallAll();
-        }
+            // Hold the flush lock until these indexes are on disk. Otherwise, a checkpoint could set the recovery point above them.
+            Segment[] closed;
+            lock (Log.Gate)
+            {
+                closed = !Log.IsUsable ? [] : Log.Current!.TakeSealed();
+            }
 
-        Report(flushed.Failed);
+            try
+            {
+                Array.ForEach(closed, static segment => segment.Index.Store());
+            }
+            catch (IOException)
+            {
+                // Nothing was synced yet, so the indexes can be written again.
+                lock (Log.Gate)
+                {
+                    Log.Current!.ReturnSealed(closed);
+                }
+
+                return false;
+            }
+
+            Array.ForEach(closed, static segment => segment.Index.StoreAndSync());
+            return true;
+        }
+        catch (Exception failure)
+        {
+            failed = Commits.Fail(failure);
+            return false;
+        }
     }
 
     /// <summary>Returns the segments with bytes that are not on disk, and keeps their files open. The caller holds the lock.</summary>
@@ -204,64 +232,18 @@ public sealed partial class Partition : IFlushable
         return count == unsynced.Length ? unsynced : unsynced[..count];
     }
 
-    /// <summary>
-    /// Writes and syncs the indexes of closed segments, also of those whose records were synced earlier. The recovery point may pass a segment only after this, because
-    /// an opening trusts the indexes below it. Returns false if the log failed, or if the disk is full: then the next call writes the indexes again. The caller
-    /// holds the flush lock.
-    /// </summary>
-    private bool SyncSealedIndexes(out FailedLog? failed)
-    {
-        failed = null;
-        try
-        {
-            // Hold the flush lock until these indexes are on disk. Otherwise, a checkpoint could set the recovery point above them.
-            Segment[] closed;
-            lock (_gate)
-            {
-                closed = _isDeleted || _failure is not null ? [] : _log!.TakeSealed();
-            }
-
-            try
-            {
-                Array.ForEach(closed, static segment => segment.Index.Store());
-            }
-            catch (IOException)
-            {
-                // Nothing was synced yet, so the indexes can be written again.
-                lock (_gate)
-                {
-                    _log!.ReturnSealed(closed);
-                }
-
-                return false;
-            }
-
-            Array.ForEach(closed, static segment => segment.Index.StoreAndSync());
-            return true;
-        }
-        catch (Exception failure)
-        {
-            failed = Fail(failure);
-            return false;
-        }
-    }
-
     private readonly record struct UnsyncedSegment(Segment Segment, OpenFile File, int SizeBytes, int Trims);
+}
 
-    /// <summary>The work that a sync leaves to do without locks.</summary>
-    private readonly record struct Flushed
-    {
-        /// <summary>Nothing was committed, because the log was deleted or has failed.</summary>
-        public bool IsOver { get; init; }
+/// <summary>The work that a sync leaves to do without locks.</summary>
+internal readonly record struct Flushed
+{
+    /// <summary>Nothing was committed, because the log was deleted or has failed.</summary>
+    public bool IsOver { get; init; }
 
-        public FailedLog? Failed { get; init; }
+    public FailedLog? Failed { get; init; }
 
-        public bool MustEnqueue { get; init; }
+    public bool MustEnqueue { get; init; }
 
-        public bool IsReadable { get; init; }
-
-        public CommitWait[]? Waits { get; init; }
-
-        public Settled Settled { get; init; }
-    }
+    public Settled Settled { get; init; }
 }

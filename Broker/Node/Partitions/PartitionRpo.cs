@@ -4,42 +4,42 @@ using Protocol.Wire;
 namespace Broker.Node.Partitions;
 
 /// <summary>For topics with rpo.max: producers wait until other regions have their records.</summary>
-public sealed partial class Partition
+internal sealed class PartitionRpo(Partition partition) : PartitionPart(partition)
 {
     private OtherRegions? _otherRegions;
 
     /// <summary>Why producers wait longer than usual for other regions, as a message; null if they do not.</summary>
-    internal string? RpoTrouble => _role == ReplicaRole.Leader && Topic.Mirror is null ? Volatile.Read(ref _otherRegions)?.Trouble() : null;
+    public string? RpoTrouble => Replication.Role == ReplicaRole.Leader && Topic.Mirror is null ? Volatile.Read(ref _otherRegions)?.Trouble() : null;
 
     /// <summary>The object with which producers wait for other regions; null if they need not.</summary>
-    internal OtherRegions? OtherRegionsOrNull()
+    public OtherRegions? OtherRegionsOrNull()
     {
         if (Topic.Settings.Rpo is not { } rpo || Topic.Mirror is not null)
         {
             return null;
         }
 
-        RefreshOtherRegions();
+        Refresh();
         if (Volatile.Read(ref _otherRegions) is { } present)
         {
             return present;
         }
 
-        var made = new OtherRegions(rpo, _leaderEpoch, LogEndOffset, _services.Options.Clock, _services.Options.Logger);
+        var made = new OtherRegions(rpo, Replication.AssignedEpoch, Partition.LogEndOffset, Services.Options.Clock, Services.Options.Logger);
         return Interlocked.CompareExchange(ref _otherRegions, made, null) ?? made;
     }
 
     /// <summary>Another region has every record below an offset. Returns false if this broker does not lead the partition.</summary>
-    internal bool NoteCopy(string region, long end)
+    public bool NoteCopy(string region, long end)
     {
-        if (_role != ReplicaRole.Leader)
+        if (Replication.Role != ReplicaRole.Leader)
         {
             return false;
         }
 
         // If the region's copy ends above this log, it is the copy of another log. The topic may already be a mirror here: while its home moves to another
         // region, the last produce requests still wait until the new home has their records.
-        if (end <= LogEndOffset)
+        if (end <= Partition.LogEndOffset)
         {
             (OtherRegionsOrNull() ?? Volatile.Read(ref _otherRegions))?.Copied(region, end);
         }
@@ -47,15 +47,18 @@ public sealed partial class Partition
         return true;
     }
 
+    /// <summary>Ends the waits of all produce requests with an error.</summary>
+    public void End(ErrorCode error) => Volatile.Read(ref _otherRegions)?.End(error);
+
     /// <summary>
     /// Ends the waits of all produce requests after an election, or after a change of rpo.max or rpo.regions. The offsets that other regions have reported
     /// apply only to the log of the previous leader. If the topic still has rpo.max, producers get the error NOT_LEADER_OR_FOLLOWER and send their records
     /// again; otherwise they get their acknowledgements.
     /// </summary>
-    private void RefreshOtherRegions()
+    public void Refresh()
     {
         var rpo = Topic.Settings.Rpo;
-        if (Volatile.Read(ref _otherRegions) is { } present && (present.Rpo != rpo || present.LeaderEpoch != _leaderEpoch))
+        if (Volatile.Read(ref _otherRegions) is { } present && (present.Rpo != rpo || present.LeaderEpoch != Replication.AssignedEpoch))
         {
             Interlocked.CompareExchange(ref _otherRegions, null, present);
             present.End(rpo is null ? ErrorCode.None : ErrorCode.NotLeaderOrFollower);

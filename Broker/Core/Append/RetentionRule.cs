@@ -1,0 +1,31 @@
+using Broker.Core.Metadata;
+
+namespace Broker.Core.Append;
+
+/// <summary>
+/// Decides which of a log's oldest segments are deleted. Ask for each segment, the oldest first, until one stays. A mirror deletes only what is below its log
+/// start, which follows that of its home.
+/// </summary>
+/// <param name="logBytes">The size of all segments.</param>
+/// <param name="nowMs">The time by which records expire.</param>
+public struct RetentionRule(LogSettings settings, bool isMirror, long highWatermark, long logStart, long logBytes, long nowMs)
+{
+    private long _excessBytes = settings.IsDeleted && !isMirror && settings.RetentionBytes is { } retained ? logBytes - retained : 0;
+
+    /// <summary>Whether the next segment is deleted.</summary>
+    /// <param name="endOffset">The offset after its last record.</param>
+    /// <param name="newestMs">Finds the time of its newest record. That may read the disk, so it is called only if the answer depends on it.</param>
+    public bool Deletes<TSegment>(long endOffset, int sizeBytes, bool isActive, TSegment segment, Func<TSegment, long> newestMs)
+    {
+        if (endOffset > highWatermark || sizeBytes == 0)
+        {
+            return false;
+        }
+
+        // As in Apache Kafka, retention.bytes=0 also empties the active segment.
+        var deletes = (!isActive && endOffset <= logStart) || _excessBytes >= sizeBytes
+            || (settings.IsDeleted && !isMirror && settings.RetentionAge is { } age && nowMs - newestMs(segment) > age.TotalMilliseconds);
+        _excessBytes -= deletes ? sizeBytes : 0;
+        return deletes;
+    }
+}

@@ -1,0 +1,232 @@
+using Broker.Core.Append;
+using Broker.Core.Metadata;
+using Broker.Core.Replication;
+using Protocol.Wire;
+using Protocol.Wire.Records;
+
+namespace Broker.Node.Partitions;
+
+/// <summary>The leader's appends: checks batches, and gives them their offsets.</summary>
+internal sealed class PartitionAppender(Partition partition) : PartitionPart(partition)
+{
+    /// <summary>
+    /// Whether writes may be accepted and acknowledged now. False if another region may have taken the topic over, because this broker's lease has ended. Also false
+    /// while the topic's writes are held (<see cref="PartitionTableOptions.HoldsWrites"/>, <see cref="PartitionTableOptions.IsUncompared"/>).
+    /// </summary>
+    public bool IsWritable => (!Topic.Settings.NeedsLease || Services.Lease.Covers(Topic.Id)) && Services.Options.HoldsWrites?.Invoke(Topic.Id) != true
+        && (Topic.Settings.Rpo?.Max != TimeSpan.Zero || Services.Options.IsUncompared?.Invoke(Topic.Id) != true);
+
+    /// <summary>See <see cref="Partition.Append(Memory{byte}, short, ICommitWaiter?, int, bool)"/>.</summary>
+    public AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes)
+    {
+        if (Topic.Mirror is { } mirror)
+        {
+            return HomeIsElsewhere(mirror);
+        }
+
+        if (!IsWritable)
+        {
+            return AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower);
+        }
+
+        var settings = Topic.Settings;
+        var nowMs = Services.WallMs;
+        var rules = settings.RulesFor(nowMs, produceVersion) with { MaxDecompressedBytes = maxDecompressedBytes };
+        var verdict = BatchCheck.Validate(records.Span, rules);
+        if (!verdict.IsAccepted)
+        {
+            return Log.IsDeleted ? PartitionLog.Deleted : new AppendOutcome(verdict.Error, ErrorMessage: verdict.Message, RecordErrors: Faults(verdict.RecordErrors));
+        }
+
+        var batch = records.Span[..verdict.LengthBytes];
+        if (verdict.Rewrite == BatchRewrite.Header)
+        {
+            BatchRewriter.PatchHeader(batch, verdict, rules);
+        }
+        else if (verdict.Rewrite == BatchRewrite.Recompress)
+        {
+            batch = BatchRewriter.Recompress(batch, verdict, rules);
+            if (batch.Length > rules.MaxBatchBytes)
+            {
+                return AppendOutcome.Refused(
+                    ErrorCode.MessageTooLarge,
+                    $"The batch has {batch.Length} bytes as the topic compresses it, max.message.bytes is {rules.MaxBatchBytes}.");
+            }
+        }
+
+        if (batch.Length > settings.SegmentBytes)
+        {
+            return AppendOutcome.Refused(
+                ErrorCode.RecordListTooLarge, $"The batch has {batch.Length} bytes, a segment of the topic at most {settings.SegmentBytes}.");
+        }
+
+        var outcome = Store(batch, settings, nowMs, Sender.Producer, waiter, tag, acksAll);
+        return rules.TimestampType == TimestampType.LogAppendTime && outcome is { Error: ErrorCode.None, LogAppendTimeMs: < 0 }
+            ? outcome with { LogAppendTimeMs = nowMs }
+            : outcome;
+    }
+
+    /// <summary>
+    /// Appends a batch that this broker made itself, such as the records of a consumer group, without checking it. Writes the base offset and the leader epoch into
+    /// the batch. Calls the waiter once the batch is committed, unless the outcome is an error.
+    /// </summary>
+    /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
+    public AppendOutcome AppendInternal(Span<byte> batch, ICommitWaiter? waiter = null, int tag = 0, int leaderEpoch = -1) =>
+        Store(batch, Topic.Settings, Services.WallMs, Sender.Broker, waiter, tag, acksAll: true, leaderEpoch);
+
+    /// <summary>
+    /// Adds batches that only a former home had to the end of this home's log. They keep their producers' ids and sequences. A batch that its producer has sent again
+    /// is left out, if it is among the producer's last ones. The waiter is called once all is committed, unless the outcome is an error. On success BaseOffset is the
+    /// log end offset.
+    /// </summary>
+    /// <param name="present">How many records were left out.</param>
+    public AppendOutcome AppendFork(ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present)
+    {
+        present = 0;
+        if (CopyRules.Check(batches.Span, out _) is { } damage)
+        {
+            return AppendOutcome.Refused(ErrorCode.CorruptMessage, damage);
+        }
+
+        if (Topic.Mirror is not null || fencingEpoch != Topic.Image.HomeEpoch || !IsWritable)
+        {
+            return AppendOutcome.Refused(ErrorCode.FencedLeaderEpoch, $"This cluster accepts no writes to topic {Topic.Name} with fencing epoch {fencingEpoch}.");
+        }
+
+        var walk = new RecordBatchReader(batches.Span);
+        while (walk.MoveNext())
+        {
+            var (end, count) = (Partition.LogEndOffset, walk.Header.RecordCount);
+            var outcome = Store(walk.Current.ToArray(), Topic.Settings, Services.WallMs, Sender.FormerHome, waiter: null, tag, acksAll: true);
+            if (outcome.Error != ErrorCode.None)
+            {
+                return outcome;
+            }
+
+            present += outcome.BaseOffset < end ? count : 0;
+        }
+
+        return Commits.AwaitCommit(waiter, tag);
+    }
+
+    private AppendOutcome Store(
+        Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1)
+    {
+        if (Partition.OpenOrNull() is not { } log)
+        {
+            return Partition.Unavailable();
+        }
+
+        AppendOutcome outcome;
+        var after = default(AfterAppend);
+        lock (Log.Gate)
+        {
+            if (Log.IsDeleted)
+            {
+                return PartitionLog.Deleted;
+            }
+
+            if (Log.Failure is not null)
+            {
+                return Log.Failed();
+            }
+
+            // Checked again under the lock: once a home has reported its end offset, no batch may follow.
+            if (Topic.Mirror is { } mirror)
+            {
+                return HomeIsElsewhere(mirror);
+            }
+
+            if (Replication.RefuseAppend(acksAll) is { } refused)
+            {
+                return refused;
+            }
+
+            if (leaderEpoch >= 0 && leaderEpoch != Replication.AssignedEpoch)
+            {
+                return AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower);
+            }
+
+            var header = new RecordBatchHeader(batch);
+            var producer = ProducerBatch.Of(header);
+            if (sender != Sender.Broker && producer.HasProducerId && Check(producer, settings, sender) is { IsAppend: false } verdict)
+            {
+                if (!verdict.IsDuplicate)
+                {
+                    return new AppendOutcome(verdict.Error, LogStartOffset: Log.StartOffset, ErrorMessage: verdict.Message);
+                }
+
+                outcome = new AppendOutcome(ErrorCode.None, verdict.BaseOffset, verdict.MaxTimestamp, Log.StartOffset);
+                after = Commits.Await(verdict.LastOffset + 1, waiter, tag, acksAll);
+            }
+            else
+            {
+                var baseOffset = log.NextOffset;
+                var epoch = Math.Max(Replication.AssignedEpoch, log.Epochs.Latest);
+                RecordBatch.PatchOffsets(batch, baseOffset, epoch);
+                try
+                {
+                    if (log.NeedsRoll(pendingBytes: 0, batch.Length, header.LastOffset, header.MaxTimestamp, settings, nowMs))
+                    {
+                        Log.Roll(log, settings, nowMs);
+                    }
+
+                    Log.Append(log, batch, settings, nowMs);
+                }
+                catch (IOException failure)
+                {
+                    return Partition.Flusher.RefusedByDisk(failure);
+                }
+
+                outcome = new AppendOutcome(ErrorCode.None, baseOffset, LogStartOffset: Log.StartOffset);
+                after = Commits.Appended(log, waiter, tag, acksAll);
+            }
+        }
+
+        Commits.Complete(after);
+        return outcome;
+    }
+
+    private ProducerVerdict Check(in ProducerBatch producer, LogSettings settings, Sender sender)
+    {
+        if (sender == Sender.FormerHome)
+        {
+            // The producer has written more since, so the sequence of these batches need not be the next one. Only duplicates are left out.
+            return Log.Producers?.Check(producer) is { IsDuplicate: true } duplicate ? duplicate : ProducerVerdict.Append;
+        }
+
+        return Log.CheckProducer(producer, settings);
+    }
+
+    private AppendOutcome HomeIsElsewhere(MirrorOrigin mirror) => AppendOutcome.Refused(
+        ErrorCode.PolicyViolation, $"Topic {Topic.Name} is the read-only copy of a topic whose home is region {mirror.Region}; produce there.");
+
+    private static RecordFault[]? Faults(IReadOnlyList<RecordError>? errors)
+    {
+        if (errors is null)
+        {
+            return null;
+        }
+
+        var faults = new RecordFault[errors.Count];
+        for (var i = 0; i < faults.Length; i++)
+        {
+            faults[i] = new RecordFault(errors[i].BatchIndex, errors[i].Message);
+        }
+
+        return faults;
+    }
+
+    /// <summary>Where a batch comes from.</summary>
+    private enum Sender
+    {
+        /// <summary>From a client.</summary>
+        Producer,
+
+        /// <summary>From this broker.</summary>
+        Broker,
+
+        /// <summary>From a producer, through a former home that was lost before other regions had the batch.</summary>
+        FormerHome,
+    }
+}

@@ -1,0 +1,208 @@
+using Broker.Core.Replication;
+using Microsoft.Extensions.Logging;
+using Protocol.Wire;
+
+namespace Broker.Node.Partitions;
+
+/// <summary>The follower's part: copies the leader's log. The fetcher for that leader calls this, one call at a time for each partition.</summary>
+internal sealed class PartitionFollowing(Partition partition) : PartitionPart(partition)
+{
+    // The leader epoch in which this replica has refused to remove committed records; -1 if it has followed since.
+    private volatile int _divergedInEpoch = -1;
+
+    /// <summary>Whether this replica does not follow, because the leader lacks some of its committed records. It may have their only copy.</summary>
+    public bool HasDiverged => Replication.Role == ReplicaRole.Follower && _divergedInEpoch == Replication.AssignedEpoch;
+
+    private bool HasUnsyncedEnd
+    {
+        get
+        {
+            lock (Log.Gate)
+            {
+                return Replication.State is { Machine.DurableEnd: var durableEnd } && durableEnd < Log.EndOffset;
+            }
+        }
+    }
+
+    /// <summary>The next offset to fetch; null if this broker does not follow, or if its log failed.</summary>
+    public FetchPosition? NextFetch()
+    {
+        if (Partition.OpenOrNull() is not { } log || Replication.Role != ReplicaRole.Follower)
+        {
+            return null;
+        }
+
+        // The fetch tells the leader that every record before its offset is on disk. If this broker led until now, its last records may not be.
+        if (HasUnsyncedEnd)
+        {
+            Partition.Flusher.Flush();
+        }
+
+        lock (Log.Gate)
+        {
+            if (Replication.State is not { Machine: { Role: ReplicaRole.Follower, Leader: >= 0 } machine } || !Log.IsUsable)
+            {
+                return null;
+            }
+
+            if (machine.DurableEnd < log.NextOffset)
+            {
+                // This broker led again for a short time, and the sync did not cover its newest records. The fetcher gets the partition again in its new leader epoch.
+                return null;
+            }
+
+            var highWatermark = Partition.HasReadWaiters ? machine.HighWatermark : long.MaxValue;
+            return new FetchPosition(machine.Leader, machine.LeaderEpoch, log.NextOffset, log.Epochs.Latest, Log.StartOffset, highWatermark);
+        }
+    }
+
+    /// <summary>Appends the records that the leader of this epoch sent, at the leader's offsets. Does nothing if this broker follows another leader now.</summary>
+    /// <param name="batches">Whole batches from the leader's log; the last one may be incomplete.</param>
+    /// <param name="fetchOffset">The offset in the fetch request. The leader has no records between it and the first batch.</param>
+    /// <param name="waiter">Called once all records are on disk, unless the outcome is an error.</param>
+    public AppendOutcome AppendFetched(
+        ReadOnlyMemory<byte> batches, int leaderEpoch, long fetchOffset, long leaderHighWatermark, long leaderLogStart, ICommitWaiter? waiter = null, int tag = 0)
+    {
+        if (CopyRules.Check(batches.Span, out var newestEpoch) is { } damage)
+        {
+            return AppendOutcome.Refused(ErrorCode.CorruptMessage, damage);
+        }
+
+        if (Partition.OpenOrNull() is not { } log)
+        {
+            return Partition.Unavailable();
+        }
+
+        AppendOutcome outcome;
+        AfterAppend after;
+        lock (Log.Gate)
+        {
+            if (!Log.IsUsable)
+            {
+                return Partition.Unavailable();
+            }
+
+            if (Replication.State is not { } replica || !replica.Machine.Follows(leaderEpoch))
+            {
+                return AppendOutcome.Refused(ErrorCode.FencedLeaderEpoch);
+            }
+
+            // After the broker that sent these batches had checked the fetch offset, it began to follow a newer leader. Its log may now have other records
+            // below the fetch offset, which this log would never get. A mirror's batches have the leader epochs of its source, so they cannot be compared with
+            // this cluster's.
+            if (newestEpoch > leaderEpoch && Topic.Mirror is null)
+            {
+                return AppendOutcome.Refused(ErrorCode.FencedLeaderEpoch);
+            }
+
+            var refusal = Partition.Copier.Store(log, batches.Span, fetchOffset, out var stored);
+            replica.Machine.Heard(leaderEpoch, leaderHighWatermark);
+            _divergedInEpoch = -1;
+            var waiting = refusal is null ? waiter : null;
+            after = stored ? Commits.Appended(log, waiting, tag, acksAll: false) : Commits.Await(log.NextOffset, waiting, tag, acksAll: false) with { Settled = Commits.Settle() };
+            Log.RaiseStart(Math.Min(leaderLogStart, Commits.End.Offset));
+            outcome = refusal ?? new AppendOutcome(ErrorCode.None, log.NextOffset, LogStartOffset: Log.StartOffset);
+        }
+
+        Commits.Complete(after);
+        return outcome;
+    }
+
+    /// <summary>
+    /// The log has diverged from the leader's (KIP-595): truncates it to the part that both have. The truncation is durable on return. Returns OFFSET_OUT_OF_RANGE
+    /// if committed records would be lost, and KAFKA_STORAGE_ERROR if the disk is full or fails. If it is full, the caller may try again.
+    /// </summary>
+    public ErrorCode CutTo(int leaderEpoch, int divergingEpoch, long divergingEnd)
+    {
+        FailedLog failed;
+        lock (Log.FlushGate)
+        {
+            lock (Log.Gate)
+            {
+                if (!Log.IsUsable || Log.Current is not { } log || Replication.State is not { } replica || !replica.Machine.Follows(leaderEpoch))
+                {
+                    return ErrorCode.None;
+                }
+
+                var cut = replica.Machine.CutFor(divergingEpoch, divergingEnd, log.Epochs);
+                if (cut < 0)
+                {
+                    // The fetcher tries again and again.
+                    if (_divergedInEpoch != leaderEpoch)
+                    {
+                        _divergedInEpoch = leaderEpoch;
+                        Services.Options.Logger.LogError(
+                            "{Partition}: the leader of epoch {Epoch} lacks records that were committed up to offset {HighWatermark}; its log agrees with this one up to " +
+                            "{EndOffset}. This replica keeps them and does not follow: {Folder} may be their only copy. To take the leader's log, stop this broker, " +
+                            "move that folder out of its data directory, and start it again",
+                            Name,
+                            leaderEpoch,
+                            replica.Machine.HighWatermark,
+                            divergingEnd,
+                            log.Folder);
+                    }
+
+                    return ErrorCode.OffsetOutOfRange;
+                }
+
+                try
+                {
+                    return Partition.Copier.TruncateTo(log, replica, cut)?.Error ?? ErrorCode.None;
+                }
+                catch (Exception failure)
+                {
+                    failed = Commits.Fail(failure);
+                }
+            }
+        }
+
+        Commits.Report(failed);
+        return ErrorCode.KafkaStorageError;
+    }
+
+    /// <summary>
+    /// The leader has deleted the records that this log needs next: empties this log, which then begins at the leader's log start. Returns KAFKA_STORAGE_ERROR if
+    /// the disk is full or fails. If it is full, the caller may try again.
+    /// </summary>
+    public ErrorCode RestartAtLeaderStart(int leaderEpoch, long leaderLogStart)
+    {
+        FailedLog failed;
+        lock (Log.FlushGate)
+        {
+            lock (Log.Gate)
+            {
+                if (!Log.IsUsable || Log.Current is not { } log || Replication.State is not { } replica || !replica.Machine.Follows(leaderEpoch) ||
+                    leaderLogStart <= log.NextOffset)
+                {
+                    return ErrorCode.None;
+                }
+
+                if (Partition.Copier.RefuseFolder(log) is { } refused)
+                {
+                    return refused.Error;
+                }
+
+                try
+                {
+                    Partition.Copier.Restart(log, leaderLogStart);
+                    return ErrorCode.None;
+                }
+                catch (Exception failure)
+                {
+                    failed = Commits.Fail(failure);
+                }
+            }
+        }
+
+        Commits.Report(failed);
+        return ErrorCode.KafkaStorageError;
+    }
+}
+
+/// <summary>A follower's next fetch from its leader.</summary>
+/// <param name="Offset">The follower's log end.</param>
+/// <param name="LastEpoch">The epoch of the follower's last record; -1 for an empty log.</param>
+/// <param name="HighWatermark">
+/// The follower's high watermark if consumers wait here: then the leader responds as soon as it has a higher one (KIP-1166). long.MaxValue if no consumer waits.
+/// </param>
+internal readonly record struct FetchPosition(int Leader, int LeaderEpoch, long Offset, int LastEpoch, long LogStartOffset, long HighWatermark);

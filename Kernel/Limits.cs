@@ -217,6 +217,12 @@ public static class Limits
     /// </summary>
     public const int MaxProducersPerPartition = 100_000;
 
+    /// <summary>Open transactions in one partition. They are never forgotten, so a producer that would open another one gets a retriable error.</summary>
+    public const int MaxOpenTransactionsPerPartition = 10_000;
+
+    /// <summary>Aborted transactions in one file of a partition's index (24 KiB). After a checkpoint, fewer than these are in memory.</summary>
+    public const int AbortedTransactionsPerFile = 1024;
+
     /// <summary>Length of a setting's value or name. Kafka writes both with a 16-bit length.</summary>
     public const int MaxConfigValueChars = 32_767;
 

@@ -40,10 +40,13 @@ internal sealed class ProducerEntry(long producerId)
     /// <summary>First offset of the open transaction, or -1.</summary>
     public long OpenTransactionOffset { get; set; } = -1;
 
+    /// <summary>The open transaction's place in <see cref="UnstableTransactions"/>.</summary>
+    public LinkedListNode<ProducerEntry>? OpenNode { get; set; }
+
     /// <summary>Offset of the last transaction marker, or -1. This entry does not know the producer's state before the marker.</summary>
     public long MarkerOffset { get; set; } = -1;
 
-    /// <summary>Epoch of the coordinator that wrote the last marker, as a loaded snapshot had it; -1 when not known.</summary>
+    /// <summary>Epoch of the coordinator that wrote the last marker; -1 when not known.</summary>
     public int CoordinatorEpoch { get; set; } = -1;
 
     public ProducerEntry? Earlier { get; set; }
@@ -104,11 +107,16 @@ internal sealed class ProducerEntry(long producerId)
     /// Forgets the batches that reach the offset, because the log is truncated there. Returns false if the producer's state at that offset
     /// is unknown.
     /// </summary>
-    public bool TruncateTo(long endOffset)
+    public bool TruncateTo(long endOffset, UnstableTransactions unstable)
     {
         if (MarkerOffset >= endOffset)
         {
             return false;
+        }
+
+        if (OpenTransactionOffset >= endOffset)
+        {
+            unstable.Close(this);
         }
 
         var had = BatchCount;
@@ -119,7 +127,7 @@ internal sealed class ProducerEntry(long producerId)
             // The transaction began with this batch or a later one, so it is no longer in the log.
             if (_batches[BatchCount].BaseOffset <= OpenTransactionOffset)
             {
-                OpenTransactionOffset = -1;
+                unstable.Close(this);
             }
         }
 

@@ -7,7 +7,7 @@ namespace Broker.Core.Append;
 /// <summary>
 /// The layout of a <c>.snapshot</c> file: Kafka's version 1, which has the last batch of each producer, and behind it a part of our own
 /// with all five, so that a retry is recognised over a clean restart too. Kafka's tools read the file and leave that part alone; a file
-/// of Kafka's, which lacks it, is read as well.
+/// of Kafka's, which lacks it, is read as well. A <see cref="TransactionSnapshot"/> may follow.
 /// </summary>
 internal static class ProducerSnapshot
 {
@@ -25,14 +25,15 @@ internal static class ProducerSnapshot
     private const int HistoryEntryBytes = 8 + 8 + 1;
     private const int HistoryBatchBytes = 4 + 8 + 4 + 8 + 4;
 
-    public static byte[] Write(IReadOnlyCollection<ProducerEntry> entries)
+    public static byte[] Write(IReadOnlyCollection<ProducerEntry> entries, ReadOnlySpan<byte> transactions)
     {
         // By producer id, so that the same producers give the same file.
         var sorted = entries.OrderBy(entry => entry.ProducerId).ToArray();
         var size = CrcCoversFrom + CountBytes + HistoryHeaderBytes
             + sorted.Sum(entry => EntryBytes + HistoryEntryBytes + (HistoryBatchBytes * entry.BatchCount));
-        var bytes = new byte[size];
-        var writer = new Cursor(bytes);
+        var bytes = new byte[size + transactions.Length];
+        transactions.CopyTo(bytes.AsSpan(size));
+        var writer = new SnapshotCursor(bytes);
         writer.Write(Version);
         writer.Write(0);
         writer.Write(sorted.Length);
@@ -71,9 +72,11 @@ internal static class ProducerSnapshot
         return bytes;
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> bytes, long endOffset, long nowMs, [NotNullWhen(true)] out List<ProducerEntry>? entries)
+    public static bool TryRead(
+        ReadOnlySpan<byte> bytes, long endOffset, long nowMs, [NotNullWhen(true)] out List<ProducerEntry>? entries, out ReadOnlySpan<byte> transactions)
     {
         entries = null;
+        transactions = default;
         if (bytes.Length < CrcCoversFrom + CountBytes
             || BinaryPrimitives.ReadInt16BigEndian(bytes) != Version
             || BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcAt..]) != Crc32C.Compute(bytes[CrcCoversFrom..]))
@@ -126,10 +129,11 @@ internal static class ProducerSnapshot
         }
 
         entries = read;
+        transactions = history;
         return true;
     }
 
-    private static bool TryReadHistory(ref ReadOnlySpan<byte> history, int version, ProducerEntry entry, long nowMs)
+    private static bool TryReadHistory(scoped ref ReadOnlySpan<byte> history, int version, ProducerEntry entry, long nowMs)
     {
         if (history.Length < HistoryEntryBytes)
         {
@@ -159,34 +163,5 @@ internal static class ProducerSnapshot
         }
 
         return true;
-    }
-
-    private ref struct Cursor(Span<byte> bytes)
-    {
-        private Span<byte> _rest = bytes;
-
-        public void Write(byte value)
-        {
-            _rest[0] = value;
-            _rest = _rest[1..];
-        }
-
-        public void Write(short value)
-        {
-            BinaryPrimitives.WriteInt16BigEndian(_rest, value);
-            _rest = _rest[2..];
-        }
-
-        public void Write(int value)
-        {
-            BinaryPrimitives.WriteInt32BigEndian(_rest, value);
-            _rest = _rest[4..];
-        }
-
-        public void Write(long value)
-        {
-            BinaryPrimitives.WriteInt64BigEndian(_rest, value);
-            _rest = _rest[8..];
-        }
     }
 }

@@ -6,7 +6,7 @@ namespace Broker.Core.Append;
 
 /// <summary>
 /// The idempotent producers that recently wrote to a partition (KIP-98). For each, it keeps the epoch and the last five batches, to
-/// recognise retries. Guarded by the partition's lock.
+/// recognise retries, and its open transaction. Guarded by the partition's lock.
 /// </summary>
 public sealed class ProducerStates
 {
@@ -17,6 +17,14 @@ public sealed class ProducerStates
     // For each producer that was refused because of a failover: the refused batch with the lowest sequence number, and how many other batches were refused since
     // then.
     private readonly Dictionary<long, (short Epoch, int BaseSequence, int Others)> _returning = [];
+
+    private readonly UnstableTransactions _unstable = new();
+
+    // For unknown producers whose transactions are being verified: the lowest sequence that they have sent.
+    private readonly Dictionary<long, (short Epoch, int BaseSequence)> _firstSequences = [];
+
+    // The newest marker of the producers that were forgotten; -1 if there is none.
+    private long _forgottenMarkerOffset = -1;
 
     // See SkippedSince.
     private int _skippedSince;
@@ -32,8 +40,23 @@ public sealed class ProducerStates
     /// <summary>How long a silent producer is remembered.</summary>
     public TimeSpan Expiration { get; set; }
 
-    /// <summary>Producers that are remembered, at most <see cref="Limits.MaxProducersPerPartition"/>.</summary>
+    /// <summary>Producers that are remembered. Beyond <see cref="Limits.MaxProducersPerPartition"/>, those without an open transaction are forgotten.</summary>
     public int Count => _entries.Count;
+
+    /// <summary>Whether a new object would give the same answers.</summary>
+    public bool IsEmpty => Count == 0 && _unstable.Ended.Count == 0 && Aborted.LastMarkerOffset < 0 && _forgottenMarkerOffset < 0 && _firstSequences.Count == 0;
+
+    /// <summary>The aborted transactions.</summary>
+    public AbortedIndex Aborted { get; } = new();
+
+    /// <summary>
+    /// The first offset of the earliest transaction that is open, or whose marker is not below the high watermark; long.MaxValue if there is none. The last stable
+    /// offset is the lower one of this and the high watermark.
+    /// </summary>
+    public long FirstUnstableOffset => _unstable.FirstOffset;
+
+    /// <summary>When the producer of the earliest open transaction last wrote, ms since the epoch; null if no transaction is open.</summary>
+    public long? OldestTransactionSeenMs => _unstable.Oldest?.LastSeenMs;
 
     /// <summary>Offset after the last batch applied; what a snapshot taken now covers.</summary>
     public long EndOffset { get; private set; }
@@ -101,6 +124,67 @@ public sealed class ProducerStates
         return isReturning && !_returning.ContainsKey(batch.ProducerId) ? CheckReturning(batch, failoverEpoch) : ProducerVerdict.Append;
     }
 
+    /// <summary>Whether a marker is appended or refused: INVALID_PRODUCER_EPOCH or TRANSACTION_COORDINATOR_FENCED. A repeated marker is appended again.</summary>
+    public ProducerVerdict CheckMarker(in MarkerWrite marker) => TransactionRules.CheckMarker(marker, _entries.GetValueOrDefault(marker.ProducerId));
+
+    /// <summary>
+    /// Call this before the coordinator is asked about a transactional batch. Returns false if there is no need to ask, because the transaction is open here, or
+    /// because the producer is fenced.
+    /// </summary>
+    /// <param name="baseSequence">The batch's first sequence; -1 if it has none.</param>
+    public bool BeginVerification(long producerId, short epoch, int baseSequence)
+    {
+        if (_entries.TryGetValue(producerId, out var entry))
+        {
+            return epoch > entry.Epoch || (epoch == entry.Epoch && entry.OpenTransactionOffset < 0);
+        }
+
+        // An unknown producer may begin at any sequence. If this verification fails, its next batch must not overtake the one that it will send again.
+        if (baseSequence >= 0 && (!_firstSequences.TryGetValue(producerId, out var first) || epoch > first.Epoch || (epoch == first.Epoch && baseSequence < first.BaseSequence)))
+        {
+            if (_firstSequences.Count >= Limits.MaxOpenTransactionsPerPartition)
+            {
+                _firstSequences.Clear();
+            }
+
+            _firstSequences[producerId] = (epoch, baseSequence);
+        }
+
+        return true;
+    }
+
+    /// <summary>Whether the log may have a marker of the producer at or after an offset.</summary>
+    public bool HasMarkerSince(long producerId, long offset) =>
+        _forgottenMarkerOffset >= offset || (_entries.TryGetValue(producerId, out var entry) && entry.MarkerOffset >= offset);
+
+    /// <summary>Whether a transactional batch may be appended after its verification. This does not replace <see cref="Check"/>, which finds duplicates.</summary>
+    public ProducerVerdict CheckVerified(in ProducerBatch batch, in VerificationGuard guard)
+    {
+        var entry = _entries.GetValueOrDefault(batch.ProducerId);
+        if (batch.Epoch < (entry?.Epoch ?? 0))
+        {
+            return Refuse(ErrorCode.InvalidProducerEpoch, $"the epoch {batch.Epoch} of producer {batch.ProducerId} is fenced");
+        }
+
+        if (HasMarkerSince(batch.ProducerId, guard.EndOffset))
+        {
+            return Refuse(ErrorCode.InvalidTxnState, $"the transaction of producer {batch.ProducerId} has ended");
+        }
+
+        if (entry is null && batch.BaseSequence > 0
+            && (guard.Adds || (_firstSequences.TryGetValue(batch.ProducerId, out var first) && first.Epoch == batch.Epoch && first.BaseSequence < batch.BaseSequence)))
+        {
+            return Refuse(ErrorCode.OutOfOrderSequenceNumber, $"producer {batch.ProducerId} sent sequence {batch.BaseSequence} before its first batch was stored");
+        }
+
+        return entry is { OpenTransactionOffset: >= 0 } || _unstable.OpenCount < Limits.MaxOpenTransactionsPerPartition
+            ? ProducerVerdict.Append
+            : Refuse(ErrorCode.NotEnoughReplicas, $"the partition has {_unstable.OpenCount} open transactions, and accepts no further one until some have ended");
+    }
+
+    /// <summary>Raises <see cref="FirstUnstableOffset"/> past the transactions whose markers are below the high watermark.</summary>
+    public void OnHighWatermark(long highWatermark) => _unstable.Commit(highWatermark);
+
     /// <summary>
     /// Notes a batch that was appended, or read during recovery. Never refuses one. Ignores batches below <see cref="EndOffset"/>, which it
     /// knows already. A batch without a producer id only raises <see cref="EndOffset"/>.
@@ -126,6 +210,7 @@ public sealed class ProducerStates
 
         if (_entries.TryGetValue(batch.ProducerId, out var entry) && IsLate(batch, entry))
         {
+            OpenTransaction(batch, entry, baseOffset);
             return;
         }
 
@@ -137,19 +222,19 @@ public sealed class ProducerStates
 
         entry = Enter(entry, batch.ProducerId, nowMs);
         entry.EnterEpoch(batch.Epoch);
+        entry.LastTimestamp = batch.MaxTimestamp;
         if (batch.IsControl)
         {
-            entry.OpenTransactionOffset = -1;
-            entry.MarkerOffset = lastOffset;
-            entry.LastTimestamp = batch.MaxTimestamp;
+            EndTransaction(batch, entry, lastOffset);
             return;
         }
 
-        entry.Add(new RememberedBatch(batch.LastSequence, lastOffset, batch.LastOffsetDelta, batch.MaxTimestamp, batch.LeaderEpoch));
-        if (batch.IsTransactional && entry.OpenTransactionOffset < 0)
+        if (batch.BaseSequence >= 0)
         {
-            entry.OpenTransactionOffset = baseOffset;
+            entry.Add(new RememberedBatch(batch.LastSequence, lastOffset, batch.LastOffsetDelta, batch.MaxTimestamp, batch.LeaderEpoch));
         }
+
+        OpenTransaction(batch, entry, baseOffset);
     }
 
     /// <summary>Forgets the producers that were silent for <see cref="Expiration"/> and have no open transaction; returns how many.</summary>
@@ -184,11 +269,12 @@ public sealed class ProducerStates
         // The producers may send the removed batches again.
         _skipped = 0;
         EndOffset = endOffset;
-        var isComplete = true;
+        _unstable.TruncateTo(endOffset);
+        var isComplete = Aborted.TruncateTo(endOffset);
         for (var entry = _earliest; entry is not null;)
         {
             var later = entry.Later;
-            if (!entry.TruncateTo(endOffset))
+            if (!entry.TruncateTo(endOffset, _unstable))
             {
                 Forget(entry);
                 isComplete = false;
@@ -205,13 +291,17 @@ public sealed class ProducerStates
     {
         _entries.Clear();
         _returning.Clear();
+        _firstSequences.Clear();
+        _unstable.Clear();
+        Aborted.Clear();
+        _forgottenMarkerOffset = -1;
         _earliest = _latest = null;
         _skipped = 0;
         EndOffset = 0;
     }
 
     /// <summary>The snapshot file's bytes, in Kafka's layout: batches below <see cref="EndOffset"/> are covered.</summary>
-    public byte[] ToSnapshot() => ProducerSnapshot.Write(_entries.Values);
+    public byte[] ToSnapshot() => ProducerSnapshot.Write(_entries.Values, TransactionSnapshot.Write(_unstable, Aborted));
 
     /// <summary>Replaces everything by a snapshot's content. False, with nothing remembered, when the bytes are no whole snapshot.</summary>
     /// <param name="endOffset">The offset that the snapshot covers up to (its file name).</param>
@@ -219,8 +309,9 @@ public sealed class ProducerStates
     public bool TryLoad(ReadOnlySpan<byte> snapshot, long endOffset, long nowMs)
     {
         Clear();
-        if (!ProducerSnapshot.TryRead(snapshot, endOffset, nowMs, out var loaded))
+        if (!ProducerSnapshot.TryRead(snapshot, endOffset, nowMs, out var loaded, out var transactions) || !TransactionSnapshot.TryRead(transactions, _unstable, Aborted))
         {
+            Clear();
             return false;
         }
 
@@ -233,6 +324,11 @@ public sealed class ProducerStates
             }
         }
 
+        foreach (var entry in _entries.Values.Where(entry => entry.OpenTransactionOffset >= 0).OrderBy(entry => entry.OpenTransactionOffset))
+        {
+            _unstable.Open(entry, entry.OpenTransactionOffset);
+        }
+
         EndOffset = endOffset;
         return true;
     }
@@ -243,8 +339,11 @@ public sealed class ProducerStates
         var all = new List<ActiveProducer>(_entries.Count);
         for (var entry = _earliest; entry is not null; entry = entry.Later)
         {
-            all.Add(new ActiveProducer(
-                entry.ProducerId, entry.Epoch, entry.LastSequence, entry.LastTimestamp, entry.CoordinatorEpoch, entry.OpenTransactionOffset));
+            all.Add(new(entry.ProducerId, entry.Epoch, entry.LastSequence, entry.LastTimestamp, entry.CoordinatorEpoch, entry.OpenTransactionOffset)
+            {
+                LastOffset = entry.BatchCount == 0 ? -1 : entry.Batch(entry.BatchCount - 1).LastOffset,
+                MarkerOffset = entry.MarkerOffset,
+            });
         }
 
         return all;
@@ -309,12 +408,36 @@ public sealed class ProducerStates
             $"the topic's home has changed in a failover: producer {batch.ProducerId} has to send the batch with sequence {batch.BaseSequence} again");
     }
 
+    private void OpenTransaction(in ProducerBatch batch, ProducerEntry entry, long baseOffset)
+    {
+        if (batch.IsTransactional && entry.OpenTransactionOffset < 0)
+        {
+            _unstable.Open(entry, baseOffset);
+        }
+    }
+
+    private void EndTransaction(in ProducerBatch batch, ProducerEntry entry, long markerOffset)
+    {
+        entry.MarkerOffset = markerOffset;
+        entry.CoordinatorEpoch = batch.Marker?.CoordinatorEpoch ?? entry.CoordinatorEpoch;
+        if (entry.OpenTransactionOffset is >= 0 and var firstOffset)
+        {
+            _unstable.Close(entry);
+            _unstable.AddEnded(firstOffset, markerOffset);
+            if (batch.Marker is { IsCommit: false })
+            {
+                Aborted.Add(new AbortedTransaction(entry.ProducerId, firstOffset, markerOffset));
+            }
+        }
+    }
+
     private ProducerEntry Enter(ProducerEntry? entry, long producerId, long nowMs)
     {
         if (entry is null)
         {
             entry = new ProducerEntry(producerId);
             _entries.Add(producerId, entry);
+            _firstSequences.Remove(producerId);
             Link(entry);
             Shrink();
         }
@@ -330,15 +453,23 @@ public sealed class ProducerStates
 
     private void Shrink()
     {
-        if (_entries.Count > Limits.MaxProducersPerPartition)
+        for (var entry = _earliest!; _entries.Count > Limits.MaxProducersPerPartition && entry != _latest;)
         {
-            Forget(_earliest!);
+            var later = entry.Later!;
+            if (entry.OpenTransactionOffset < 0)
+            {
+                Forget(entry);
+            }
+
+            entry = later;
         }
     }
 
     private void Forget(ProducerEntry entry)
     {
         _entries.Remove(entry.ProducerId);
+        _unstable.Close(entry);
+        _forgottenMarkerOffset = Math.Max(_forgottenMarkerOffset, entry.MarkerOffset);
         Unlink(entry);
     }
 

@@ -223,6 +223,12 @@ public static class Limits
     /// <summary>Aborted transactions in one file of a partition's index (24 KiB). After a checkpoint, fewer than these are in memory.</summary>
     public const int AbortedTransactionsPerFile = 1024;
 
+    /// <summary>How long a leader waits for the commit of a transaction marker. Then the coordinator sends the marker again.</summary>
+    public const int MarkerCommitTimeoutMs = 10_000;
+
+    /// <summary>Markers that one WriteTxnMarkers request appends, over all its transactions and partitions. The others get a retriable error.</summary>
+    public const int MaxMarkersPerRequest = 100_000;
+
     /// <summary>Length of a setting's value or name. Kafka writes both with a 16-bit length.</summary>
     public const int MaxConfigValueChars = 32_767;
 

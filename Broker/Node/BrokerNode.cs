@@ -10,6 +10,7 @@ using Broker.Node.Groups;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Producing;
 using Broker.Node.Replication;
 using Broker.Node.Waiting;
 using Hosting;
@@ -66,6 +67,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
         _isrCounts = new IsrCounts(options.NodeId);
         Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger);
+        Markers = new MarkerWriter(Partitions, completeOffsets: null);
+        TransactionCheck = new TransactionCheck(verifier: null);
     }
 
     public BrokerOptions Options { get; }
@@ -85,6 +88,12 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>Ends what waits: long polls, acknowledgements, sessions of group members.</summary>
     internal TimingWheel Wheel { get; }
+
+    /// <summary>Ends transactions in the partitions that this broker leads.</summary>
+    internal MarkerWriter Markers { get; }
+
+    /// <summary>Asks coordinators before the first batch of a transaction is appended to a partition.</summary>
+    internal TransactionCheck TransactionCheck { get; }
 
     /// <summary>The incremental fetch sessions.</summary>
     internal FetchSessions FetchSessions { get; }
@@ -280,6 +289,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_rpo_waiting_topics", "gauge", "Topics whose producers wait longer than usual for other regions.", RpoTroubles().Count());
         metrics.Write("broker_has_controller", "gauge", "1 while the broker reaches a controller. Otherwise its metrics of replicas are out of date.", HasController ? 1 : 0);
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
+        TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
         metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
         metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", _isrCounts.Expands);
     }

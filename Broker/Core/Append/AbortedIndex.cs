@@ -21,6 +21,9 @@ public sealed class AbortedIndex
     /// <summary>Transactions whose markers are below this offset are forgotten, although the first file may still have some.</summary>
     public long StartOffset { get; private set; }
 
+    /// <summary>No marker of the index is below this offset; long.MaxValue if it is empty.</summary>
+    public long FirstMarkerOffset => _files.Count > 0 ? Math.Max(StartOffset, _files[0].FirstMarkerOffset) : _recent.Count > 0 ? _recent[0].MarkerOffset : long.MaxValue;
+
     /// <summary>The offset of the newest marker; -1 if the index is empty.</summary>
     public long LastMarkerOffset => _recent.Count > 0 ? _recent[^1].MarkerOffset : _files.Count > 0 ? _files[^1].LastMarkerOffset : -1;
 

@@ -42,7 +42,7 @@ public static class ApiList
         new SaslAuthenticateApi(),
 
         // Data
-        new ProduceApi(node.Partitions, node.Wheel, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
+        new ProduceApi(node.Partitions, node.Wheel, (id, listener) => brokers.Find(node.Metadata.Image, id, listener), node.TransactionCheck),
         new FetchApi(
             node.Partitions, node.FetchSessions, node.Wheel, node.Options.NodeId, Math.Min(node.Settings.Int("fetch.max.bytes"), Limits.MaxFetchBytes),
             (id, listener) => brokers.Find(node.Metadata.Image, id, listener),
@@ -52,6 +52,7 @@ public static class ApiList
         new OffsetForLeaderEpochApi(node.Partitions),
         new DeleteRecordsApi(node.Partitions),
         new DescribeProducersApi(node.Partitions),
+        new WriteTxnMarkersApi(node.Markers),
         new DescribeLogDirsApi(node.Partitions),
         new AlterReplicaLogDirsApi(node.Partitions),
 

@@ -10,7 +10,8 @@ namespace Broker.Node.Apis;
 
 /// <summary>
 /// ListOffsets (key 2): finds offsets by timestamp. Negative timestamps stand for places in the log, such as its end. All clients get only
-/// offsets of committed records, even if the request comes from a replica or a debugger.
+/// offsets of committed records, even if the request comes from a replica or a debugger. With isolation.level=read_committed, they get none above the last
+/// stable offset.
 /// </summary>
 public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsRequest, ListOffsetsResponse>
 {
@@ -22,7 +23,7 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
     private const long EarliestLocal = -4;
     private const long LatestTiered = -5;
     private const long EarliestPendingUpload = -6;
-    private const sbyte MaxIsolationLevel = 1;
+    private const sbyte ReadCommitted = 1;
 
     /// <summary>
     /// A search by time may read a whole segment, which can take long. So it runs on a pool thread, because the connection's thread must not wait for
@@ -38,7 +39,7 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
 
     private ListOffsetsResponse Answer(ListOffsetsRequest request, short version)
     {
-        var badIsolation = version >= 2 && request.IsolationLevel is < 0 or > MaxIsolationLevel;
+        var badIsolation = version >= 2 && request.IsolationLevel is < 0 or > ReadCommitted;
         var counts = new Dictionary<TopicPartition, int>();
         foreach (var topic in request.Topics)
         {
@@ -61,7 +62,7 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
                 {
                     answers.Add(badIsolation ? Refused(asked, ErrorCode.UnknownServerError)
                         : count > 1 ? Refused(asked, ErrorCode.InvalidRequest)
-                        : Find(topic.Name, asked, version));
+                        : Find(topic.Name, asked, version, version >= 2 && request.IsolationLevel == ReadCommitted));
                 }
             }
 
@@ -74,7 +75,7 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
         return response;
     }
 
-    private AnsweredPartition Find(string topic, AskedPartition asked, short version)
+    private AnsweredPartition Find(string topic, AskedPartition asked, short version, bool readsCommitted)
     {
         if (!IsSupported(asked.Timestamp, version))
         {
@@ -97,11 +98,11 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
             // This broker has no tiered storage, so there are no offsets for the timestamps that concern it.
             return asked.Timestamp switch
             {
-                Latest => At(asked, partition, partition.HighWatermark),
+                Latest => At(asked, partition, readsCommitted ? partition.LastStableOffset : partition.HighWatermark),
                 Earliest or EarliestLocal => At(asked, partition, partition.LogStartOffset),
-                MaxTimestamp => Found(asked, partition, partition.FindMaxTimestamp()),
+                MaxTimestamp => Found(asked, partition, Visible(partition.FindMaxTimestamp())),
                 LatestTiered or EarliestPendingUpload => Found(asked, partition, null),
-                _ => Found(asked, partition, partition.FindByTimestamp(asked.Timestamp)),
+                _ => Found(asked, partition, Visible(partition.FindByTimestamp(asked.Timestamp))),
             };
         }
         catch (IOException failure)
@@ -114,6 +115,8 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
             partitions.Options.Logger.LogError(failure, "{Topic}-{Partition} could not be searched by time", topic, asked.PartitionIndex);
             return Refused(asked, ErrorCode.KafkaStorageError);
         }
+
+        OffsetAtTime? Visible(OffsetAtTime? found) => readsCommitted && found?.Offset >= partition.LastStableOffset ? null : found;
     }
 
     /// <summary>Clients may use each special timestamp only from some version on.</summary>

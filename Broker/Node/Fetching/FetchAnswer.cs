@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Broker.Node.Apis;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -98,15 +99,23 @@ internal static class FetchAnswer
         writer.WriteInt32(partition.Key.Index);
         writer.WriteInt16((short)partition.Error);
         writer.WriteInt64(partition.HighWatermark);
-
-        // The last stable offset. Without transactions, it is the high watermark.
-        writer.WriteInt64(partition.HighWatermark);
+        writer.WriteInt64(partition.LastStableOffset);
         if (version >= 5)
         {
             writer.WriteInt64(partition.LogStartOffset);
         }
 
-        writer.WriteArrayLength(HasAbortedList(partition, readCommitted) ? 0 : -1, flexible);
+        writer.WriteArrayLength(partition.Aborted?.Count ?? (HasAbortedList(partition, readCommitted) ? 0 : -1), flexible);
+        foreach (var aborted in CollectionsMarshal.AsSpan(partition.Aborted))
+        {
+            writer.WriteInt64(aborted.ProducerId);
+            writer.WriteInt64(aborted.FirstOffset);
+            if (flexible)
+            {
+                writer.WriteVarUInt(0);
+            }
+        }
+
         if (version >= 11)
         {
             writer.WriteInt32(partition.PreferredReplica);

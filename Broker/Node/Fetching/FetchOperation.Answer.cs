@@ -16,6 +16,7 @@ internal sealed partial class FetchOperation
             return;
         }
 
+        partition.ReadsCommitted = ReadsCommitted;
         var bytes = PartitionFetch.Survey(partition, MinBytes > 1);
         _counted += bytes - partition.CountedBytes;
         partition.CountedBytes = bytes;
@@ -70,6 +71,7 @@ internal sealed partial class FetchOperation
         for (var partition = _session.FirstDue; partition is not null; partition = WatchedSession.DueAfter(partition))
         {
             PartitionFetch.Resolve(partition, services.Partitions);
+            partition.ReadsCommitted = ReadsCommitted;
             partition.IsHeldBack = MustWait(partition);
             partition.PreferredReplica = partition is { HasRack: true, Found: { IsLeader: true } found } && services.Selector is { } selector
                 ? selector.Select(found, partition.FetchOffset, _request.RackId, _context.Connection.Listener)
@@ -164,7 +166,7 @@ internal sealed partial class FetchOperation
 
         foreach (var partition in _answered)
         {
-            partition.Records = default;
+            (partition.Records, partition.Aborted) = (default, null);
         }
 
         // A session gets its id last. Without one, no request can follow: the fetch wants no session, there is no room for one, or the client is gone.
@@ -199,6 +201,7 @@ internal sealed partial class FetchOperation
         {
             var next = partition == last ? null : WatchedSession.DueAfter(partition);
             partition.IsHeldBack = MustWait(partition);
+            partition.ReadsCommitted = ReadsCommitted;
             PartitionFetch.Read(partition, ref budget, Version);
             if (partition is { IsFollower: true, Found: { } source })
             {

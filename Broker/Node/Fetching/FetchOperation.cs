@@ -42,6 +42,9 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
 
     private short Version => _context.Version;
 
+    /// <summary>Each request of a session has its own isolation level. It does not apply to followers.</summary>
+    private bool ReadsCommitted => _request.IsolationLevel == ReadCommitted && _request.ReplicaId < 0;
+
     private int MinBytes => Math.Min(_request.MinBytes, Math.Min(_request.MaxBytes, services.MaxBytes));
 
     /// <summary>Handles a request, and releases its frame.</summary>
@@ -187,7 +190,7 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
             {
                 var partition = _own.Put(part.Key);
                 partition.Error = ErrorCode.UnknownServerError;
-                partition.HighWatermark = partition.LogStartOffset = -1;
+                partition.HighWatermark = partition.LastStableOffset = partition.LogStartOffset = -1;
                 partition.Records = Protocol.Wire.Codec.WireRecords.Empty;
                 _answered.Add(partition);
             }

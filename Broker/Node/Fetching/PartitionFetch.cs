@@ -16,6 +16,9 @@ internal static class PartitionFetch
     // Clients with an older version may not support zstd (KIP-110).
     private const short MinZstdVersion = 10;
 
+    // An aborted transaction in a response: producer id, first offset, and the count of tagged fields.
+    private const int AbortedBytes = 8 + 8 + 1;
+
     /// <summary>Finds the partition again if it is unknown or was deleted.</summary>
     public static void Resolve(WatchedPartition partition, PartitionTable partitions)
     {
@@ -42,7 +45,7 @@ internal static class PartitionFetch
             return -1;
         }
 
-        var (start, end) = partition.IsFollower ? found.FollowersRange : (found.LogStartOffset, found.HighWatermark);
+        var (start, end) = partition.IsFollower ? found.FollowersRange : (found.LogStartOffset, ConsumersEnd(partition, found));
         var offset = partition.FetchOffset;
         partition.SeenEnd = end;
         if (!IsServedHere(partition, found) || (partition.IsFollower && !found.HasFollowers) || IsWrongEpoch(partition, found) || offset < start ||
@@ -65,7 +68,7 @@ internal static class PartitionFetch
 
         // At least 1, because the first batch is returned even if the limit is 0.
         return partition.MaxBytes < 0 ? -1
-            : countAll && !partition.IsFollower ? Math.Clamp(found.AvailableBytes(offset), 1, Math.Max(1, partition.MaxBytes))
+            : countAll && !partition.IsFollower ? Math.Clamp(found.AvailableBytes(offset) - (partition.ReadsCommitted ? found.AvailableBytes(end) : 0), 1, Math.Max(1, partition.MaxBytes))
             : 1;
     }
 
@@ -73,11 +76,12 @@ internal static class PartitionFetch
     public static void Read(WatchedPartition partition, ref FetchBudget budget, short version)
     {
         partition.Records = WireRecords.Empty;
+        partition.Aborted = null;
         partition.Diverging = (-1, -1);
         partition.Error = ReadFound(partition, ref budget, version);
         if (partition.Error != ErrorCode.None)
         {
-            partition.HighWatermark = partition.ReadableEnd = partition.PreferredReplica = -1;
+            partition.HighWatermark = partition.LastStableOffset = partition.ReadableEnd = partition.PreferredReplica = -1;
 
             // A follower that lacks deleted records must know where the leader's log starts.
             partition.LogStartOffset = partition is { Error: ErrorCode.OffsetOutOfRange, IsFollower: true, Found: { } found } ? found.LogStartOffset : -1;
@@ -89,7 +93,7 @@ internal static class PartitionFetch
             partition.KnownHighWatermark = partition.HighWatermark;
         }
 
-        budget.Spend(partition.Records.LengthBytes);
+        budget.Spend(partition.Records.LengthBytes + (AbortedBytes * (partition.Aborted?.Count ?? 0)));
     }
 
     private static ErrorCode ReadFound(WatchedPartition partition, ref FetchBudget budget, short version)
@@ -137,7 +141,7 @@ internal static class PartitionFetch
         }
 
         // The next records are at another leader.
-        if (!partition.IsFollower && found.IsIsolated && partition.FetchOffset >= found.HighWatermark)
+        if (!partition.IsFollower && found.IsIsolated && partition.FetchOffset >= ConsumersEnd(partition, found))
         {
             return ErrorCode.NotLeaderOrFollower;
         }
@@ -173,10 +177,12 @@ internal static class PartitionFetch
 
         var slice = partition.IsFollower
             ? found.ReadForFollower(partition.FetchOffset, partition.IsHeldBack ? 0 : limit, budget.MinOneBatch && !partition.IsHeldBack)
-            : found.Read(partition.FetchOffset, limit, budget.MinOneBatch);
+            : found.Read(partition.FetchOffset, limit, budget.MinOneBatch, partition.ReadsCommitted);
         if (slice.Error == ErrorCode.None)
         {
             partition.HighWatermark = slice.HighWatermark;
+            partition.LastStableOffset = slice.LastStableOffset;
+            partition.Aborted = slice.Aborted;
             partition.ReadableEnd = slice.ReadableEnd;
             partition.LogStartOffset = slice.LogStartOffset;
             partition.Records = slice.Records.IsNull ? WireRecords.Empty : slice.Records;
@@ -196,10 +202,14 @@ internal static class PartitionFetch
 
     private static ErrorCode AnswerWithoutRecords(WatchedPartition partition, Partition found)
     {
-        partition.HighWatermark = partition.ReadableEnd = found.HighWatermark;
+        partition.HighWatermark = found.HighWatermark;
+        partition.LastStableOffset = found.Transactions.StableOffsetAt(partition.HighWatermark);
+        partition.ReadableEnd = partition.ReadsCommitted ? partition.LastStableOffset : partition.HighWatermark;
         partition.LogStartOffset = found.LogStartOffset;
         return found.IsDeleted ? ErrorCode.UnknownTopicOrPartition : ErrorCode.None;
     }
+
+    private static long ConsumersEnd(WatchedPartition partition, Partition found) => partition.ReadsCommitted ? found.LastStableOffset : found.HighWatermark;
 
     private static bool IsExpected(WatchedPartition partition, Partition found) => !partition.IsFollower && found.IsLeader && found.IsExpected(partition.FetchOffset);
 

@@ -1,3 +1,4 @@
+using Broker.Core.Append;
 using Broker.Core.Fetching;
 using Broker.Node.Partitions;
 using Protocol.Wire;
@@ -22,6 +23,9 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
 
     /// <summary>Whether a follower fetches. It reads up to the log's end; a consumer reads up to the high watermark.</summary>
     public bool IsFollower { get; set; }
+
+    /// <summary>Whether a consumer with isolation.level=read_committed fetches. It reads up to the last stable offset.</summary>
+    public bool ReadsCommitted { get; set; }
 
     /// <summary>
     /// Whether this broker did not note the follower's position, because its metadata did not yet have this broker as the leader, or the follower as a replica; or
@@ -57,6 +61,11 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
 
     public long HighWatermark { get; set; }
 
+    public long LastStableOffset { get; set; }
+
+    /// <summary>The aborted transactions that the consumer must skip in <see cref="Records"/>; null if there are none.</summary>
+    public List<AbortedTransaction>? Aborted { get; set; }
+
     /// <summary>Where reading ends now; -1 if there is an error.</summary>
     public long ReadableEnd { get; set; }
 
@@ -79,10 +88,11 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
         Found = null;
         Missing = Error = ErrorCode.None;
         SeenEnd = CountedBytes = 0;
-        IsFollower = IsIgnored = IsHeldBack = HasRack = false;
+        IsFollower = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = false;
         CurrentLeaderEpoch = LastFetchedEpoch = PreferredReplica = -1;
         KnownHighWatermark = long.MaxValue;
         Records = default;
+        Aborted = null;
         Diverging = (-1, -1);
     }
 }

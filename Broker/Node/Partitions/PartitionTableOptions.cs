@@ -45,4 +45,7 @@ public sealed record PartitionTableOptions(
 
     /// <summary>Syncs that may run at once. Measured in docs/decisions/0001-group-commit.md. Simulations set 0 and call <see cref="IFlushable.Flush"/> themselves.</summary>
     internal int FlusherThreads { get; init; } = 4;
+
+    /// <summary>Aborted transactions in one file of a partition's index. Simulations set a small number.</summary>
+    internal int AbortedPerFile { get; init; } = Kernel.Limits.AbortedTransactionsPerFile;
 }

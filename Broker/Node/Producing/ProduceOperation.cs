@@ -19,9 +19,10 @@ namespace Broker.Node.Producing;
 /// batch counts as on disk. If the topic has rpo.max, a response may also wait for other regions, except with acks=0. One pooled object per request, without a task or
 /// timer for each partition.
 /// <para>A batch that decompresses to many bytes is checked on another thread, together with those after it. Later requests of the connection then wait for the response.</para>
+/// <para>They also wait if the request has the first batch of a transaction in a partition, because its coordinator is asked before anything is appended.</para>
 /// </summary>
 internal sealed class ProduceOperation(
-    PartitionTable partitions, TimingWheel wheel, FindBroker findBroker, RequestPool<ProduceOperation> pool) : AnswerSource, ICommitWaiter
+    PartitionTable partitions, TimingWheel wheel, FindBroker findBroker, TransactionCheck transactions, RequestPool<ProduceOperation> pool) : AnswerSource, ICommitWaiter
 {
     private const short AcksAll = -1;
     private const short AcksNone = 0;
@@ -52,6 +53,7 @@ internal sealed class ProduceOperation(
         _awaitsRegions = false;
         _commitsLeft = 1;
         int? firstLarge = null;
+        Task? verifying = null;
         try
         {
             _request.Read(context.Body, _version);
@@ -61,7 +63,8 @@ internal sealed class ProduceOperation(
                 return AnswerNow(_request.Acks == AcksNone ? Answer.Close : Answer.None);
             }
 
-            firstLarge = AppendAll();
+            verifying = CheckTransaction();
+            firstLarge = verifying is null ? AppendFrom(0, isOnLoop: true) : null;
         }
         catch
         {
@@ -76,13 +79,13 @@ internal sealed class ProduceOperation(
         finally
         {
             // Once the batches are in the log, the request's frame is no longer needed.
-            if (firstLarge is null)
+            if (firstLarge is null && verifying is null)
             {
                 context.Frame.Dispose();
             }
         }
 
-        return firstLarge is { } first ? AppendLargeAsync(context, first) : AnswerAppended();
+        return firstLarge is null && verifying is null ? AnswerAppended() : AppendLaterAsync(context, verifying, firstLarge);
     }
 
     /// <inheritdoc/>
@@ -148,12 +151,21 @@ internal sealed class ProduceOperation(
         pool.Return(this);
     }
 
-    private async ValueTask<Answer> AppendLargeAsync(RequestContext context, int first)
+    private async ValueTask<Answer> AppendLaterAsync(RequestContext context, Task? verifying, int? firstLarge)
     {
         context.IsUnfinished = true;
         using (context.Frame)
         {
-            await LongWork.RunAsync(() => AppendFrom(first, isOnLoop: false)).ConfigureAwait(false);
+            if (verifying is not null)
+            {
+                await verifying.ConfigureAwait(false);
+                firstLarge = AppendFrom(0, isOnLoop: true);
+            }
+
+            if (firstLarge is { } first)
+            {
+                await LongWork.RunAsync(() => AppendFrom(first, isOnLoop: false)).ConfigureAwait(false);
+            }
         }
 
         return await AnswerAppended().ConfigureAwait(false);
@@ -234,10 +246,15 @@ internal sealed class ProduceOperation(
         return new Answer(ProduceAnswer.Write(_request, _version, _correlationId, _leaders, (int)pause.TotalMilliseconds), Mute: pause);
     }
 
-    /// <summary>Returns the first part that is too large for the event loop; null if all parts are done.</summary>
-    private int? AppendAll()
+    /// <summary>Gives each transactional batch a guard or an error. Returns a task if that is not done yet, because the coordinator is asked.</summary>
+    private Task? CheckTransaction()
     {
-        if (_request.TransactionalId is null && Exists(static (in part) => IsTransactional(part.Records.Span)))
+        if (!Exists(static (in part) => IsTransactional(part.Records.Span)))
+        {
+            return null;
+        }
+
+        if (_request.TransactionalId is not { } transactionalId)
         {
             foreach (ref var part in _request.Parts)
             {
@@ -247,9 +264,53 @@ internal sealed class ProduceOperation(
             return null;
         }
 
-        return AppendFrom(0, isOnLoop: true);
+        return VerifyAsync(transactionalId) is { IsCompletedSuccessfully: false } verifying ? verifying : null;
     }
 
+    private async Task VerifyAsync(string transactionalId)
+    {
+        var (places, batches) = (new List<int>(), new List<(Partition, int)>());
+        var first = default(ProducerBatch);
+        for (var i = 0; i < _request.PartCount; i++)
+        {
+            ref var part = ref _request.Part(i);
+            if (!IsTransactional(part.Records.Span))
+            {
+                continue;
+            }
+
+            // The append refuses a transactional batch without a producer id.
+            var topic = Find(_request.Topics[part.TopicAt]);
+            var batch = ProducerBatch.Of(new RecordBatchHeader(part.Records.Span));
+            part.Error = RefusalOf(part, topic);
+            if (part.Error != ErrorCode.None || !batch.HasProducerId)
+            {
+                continue;
+            }
+
+            first = places.Count == 0 ? batch : first;
+            if ((batch.ProducerId, batch.Epoch) != (first.ProducerId, first.Epoch))
+            {
+                (part.Error, part.ErrorMessage) = (ErrorCode.InvalidProducerIdMapping, "The transactional batches of a request must have the same producer id and epoch.");
+                continue;
+            }
+
+            part.Found = topic!.Find(part.Index)!;
+            places.Add(i);
+            batches.Add((part.Found, batch.BaseSequence));
+        }
+
+        var adds = _version >= TransactionRules.MinAddingProduceVersion;
+        var results = await transactions.VerifyAsync(transactionalId, first.ProducerId, first.Epoch, batches, adds).ConfigureAwait(false);
+        for (var i = 0; i < results.Length; i++)
+        {
+            ref var part = ref _request.Part(places[i]);
+            (part.Error, part.ErrorMessage) = TransactionRules.ProduceErrorOf(results[i].Error, _version);
+            part.Guard = results[i].Guard;
+        }
+    }
+
+    /// <summary>Returns the first part that is too large for the event loop; null if all parts are done.</summary>
     private int? AppendFrom(int first, bool isOnLoop)
     {
         var topicAt = -1;
@@ -263,11 +324,17 @@ internal sealed class ProduceOperation(
                 topic = Find(_request.Topics[topicAt]);
             }
 
+            if (part.Error != ErrorCode.None)
+            {
+                continue;
+            }
+
+            // A guard is only valid for the partition that made it. Its topic may have been deleted and created again since.
             if (RefusalOf(part, topic) is var refusal and not ErrorCode.None)
             {
                 part.Error = refusal;
             }
-            else if (!TryAppend(ref part, i, topic!.Find(part.Index)!, isOnLoop))
+            else if (!TryAppend(ref part, i, part.Found ?? topic!.Find(part.Index)!, isOnLoop))
             {
                 return i;
             }
@@ -294,7 +361,7 @@ internal sealed class ProduceOperation(
         Interlocked.Add(ref _commitsLeft, waits);
         Hold();
         var maxBytes = isOnLoop ? MaxLoopBytesOf(part) : Limits.MaxDecompressedBatchBytes;
-        var outcome = partition.Append(part.Records, _version, this, tag, acksAll: _request.Acks == AcksAll, maxBytes);
+        var outcome = partition.Append(part.Records, _version, this, tag, acksAll: _request.Acks == AcksAll, maxBytes, part.Guard);
         if (outcome.Error == ErrorCode.None)
         {
             part.BaseOffset = outcome.BaseOffset;
@@ -349,13 +416,7 @@ internal sealed class ProduceOperation(
             return ErrorCode.InvalidRequiredAcks;
         }
 
-        if (topic.IsInternal)
-        {
-            return ErrorCode.InvalidTopicException;
-        }
-
-        // There are no transactions yet, so no transactional id is known.
-        return _request.TransactionalId is not null && IsTransactional(part.Records.Span) ? ErrorCode.InvalidProducerIdMapping : ErrorCode.None;
+        return topic.IsInternal ? ErrorCode.InvalidTopicException : ErrorCode.None;
     }
 
     private Topic? Find(ProduceTopic topic) => topic.Name is { } name ? partitions.FindTopic(name) : partitions.FindTopic(topic.Id);

@@ -1,3 +1,4 @@
+using Broker.Core.Append;
 using Broker.Node.Partitions;
 using Protocol.Wire;
 
@@ -16,6 +17,9 @@ internal struct ProducePart
 
     /// <summary>The partition; null if it does not exist.</summary>
     public Partition? Found;
+
+    /// <summary>Set for a transactional batch that has passed its verification.</summary>
+    public VerificationGuard? Guard;
 
     public ErrorCode Error;
     public long BaseOffset;

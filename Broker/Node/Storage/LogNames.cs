@@ -2,13 +2,15 @@ using System.Globalization;
 
 namespace Broker.Node.Storage;
 
-/// <summary>Kafka's names of files and folders in a log directory.</summary>
+/// <summary>The names of files and folders in a log directory. All but those of <see cref="AbortedFiles"/> are Kafka's.</summary>
 internal static class LogNames
 {
     public const string LogSuffix = ".log";
     public const string OffsetIndexSuffix = ".index";
     public const string TimeIndexSuffix = ".timeindex";
     public const string SnapshotSuffix = ".snapshot";
+    public const string AbortedSuffix = ".aborted";
+    public const string AbortedStartSuffix = ".aborted-start";
     public const string DeletedSuffix = ".deleted";
     public const string TemporarySuffix = ".tmp";
     public const string DeletedFolderSuffix = "-delete";

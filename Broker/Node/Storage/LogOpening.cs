@@ -1,7 +1,6 @@
 using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Microsoft.Extensions.Logging;
-using Protocol.Wire.Records;
 
 namespace Broker.Node.Storage;
 
@@ -52,7 +51,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         if (!epochsLoaded && log.NextOffset > log.Segments[0].BaseOffset)
         {
             epochs.Clear();
-            WalkFrom(log, log.Segments[0].BaseOffset, settings, (header, _) => epochs.Assign(header.PartitionLeaderEpoch, header.BaseOffset));
+            WalkFrom(log, log.Segments[0].BaseOffset, settings, (ref BatchWalk walk) => epochs.Assign(walk.Header.PartitionLeaderEpoch, walk.Header.BaseOffset));
             epochsChanged = true;
         }
 
@@ -147,7 +146,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         return position < 0 ? throw new IOException($"{segment.File.Path} has no batch with offset {offset}") : position;
     }
 
-    /// <summary>Calls the delegate with the header of each batch from an offset on.</summary>
+    /// <summary>Calls the delegate for each batch from an offset on.</summary>
     private static void WalkFrom(SegmentedLog log, long offset, LogSettings settings, BatchSeen seen)
     {
         foreach (var segment in log.Segments)
@@ -164,15 +163,22 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
                 continue;
             }
 
-            using var walk = new BatchWalk(held.File, position, segment.SizeBytes, segment.BaseOffset, BatchWalk.ScanBufferBytes);
-            while (walk.MoveNext())
+            var walk = new BatchWalk(held.File, position, segment.SizeBytes, segment.BaseOffset, BatchWalk.ScanBufferBytes);
+            try
             {
-                seen(walk.Header, walk.Position);
+                while (walk.MoveNext())
+                {
+                    seen(ref walk);
+                }
+            }
+            finally
+            {
+                walk.Dispose();
             }
         }
     }
 
-    private delegate void BatchSeen(RecordBatchHeader header, long position);
+    private delegate void BatchSeen(ref BatchWalk walk);
 
     private IReadOnlyList<StoredFile> ListFiles(string folder)
     {
@@ -303,7 +309,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         return epochsChanged;
     }
 
-    /// <summary>Restores the producers' state from the newest valid snapshot that is not above the log's end, and from the batches after it.</summary>
+    /// <summary>Restores producers and transactions from the newest valid snapshot that is not above the log's end, and from the batches after it.</summary>
     private (ProducerStates? Producers, long SnapshotOffset) RestoreProducers(
         SegmentedLog log, IReadOnlyList<StoredFile> files, long logStart, LogSettings settings, long nowMs)
     {
@@ -333,12 +339,14 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         }
 
         snapshots.Sort(static (a, b) => b.CompareTo(a));
+        var aborted = new AbortedFiles(storage, log.Folder);
+        var abortedStart = Math.Max(aborted.RestoreStart(files, end), log.Segments[0].BaseOffset);
         var (states, from, newest) = ((ProducerStates?)null, logStart, -1L);
         foreach (var offset in snapshots)
         {
             var loaded = new ProducerStates(settings.ProducerExpiration);
             var path = LogNames.File(log.Folder, offset, LogNames.SnapshotSuffix);
-            if (storage.TryReadAll(path) is { } bytes && loaded.TryLoad(bytes, offset, nowMs))
+            if (storage.TryReadAll(path) is { } bytes && loaded.TryLoad(bytes, offset, nowMs) && AbortedFiles.AreAmong(files, loaded.Aborted, abortedStart))
             {
                 (states, from, newest) = (loaded, Math.Max(offset, log.Segments[0].BaseOffset), offset);
                 DropOlder(log, snapshots, offset);
@@ -351,17 +359,21 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
 
         if (from < end)
         {
-            WalkFrom(log, from, settings, (header, _) =>
+            WalkFrom(log, from, settings, (ref BatchWalk walk) =>
             {
-                if (header.HasProducerId && header.BaseOffset >= from)
+                // The log may start within a batch. If that is aborted, consumers must learn it.
+                if (walk.Header.HasProducerId && (walk.Header.BaseOffset >= from || walk.Header.IsTransactional))
                 {
+                    var batch = walk.Header.IsControl ? ProducerBatch.Of(walk.ReadBatch()) : ProducerBatch.Of(walk.Header);
                     states ??= new ProducerStates(settings.ProducerExpiration);
-                    states.Apply(ProducerBatch.Of(header), header.BaseOffset, nowMs);
+                    states.Apply(batch, walk.Header.BaseOffset, nowMs);
                 }
             });
         }
 
-        return (states is { Count: 0 } ? null : states, newest);
+        states?.Aborted.ForgetBefore(abortedStart);
+        aborted.DeleteOthers(files, states?.Aborted);
+        return (states is { IsEmpty: true } ? null : states, newest);
     }
 
     /// <summary>Deletes the older snapshots, except those at the start of a segment.</summary>

@@ -119,6 +119,8 @@ public class FetchCodecTests
             {
                 var partition = session.Put(Key(version, $"t{topic}", Id(topic), index));
                 partition.HighWatermark = watermark;
+                partition.LastStableOffset = watermark / 3;
+                partition.Aborted = number % 2 == 0 && index % 2 == 0 ? [new(index, watermark, 0), new(7, 8, 9)] : null;
                 partition.LogStartOffset = watermark / 2;
                 partition.Records = new(bytes);
                 partition.Diverging = diverges ? (index, watermark) : (-1, -1);
@@ -132,9 +134,11 @@ public class FetchCodecTests
                 {
                     PartitionIndex = index,
                     HighWatermark = watermark,
-                    LastStableOffset = watermark,
+                    LastStableOffset = watermark / 3,
                     LogStartOffset = watermark / 2,
-                    AbortedTransactions = number % 2 == 0 ? [] : null,
+                    AbortedTransactions = number % 2 != 0 ? null
+                        : index % 2 == 0 ? [new() { ProducerId = index, FirstOffset = watermark }, new() { ProducerId = 7, FirstOffset = 8 }]
+                        : [],
                     Records = new(bytes),
                     DivergingEpoch = diverges ? new() { Epoch = index, EndOffset = watermark } : new(),
                 });

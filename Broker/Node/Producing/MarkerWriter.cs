@@ -1,0 +1,34 @@
+using Broker.Core.Append;
+using Broker.Core.Metadata;
+using Broker.Node.Partitions;
+using Kernel;
+using Kernel.Ids;
+using Protocol.Wire;
+
+namespace Broker.Node.Producing;
+
+/// <summary>Appends transaction markers to the partitions that this broker leads, for its own coordinator and for WriteTxnMarkers. Thread-safe.</summary>
+/// <param name="completeOffsets">Passes a marker for a partition of <c>__consumer_offsets</c> to the group coordinator, which is its only writer.</param>
+internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWrite, Task<ErrorCode>>? completeOffsets)
+{
+    /// <summary>Completes when the marker is committed. After REQUEST_TIMED_OUT, it may still be committed later.</summary>
+    public async Task<ErrorCode> WriteAsync(TopicPartition partition, MarkerWrite marker)
+    {
+        if (partitions.Find(partition.Topic, partition.Partition) is not { } found)
+        {
+            return ErrorCode.UnknownTopicOrPartition;
+        }
+
+        var committed = !found.Topic.IsInternal ? found.AppendMarkerAsync(marker)
+            : partition.Topic == TopicNames.ConsumerOffsets && completeOffsets is not null ? completeOffsets(found.Index, marker)
+            : Task.FromResult(ErrorCode.InvalidTopicException);
+        try
+        {
+            return await committed.WaitAsync(TimeSpan.FromMilliseconds(Limits.MarkerCommitTimeoutMs), partitions.Options.Clock.Provider).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return ErrorCode.RequestTimedOut;
+        }
+    }
+}

@@ -32,6 +32,7 @@ public sealed class Partition : IFlushable
         Reader = new(this);
         Offsets = new(this);
         Retention = new(this);
+        Transactions = new(this);
     }
 
     /// <summary>The topic that the partition belongs to.</summary>
@@ -47,6 +48,9 @@ public sealed class Partition : IFlushable
 
     /// <summary>Consumers can read all records below this offset.</summary>
     public long HighWatermark => OpenOrNull() is null ? 0 : Commits.End.Offset;
+
+    /// <summary>Consumers with isolation.level=read_committed can read below this offset: each transaction there has a marker below the high watermark.</summary>
+    public long LastStableOffset => Transactions.StableOffsetAt(HighWatermark);
 
     /// <summary>The offset of the first record that can be read.</summary>
     public long LogStartOffset => OpenOrNull() is null ? 0 : Log.StartOffset;
@@ -113,6 +117,8 @@ public sealed class Partition : IFlushable
 
     internal PartitionRetention Retention { get; }
 
+    internal PartitionTransactions Transactions { get; }
+
     /// <summary>
     /// The leader epoch for metadata responses. Clients send it with their requests, and the broker compares it with <see cref="LeaderEpoch"/>. The two
     /// can differ while the log is closed, because this property opens only the logs of mirrors: opening thousands of others would take too long. They
@@ -173,8 +179,25 @@ public sealed class Partition : IFlushable
         Append(records, produceVersion, waiter, tag, acksAll, Limits.MaxDecompressedBatchBytes);
 
     /// <inheritdoc cref="PartitionAppender.AppendInternal"/>
-    public AppendOutcome AppendInternal(Span<byte> batch, ICommitWaiter? waiter = null, int tag = 0, int leaderEpoch = -1) =>
-        Appender.AppendInternal(batch, waiter, tag, leaderEpoch);
+    public AppendOutcome AppendInternal(Span<byte> batch, ICommitWaiter? waiter = null, int tag = 0, int leaderEpoch = -1, VerificationGuard? guard = null) =>
+        Appender.AppendInternal(batch, waiter, tag, leaderEpoch, guard);
+
+    /// <inheritdoc cref="PartitionAppender.AppendMarker"/>
+    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter = null, int tag = 0, int leaderEpoch = -1) =>
+        Appender.AppendMarker(marker, waiter, tag, leaderEpoch);
+
+    /// <summary>Appends a marker before it returns, as <see cref="AppendMarker"/> does. The task ends when the marker is committed or refused, and has no time limit.</summary>
+    public Task<ErrorCode> AppendMarkerAsync(MarkerWrite marker)
+    {
+        var committed = new CommitCompletion();
+        return AppendMarker(marker, committed).Error is not ErrorCode.None and var error ? Task.FromResult(error) : committed.Task;
+    }
+
+    /// <inheritdoc cref="PartitionTransactions.FindAborted"/>
+    public List<AbortedTransaction> FindAborted(long fromOffset, long toOffset) => Transactions.FindAborted(fromOffset, toOffset);
+
+    /// <inheritdoc cref="PartitionTransactions.ForgetAbortedBefore"/>
+    public void ForgetAbortedBefore(long offset) => Transactions.ForgetAbortedBefore(offset);
 
     /// <inheritdoc cref="PartitionAppender.AppendFork"/>
     public AppendOutcome AppendFork(ReadOnlyMemory<byte> batches, long fencingEpoch, ICommitWaiter waiter, int tag, out int present) =>
@@ -198,7 +221,9 @@ public sealed class Partition : IFlushable
     /// <param name="offset">The first offset to read. The batch that contains it is returned whole.</param>
     /// <param name="maxBytes">The largest number of bytes to return. Only whole batches are returned; none if this is negative, as in Kafka.</param>
     /// <param name="minOneBatch">Whether to return the first batch even if it is larger than <paramref name="maxBytes"/>.</param>
-    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch) => Reader.Read(offset, maxBytes, minOneBatch, isFollower: false);
+    /// <param name="readsCommitted">Whether to stop at the last stable offset, and to list the aborted transactions.</param>
+    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool readsCommitted = false) =>
+        Reader.Read(offset, maxBytes, minOneBatch, isFollower: false, readsCommitted);
 
     /// <inheritdoc cref="PartitionReader.AvailableBytes"/>
     public long AvailableBytes(long offset) => Reader.AvailableBytes(offset);
@@ -211,9 +236,11 @@ public sealed class Partition : IFlushable
     /// that is so already, calls it before this returns. If the waiter stops waiting earlier, it must call <see cref="RemoveReadWaiter"/>.
     /// </summary>
     /// <param name="readsFollower">Whether the waiter also waits while this broker is a follower. If false, a follower calls it at once.</param>
-    public void AddReadWaiter(IReadWaiter waiter, long seenHighWatermark, bool readsFollower = false) => Commits.ReadWaiters.AddOrCall(
+    /// <param name="readsCommitted">Whether the last stable offset counts in place of the high watermark.</param>
+    public void AddReadWaiter(IReadWaiter waiter, long seenHighWatermark, bool readsFollower = false, bool readsCommitted = false) => Commits.ReadWaiters.AddOrCall(
         waiter,
-        () => Log.IsDeleted || (Replication.Role != ReplicaRole.Leader && !(readsFollower && Replication.Role == ReplicaRole.Follower)) || HighWatermark > seenHighWatermark);
+        () => Log.IsDeleted || (Replication.Role != ReplicaRole.Leader && !(readsFollower && Replication.Role == ReplicaRole.Follower))
+            || (readsCommitted ? LastStableOffset : HighWatermark) > seenHighWatermark);
 
     /// <summary>Removes a waiter. Does nothing if it was called already or is unknown.</summary>
     public void RemoveReadWaiter(IReadWaiter waiter) => Commits.ReadWaiters.Remove(waiter);
@@ -233,7 +260,7 @@ public sealed class Partition : IFlushable
     /// <inheritdoc cref="PartitionRetention.DeleteRecordsBefore"/>
     public (ErrorCode Error, long LogStartOffset) DeleteRecordsBefore(long offset) => Retention.DeleteRecordsBefore(offset);
 
-    /// <summary>The idempotent producers that the partition knows (KIP-664). KAFKA_STORAGE_ERROR if its log cannot be opened.</summary>
+    /// <summary>The producers that the partition knows, with their open transactions (KIP-664). KAFKA_STORAGE_ERROR if its log cannot be opened.</summary>
     public (ErrorCode Error, List<ActiveProducer> Producers) DescribeProducers()
     {
         if (OpenOrNull() is null)
@@ -258,8 +285,9 @@ public sealed class Partition : IFlushable
 
     void IFlushable.Flush() => Flusher.Flush();
 
-    internal AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes) =>
-        Appender.Append(records, produceVersion, waiter, tag, acksAll, maxDecompressedBytes);
+    internal AppendOutcome Append(
+        Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes, VerificationGuard? guard = null) =>
+        Appender.Append(records, produceVersion, waiter, tag, acksAll, maxDecompressedBytes, guard);
 
     /// <summary>The same for a follower, which reads up to the log's end.</summary>
     internal FetchSlice ReadForFollower(long offset, int maxBytes, bool minOneBatch) => Reader.Read(offset, maxBytes, minOneBatch, isFollower: true);
@@ -437,7 +465,13 @@ public sealed class Partition : IFlushable
 /// <param name="Records">Whole batches, as a range of the segment's file that the transport hands to sendfile; empty when there is nothing.</param>
 public readonly record struct FetchSlice(ErrorCode Error, Protocol.Wire.Codec.WireRecords Records, long HighWatermark, long LogStartOffset)
 {
-    /// <summary>Where reading ends: at the high watermark for a consumer, at the log's end for a follower.</summary>
+    /// <summary>See <see cref="Partition.LastStableOffset"/>.</summary>
+    public long LastStableOffset { get; init; } = HighWatermark;
+
+    /// <summary>With read_committed: the aborted transactions that may have records in <see cref="Records"/>, by first offset. Otherwise, or if there are none, it may be null.</summary>
+    public List<AbortedTransaction>? Aborted { get; init; }
+
+    /// <summary>Where reading ends: at the high watermark or the last stable offset for a consumer, at the log's end for a follower.</summary>
     internal long ReadableEnd { get; init; } = HighWatermark;
 }
 

@@ -17,7 +17,8 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
         && (Topic.Settings.Rpo?.Max != TimeSpan.Zero || Services.Options.IsUncompared?.Invoke(Topic.Id) != true);
 
     /// <summary>See <see cref="Partition.Append(Memory{byte}, short, ICommitWaiter?, int, bool)"/>.</summary>
-    public AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes)
+    /// <param name="guard">For a transactional batch: the guard of its verification.</param>
+    public AppendOutcome Append(Memory<byte> records, short produceVersion, ICommitWaiter? waiter, int tag, bool acksAll, int maxDecompressedBytes, VerificationGuard? guard)
     {
         if (Topic.Mirror is { } mirror)
         {
@@ -60,7 +61,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
                 ErrorCode.RecordListTooLarge, $"The batch has {batch.Length} bytes, a segment of the topic at most {settings.SegmentBytes}.");
         }
 
-        var outcome = Store(batch, settings, nowMs, Sender.Producer, waiter, tag, acksAll);
+        var outcome = Store(batch, settings, nowMs, Sender.Producer, waiter, tag, acksAll, guard: guard);
         return rules.TimestampType == TimestampType.LogAppendTime && outcome is { Error: ErrorCode.None, LogAppendTimeMs: < 0 }
             ? outcome with { LogAppendTimeMs = nowMs }
             : outcome;
@@ -71,8 +72,26 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     /// the batch. Calls the waiter once the batch is committed, unless the outcome is an error.
     /// </summary>
     /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
-    public AppendOutcome AppendInternal(Span<byte> batch, ICommitWaiter? waiter = null, int tag = 0, int leaderEpoch = -1) =>
-        Store(batch, Topic.Settings, Services.WallMs, Sender.Broker, waiter, tag, acksAll: true, leaderEpoch);
+    /// <param name="guard">For a transactional batch: the guard of its verification. The batch is refused if its transaction has ended since.</param>
+    public AppendOutcome AppendInternal(Span<byte> batch, ICommitWaiter? waiter, int tag, int leaderEpoch, VerificationGuard? guard) =>
+        Store(batch, Topic.Settings, Services.WallMs, Sender.Broker, waiter, tag, acksAll: true, leaderEpoch, guard);
+
+    /// <summary>
+    /// Appends the marker that ends a producer's transaction, unless its producer epoch or coordinator epoch is fenced. Calls the waiter once the marker is committed,
+    /// unless the outcome is an error.
+    /// </summary>
+    /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
+    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch)
+    {
+        if (Topic.Mirror is null && !IsWritable)
+        {
+            return AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower);
+        }
+
+        var nowMs = Services.WallMs;
+        var batch = marker.Marker.ToBatch(marker.ProducerId, marker.ProducerEpoch, nowMs);
+        return Store(batch, Topic.Settings, nowMs, Sender.Broker, waiter, tag, acksAll: true, leaderEpoch, marker: marker);
+    }
 
     /// <summary>
     /// Adds batches that only a former home had to the end of this home's log. They keep their producers' ids and sequences. A batch that its producer has sent again
@@ -110,7 +129,8 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     }
 
     private AppendOutcome Store(
-        Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1)
+        Span<byte> batch, LogSettings settings, long nowMs, Sender sender, ICommitWaiter? waiter, int tag, bool acksAll, int leaderEpoch = -1,
+        VerificationGuard? guard = null, MarkerWrite? marker = null)
     {
         if (Partition.OpenOrNull() is not { } log)
         {
@@ -149,7 +169,15 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
 
             var header = new RecordBatchHeader(batch);
             var producer = ProducerBatch.Of(header);
-            if (sender != Sender.Broker && producer.HasProducerId && Check(producer, settings, sender) is { IsAppend: false } verdict)
+            var verdict = marker is { } asked ? Log.EnsureProducers(settings).CheckMarker(asked)
+                : sender != Sender.Broker && producer.HasProducerId ? Check(producer, settings, sender)
+                : ProducerVerdict.Append;
+            if (guard is { } verified && verdict.IsAppend)
+            {
+                verdict = Partition.Transactions.CheckVerified(producer, verified);
+            }
+
+            if (!verdict.IsAppend)
             {
                 if (!verdict.IsDuplicate)
                 {

@@ -18,6 +18,7 @@ internal sealed class PartitionCheckpoints(Partition partition) : PartitionPart(
         Flushed flushed;
         lock (Log.FlushGate)
         {
+            Partition.Transactions.StoreAborted();
             taken = Log.TakeCheckpoint(isClosing);
             if (taken is null)
             {

@@ -21,7 +21,11 @@ internal sealed class PartitionCommits(Partition partition) : PartitionPart(part
     public ReadWaiters ReadWaiters { get; } = new(partition.Services.Options.Logger);
 
     /// <summary>Lets readers see another high watermark. It is lower than the last one only after a truncation. The caller holds the lock.</summary>
-    public void Publish(LogEnd committed) => _committed = committed;
+    public void Publish(LogEnd committed)
+    {
+        Partition.Transactions.OnPublish(committed.Offset);
+        _committed = committed;
+    }
 
     /// <summary>Call this after a batch was written. In flush mode os, it is committed at once; otherwise after the next sync. The caller holds the lock.</summary>
     public AfterAppend Appended(SegmentedLog log, ICommitWaiter? waiter, int tag, bool acksAll = true)

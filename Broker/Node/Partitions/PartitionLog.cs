@@ -63,7 +63,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>The offset of the next record, as readers see it. See <see cref="PublishEnd"/>.</summary>
     public long EndOffset => Volatile.Read(ref _logEndOffset);
 
-    /// <summary>The idempotent producers; null if there are none. Guarded by the lock.</summary>
+    /// <summary>The idempotent producers and their transactions; null if there are none. Guarded by the lock.</summary>
     public ProducerStates? Producers { get; private set; }
 
     private bool IsCheckpointed =>
@@ -97,7 +97,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         {
             var header = walk.Header;
             _epochsChanged |= log.Epochs.Assign(header.PartitionLeaderEpoch, header.BaseOffset);
-            Remember(ProducerBatch.Of(header), header.BaseOffset, settings, nowMs);
+            Remember(ProducerBatch.Of(walk.Current), header.BaseOffset, settings, nowMs);
             records += header.RecordCount;
             count++;
         }
@@ -120,9 +120,11 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
             return ProducerVerdict.Append;
         }
 
-        Producers ??= new ProducerStates(settings.ProducerExpiration);
-        return Producers.Check(producer, settings.FailoverEpoch);
+        return EnsureProducers(settings).Check(producer, settings.FailoverEpoch);
     }
+
+    /// <summary>Returns <see cref="Producers"/>, and creates the object if there is none.</summary>
+    public ProducerStates EnsureProducers(LogSettings settings) => Producers ??= new ProducerStates(settings.ProducerExpiration);
 
     /// <summary>Begins a new segment, and writes a snapshot of the producers at its start.</summary>
     public void Roll(SegmentedLog log, LogSettings settings, long nowMs)
@@ -195,8 +197,9 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>Replaces all segments by an empty one at an offset. The caller holds both locks, and then raises the start. Throws if the disk fails.</summary>
     public void Restart(SegmentedLog log, long offset)
     {
-        // Deletes the producer snapshots too. If the log begins at a lower offset now, the broker would load them at its next start.
-        foreach (var file in services.Storage.ListFiles(log.Folder).Where(static file => LogNames.TryParse(file.Name, LogNames.SnapshotSuffix, out _)))
+        // Deletes the producer snapshots and aborted transactions too. If the log begins at a lower offset now, the broker would load them at its next start.
+        foreach (var file in services.Storage.ListFiles(log.Folder)
+            .Where(static file => LogNames.TryParse(file.Name, LogNames.SnapshotSuffix, out _) || AbortedFiles.Owns(file.Name)))
         {
             services.Storage.DeleteFile(Path.Combine(log.Folder, file.Name));
         }
@@ -234,7 +237,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
             if (Producers is { } producers && producers.Expire(expiryMs) > 0)
             {
                 _producersChanged = true;
-                Producers = producers.Count == 0 ? null : producers;
+                Producers = producers.IsEmpty ? null : producers;
             }
         }
     }
@@ -417,9 +420,9 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     {
         if (producer.HasProducerId)
         {
-            Producers ??= new ProducerStates(settings.ProducerExpiration);
-            Producers.Expiration = settings.ProducerExpiration;
-            Producers.Apply(producer, baseOffset, nowMs);
+            var producers = EnsureProducers(settings);
+            producers.Expiration = settings.ProducerExpiration;
+            producers.Apply(producer, baseOffset, nowMs);
             _producersChanged = true;
         }
     }

@@ -1,4 +1,6 @@
 using System.Buffers;
+using System.Buffers.Binary;
+using Broker.Core.Append;
 using Broker.Node.Storage;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
@@ -7,7 +9,7 @@ using Protocol.Wire.Records;
 
 namespace Broker.Node.Partitions;
 
-/// <summary>Reads committed batches. Takes the partition's lock only if the segments change meanwhile.</summary>
+/// <summary>Reads committed batches. Takes the partition's lock only if the segments change meanwhile, or to list aborted transactions.</summary>
 internal sealed class PartitionReader(Partition partition) : PartitionPart(partition)
 {
     private const int VisitBytes = 1024 * 1024;
@@ -16,7 +18,7 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
     private const int MaxReadAttempts = 16;
 
     /// <summary>See <see cref="Partition.Read"/>. A follower reads up to the log's end.</summary>
-    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower)
+    public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool isFollower, bool readsCommitted = false)
     {
         if (Partition.OpenOrNull() is not { } log)
         {
@@ -27,6 +29,7 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
         {
             for (var attempt = 0; attempt < MaxReadAttempts; attempt++)
             {
+                var generation = Partition.Transactions.Generation;
                 var committed = Commits.End;
                 var start = Log.StartOffset;
                 var (end, highWatermark) = (committed, committed.Offset);
@@ -47,15 +50,27 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
                     return Refused(ErrorCode.OffsetOutOfRange);
                 }
 
-                if (offset >= end.Offset || maxBytes < 0 || (maxBytes == 0 && !minOneBatch))
+                var stable = Partition.Transactions.StableOffsetAt(highWatermark);
+                var slice = new FetchSlice(ErrorCode.None, WireRecords.Empty, highWatermark, start)
                 {
-                    return new FetchSlice(ErrorCode.None, WireRecords.Empty, highWatermark, start) { ReadableEnd = end.Offset };
+                    LastStableOffset = stable,
+                    ReadableEnd = readsCommitted ? stable : end.Offset,
+                };
+                if (offset >= slice.ReadableEnd || maxBytes < 0 || (maxBytes == 0 && !minOneBatch))
+                {
+                    return slice;
                 }
 
                 // If nothing is found although the offset is in range, segments were deleted or truncated meanwhile. Then try again.
-                if (TryRead(log, end, offset, maxBytes, minOneBatch, out var records))
+                var listsAborted = readsCommitted && Partition.Transactions.MayBeAborted(offset);
+                if (TryRead(log, end, (offset, slice.ReadableEnd), maxBytes, minOneBatch, listsAborted, out var records, out var aborted))
                 {
-                    return new FetchSlice(ErrorCode.None, records, highWatermark, start) { ReadableEnd = end.Offset };
+                    if (!readsCommitted || generation == Partition.Transactions.Generation)
+                    {
+                        return slice with { Records = records, Aborted = aborted };
+                    }
+
+                    records.External?.Dispose();
                 }
 
                 // A truncation holds the lock until the segments and the committed end fit together again. If it fails, they do not until the log is opened again.
@@ -200,9 +215,13 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
         }
     }
 
-    private bool TryRead(SegmentedLog log, LogEnd committed, long offset, int maxBytes, bool minOneBatch, out WireRecords records)
+    /// <param name="range">The first offset to read, and the one before which reading ends, which may be below the committed end.</param>
+    private bool TryRead(
+        SegmentedLog log, LogEnd committed, (long From, long To) range, int maxBytes, bool minOneBatch, bool listsAborted, out WireRecords records,
+        out List<AbortedTransaction>? aborted)
     {
-        records = WireRecords.Empty;
+        (records, aborted) = (WireRecords.Empty, null);
+        var offset = range.From;
         var interval = Topic.Settings.IndexIntervalBytes;
         var segments = log.Segments;
         for (var i = SegmentOf(segments, offset); i >= 0 && i < segments.Length; i++)
@@ -223,9 +242,10 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
                     continue;
                 }
 
-                var sliceEnd = end;
+                var endsHere = range.To < committed.Offset && range.To < segment.NextOffset;
+                var sliceEnd = endsHere && SegmentSearch.FindBatch(segment, file.File, range.To, end, interval) is >= 0 and var unstable ? unstable : end;
                 var limit = (long)position + maxBytes;
-                if (limit < end)
+                if (limit < sliceEnd)
                 {
                     sliceEnd = SegmentSearch.FindBoundary(segment, file.File, position, (int)limit, end, interval);
                     if (sliceEnd == position && minOneBatch)
@@ -236,6 +256,13 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
 
                 if (sliceEnd > position)
                 {
+                    if (listsAborted)
+                    {
+                        // Only the transactions that overlap the slice are listed. So the list is small beside the records, plus those that are open at its start.
+                        aborted = Partition.FindAborted(offset, Math.Min(range.To, sliceEnd < end ? BaseOffsetAt(file.File, sliceEnd) : segment.NextOffset));
+                        aborted.Sort(static (a, b) => a.FirstOffset.CompareTo(b.FirstOffset));
+                    }
+
                     records = new WireRecords(file.File.Slice(position, sliceEnd - position, file));
                     file = null;
                 }
@@ -249,6 +276,12 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
         }
 
         return false;
+    }
+
+    private static long BaseOffsetAt(IStorageFile file, int position)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        return file.Read(bytes, position) == bytes.Length ? BinaryPrimitives.ReadInt64BigEndian(bytes) : long.MaxValue;
     }
 
     private FetchSlice RefusedRead(IOException failure)

@@ -35,6 +35,7 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
             if (TakeOldSegments(log, settings, expiryMs))
             {
                 Services.Storage.SyncDirectory(log.Folder);
+                Partition.Transactions.StoreAborted();
             }
         }
     }

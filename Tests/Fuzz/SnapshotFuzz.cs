@@ -14,7 +14,12 @@ public class SnapshotFuzz
         var states = new ProducerStates(TimeSpan.FromHours(1));
         for (var i = chance.Next(12); i > 0; i--)
         {
-            states.Apply(new ProducerBatch(chance.Next(4), (short)chance.Next(2), chance.Next(50), chance.Next(3), i, chance.Chance(0.3), chance.Chance(0.1)), states.EndOffset, i);
+            var batch = new ProducerBatch(chance.Next(4), (short)chance.Next(2), chance.Next(50), chance.Next(3), i, chance.Chance(0.7), chance.Chance(0.3));
+            states.Apply(batch.IsControl ? batch with { Marker = new(chance.Chance(0.3), chance.Next(3)) } : batch, states.EndOffset, i);
+            if (chance.Chance(0.3) && states.Aborted.NextFile(1) is var (file, _))
+            {
+                states.Aborted.OnStored(file);
+            }
         }
 
         var bytes = Mutation.Of(states.ToSnapshot(), chance);
@@ -29,6 +34,8 @@ public class SnapshotFuzz
             var again = new ProducerStates(TimeSpan.FromHours(1));
             Assert.True(again.TryLoad(loaded.ToSnapshot(), 100, 5));
             Assert.Equal(loaded.ToSnapshot(), again.ToSnapshot());
+            loaded.Aborted.Find(chance.Next(100), 100);
+            loaded.OnHighWatermark(chance.Next(100));
             loaded.TruncateTo(chance.Next(100));
             loaded.Expire(long.MaxValue);
         }

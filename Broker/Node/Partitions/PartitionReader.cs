@@ -31,6 +31,9 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
             {
                 var generation = Partition.Transactions.Generation;
                 var committed = Commits.End;
+
+                // Read before the log start: if that passes the first record of an open transaction, the last stable offset rises with it.
+                var stable = Partition.Transactions.StableOffsetAt(committed.Offset);
                 var start = Log.StartOffset;
                 var (end, highWatermark) = (committed, committed.Offset);
                 if (isFollower && Replication.State is { } replica)
@@ -50,10 +53,9 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
                     return Refused(ErrorCode.OffsetOutOfRange);
                 }
 
-                var stable = Partition.Transactions.StableOffsetAt(highWatermark);
                 var slice = new FetchSlice(ErrorCode.None, WireRecords.Empty, highWatermark, start)
                 {
-                    LastStableOffset = stable,
+                    LastStableOffset = Math.Min(stable, highWatermark),
                     ReadableEnd = readsCommitted ? stable : end.Offset,
                 };
                 if (offset >= slice.ReadableEnd || maxBytes < 0 || (maxBytes == 0 && !minOneBatch))

@@ -7,6 +7,7 @@ using Broker.Node.Apis;
 using Broker.Node.Fetching;
 using Broker.Node.Listening;
 using Broker.Node.Partitions;
+using Broker.Node.Producing;
 using Broker.Node.Replication;
 using Broker.Node.Waiting;
 using Hosting;
@@ -37,14 +38,16 @@ internal sealed class DataNode : IAsyncDisposable
         PartitionTable? partitions = null,
         ReplicationThrottle? throttle = null,
         Clock? clock = null,
-        ReadOnlyMemory<byte> secret = default)
+        ReadOnlyMemory<byte> secret = default,
+        ITransactionVerifier? verifier = null)
     {
         Wheel = new(clock ?? Clock.System);
         Partitions = partitions ?? new PartitionTable(new PartitionTableOptions(_directory, flush, Clock.System, NullLogger.Instance) { NodeId = NodeId });
         Sessions = new FetchSessions(Clock.System, maxFetchSessions);
         IApi[] apis =
         [
-            new ProduceApi(Partitions, Wheel), new FetchApi(Partitions, Sessions, Wheel, NodeId, maxFetchBytes, throttle: throttle),
+            new ProduceApi(Partitions, Wheel, transactions: new(verifier)), new WriteTxnMarkersApi(new MarkerWriter(Partitions, completeOffsets: null)),
+            new FetchApi(Partitions, Sessions, Wheel, NodeId, maxFetchBytes, throttle: throttle),
             new ListOffsetsApi(Partitions),
             new OffsetForLeaderEpochApi(Partitions), new DeleteRecordsApi(Partitions), new MirrorAppendApi(Partitions, () => secret),
             new DescribeProducersApi(Partitions), new DescribeLogDirsApi(Partitions), new AlterReplicaLogDirsApi(Partitions),
@@ -61,6 +64,9 @@ internal sealed class DataNode : IAsyncDisposable
 
     public TimingWheel Wheel { get; }
 
+    /// <summary>The request that was started last.</summary>
+    public RequestContext? LastContext { get; private set; }
+
     public static ConnectionState Connection { get; } = new("127.0.0.1", new Listener("PLAIN", new IPEndPoint(IPAddress.Loopback, 0), "advertised", 4321));
 
     /// <summary>A topic without retention: the tests' records have old timestamps.</summary>
@@ -75,7 +81,7 @@ internal sealed class DataNode : IAsyncDisposable
         where TRequest : IWireMessage<TRequest>, new()
     {
         var correlationId = Interlocked.Increment(ref _correlationId);
-        return _apis[TRequest.Key!.Value].HandleAsync(new RequestContext
+        return _apis[TRequest.Key!.Value].HandleAsync(LastContext = new RequestContext
         {
             Header = new RequestHeader((short)TRequest.Key!.Value, version, correlationId, "client"),
             Frame = Frame(request, version, out var body),

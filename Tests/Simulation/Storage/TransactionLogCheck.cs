@@ -18,14 +18,14 @@ internal static class TransactionLogCheck
         var (start, highWatermark, stable) = (log.LogStartOffset, log.HighWatermark, log.LastStableOffset);
         var records = RecordsOf([.. appended.TakeWhile(batch => new RecordBatchHeader(batch).NextOffset <= log.LogEndOffset)]);
         var lowest = Math.Min(highWatermark, Math.Max(start, records.Where(r => r.DecidedAt >= highWatermark).Select(r => r.Offset).DefaultIfEmpty(long.MaxValue).Min()));
-        Invariant.Require("T4", stable >= lowest && stable <= highWatermark, $"the last stable offset is {stable}, not between {lowest} and {highWatermark}");
+        Invariant.Require("T6", stable >= lowest && stable <= highWatermark, $"the last stable offset is {stable}, not between {lowest} and {highWatermark}");
 
         var readable = records.FindAll(r => r.NextOffset > start && r.Offset < stable && start < stable);
         var early = readable.FindAll(r => r.DecidedAt >= committedEnd);
         Invariant.Require("T2", early.Count == 0, $"the last stable offset is {stable}, but the transactions of {string.Join(", ", early)} have no marker below {committedEnd}");
 
         var (read, expected) = (Consume(log, start, stable, maxBytes), readable.Where(r => !r.IsAborted).Select(r => r.Offset).ToList());
-        Invariant.Require("T1", read.SequenceEqual(expected), $"a consumer reads the batches {string.Join(", ", read)}, committed are {string.Join(", ", expected)}");
+        Invariant.Require("T2", read.SequenceEqual(expected), $"a consumer reads the batches {string.Join(", ", read)}, committed are {string.Join(", ", expected)}");
     }
 
     private static List<long> Consume(Partition log, long offset, long end, int maxBytes)
@@ -35,7 +35,7 @@ internal static class TransactionLogCheck
         {
             var slice = log.Read(offset, maxBytes, minOneBatch: true, readsCommitted: true);
             using var records = slice.Records.External;
-            Invariant.Require("T4", slice.Error == ErrorCode.None && records is not null, $"nothing can be read at offset {offset}: {slice.Error}");
+            Invariant.Require("T6", slice.Error == ErrorCode.None && records is not null, $"nothing can be read at offset {offset}: {slice.Error}");
             var bytes = new byte[records.LengthBytes];
             for (var copied = 0; copied < bytes.Length;)
             {

@@ -88,7 +88,7 @@ internal sealed class TransactionTrace
 
         Commit(_log.LogEndOffset);
         Check(_log, _batches);
-        Invariant.Require("T4", _log.LastStableOffset == _log.LogEndOffset, $"no transaction is open, but the last stable offset is {_log.LastStableOffset}");
+        Invariant.Require("T6", _log.LastStableOffset == _log.LogEndOffset, $"no transaction is open, but the last stable offset is {_log.LastStableOffset}");
     }
 
     private void Check(Partition log, ImmutableArray<byte[]> batches) =>

@@ -11,28 +11,24 @@ namespace Broker.Node.Groups;
 /// </content>
 internal sealed partial class GroupShard
 {
-    private long _logBytes;
+    private long _cutBytes;
     private long _liveBytes;
     private bool _isRewriting;
 
-    private long LogBytes => _logBytes + _writer.AppendedBytes;
+    private long LogBytes => LoadedBytes + Writer.AppendedBytes - _cutBytes;
 
-    private void RewriteWhenLarge()
+    protected override void OnFlushed()
     {
-        if (_isRewriting || _machine is null || LogBytes < Math.Max(Limits.MinGroupLogRewriteBytes, _liveBytes * Limits.GroupLogGrowth))
+        if (_isRewriting || Writer.Error != ErrorCode.None || LogBytes < Math.Max(Limits.MinGroupLogRewriteBytes, _liveBytes * Limits.GroupLogGrowth))
         {
             return;
         }
 
         // Only this shard appends to the log, and all its earlier records are written. So the snapshot begins at the log's end.
         _isRewriting = true;
-        var rewrite = new GroupLogRewrite(this, cutAt: _log.LogEndOffset, bytesBefore: LogBytes);
-        var isAppended = _writer.AppendSnapshot(_machine.Ledger.Snapshot(), _clock.WallMs, rewrite);
-        if (_writer.Error != ErrorCode.None)
-        {
-            Stop(ToClients(_writer.Error), null);
-        }
-        else if (!isAppended)
+        var rewrite = new GroupLogRewrite(this, cutAt: Log.LogEndOffset, bytesBefore: LogBytes);
+        var isAppended = Writer.AppendSnapshot(_ledger!.Snapshot(), Clock.WallMs, rewrite);
+        if (!isAppended)
         {
             // There are no groups or offsets, so there was nothing to append. The shard tries again after its next append.
             _isRewriting = false;
@@ -42,7 +38,7 @@ internal sealed partial class GroupShard
     private void EndRewrite(long cutBytes)
     {
         _isRewriting = false;
-        _logBytes -= cutBytes;
+        _cutBytes += cutBytes;
         _liveBytes = LogBytes;
     }
 
@@ -66,7 +62,7 @@ internal sealed partial class GroupShard
 
         public void Execute()
         {
-            if (Volatile.Read(ref shard._isStopped))
+            if (shard.HasStopped)
             {
                 // Another shard reads the log now.
                 return;
@@ -75,28 +71,27 @@ internal sealed partial class GroupShard
             var error = Cut();
             if (error == ErrorCode.None)
             {
-                LogRewritten(shard._logger, shard._name, bytesBefore, cutAt);
+                LogRewritten(shard.Logger, shard.Name, bytesBefore, cutAt);
             }
 
-            shard._work.Enqueue(new Work(IsRewritten: true, LoadedBytes: error == ErrorCode.None ? bytesBefore : 0));
-            shard.WorkOff();
+            shard.PostAction(() => shard.EndRewrite(error == ErrorCode.None ? bytesBefore : 0));
         }
 
         private ErrorCode Cut()
         {
             try
             {
-                var error = shard._log.DeleteRecordsBefore(cutAt);
+                var error = shard.Log.DeleteRecordsBefore(cutAt);
                 if (error != ErrorCode.None)
                 {
-                    LogNotCut(shard._logger, null, shard._name, cutAt, error);
+                    LogNotCut(shard.Logger, null, shard.Name, cutAt, error);
                 }
 
                 return error;
             }
             catch (IOException e)
             {
-                LogNotCut(shard._logger, e, shard._name, cutAt, ErrorCode.KafkaStorageError);
+                LogNotCut(shard.Logger, e, shard.Name, cutAt, ErrorCode.KafkaStorageError);
                 return ErrorCode.KafkaStorageError;
             }
         }

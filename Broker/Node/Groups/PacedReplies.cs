@@ -1,4 +1,5 @@
 using Broker.Core.Groups;
+using Broker.Node.Coordinators;
 
 namespace Broker.Node.Groups;
 
@@ -14,11 +15,11 @@ internal sealed class PacedReplies(TimeProvider time)
     /// <summary>The time between two portions. On Linux, 10,000 members have their replies within three seconds, which is half of the shortest session timeout.</summary>
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(3);
 
-    private List<(GroupWaiter Waiter, GroupReply Reply)>? _later;
+    private List<(ReplyWaiter<GroupReply> Waiter, GroupReply Reply)>? _later;
     private int _sent;
 
     /// <summary>Sends a reply now, or after <see cref="EndStep"/>. Only replies to JoinGroup and SyncGroup wait: a consumer that commits waits for its reply.</summary>
-    public void Send(GroupWaiter waiter, GroupReply reply)
+    public void Send(ReplyWaiter<GroupReply> waiter, GroupReply reply)
     {
         if (reply is not (GroupReply.Joined or GroupReply.Synced) || _sent++ < Portion)
         {
@@ -41,7 +42,7 @@ internal sealed class PacedReplies(TimeProvider time)
         (_later, _sent) = (null, 0);
     }
 
-    private async Task SendInPortionsAsync(List<(GroupWaiter Waiter, GroupReply Reply)> replies)
+    private async Task SendInPortionsAsync(List<(ReplyWaiter<GroupReply> Waiter, GroupReply Reply)> replies)
     {
         foreach (var portion in replies.Chunk(Portion))
         {

@@ -2,7 +2,7 @@ using Broker.Core.Fetching;
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Fetching;
-using Broker.Node.Groups;
+using Broker.Node.Coordinators;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -207,7 +207,7 @@ internal sealed partial class SimulatedBroker
             return _coordinator;
         }
 
-        var log = new PartitionGroupLog(partition);
+        var log = new PartitionCoordinatorLog(partition);
         return _coordinator = log.IsCommitted && !log.HasEnded && partition.IsCaughtUp
             ? new SimulatedCoordinator(log, () => Partitions.Options.Clock.Now, world.Errors, () => FlushSoon(partition))
             : null;

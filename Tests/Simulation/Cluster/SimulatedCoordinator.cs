@@ -1,9 +1,11 @@
 using Broker.Core.Groups;
+using Broker.Node.Coordinators;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 
 namespace Tests.Simulation.Cluster;
 
@@ -18,23 +20,23 @@ internal sealed class SimulatedCoordinator : ICommitWaiter
     private readonly Func<Now> _now;
     private readonly Action _appended;
     private readonly GroupMachine _machine;
-    private readonly GroupBatchWriter _writer;
+    private readonly CoordinatorBatchWriter<GroupRecord> _writer;
     private long _requests;
     private bool _isBusy;
 
     /// <summary>Loads the groups from the log, which must be committed up to its end.</summary>
     /// <param name="appended">Called when there are new records to sync.</param>
-    public SimulatedCoordinator(PartitionGroupLog log, Func<Now> now, ILogger logger, Action appended)
+    public SimulatedCoordinator(PartitionCoordinatorLog log, Func<Now> now, ILogger logger, Action appended)
     {
         (Log, _now, _appended) = (log, now, appended);
         var settings = new GroupSettings();
         var ledger = new GroupLedger(settings);
-        new GroupLogReader(ledger, "offsets", logger).Read(log);
+        new CoordinatorLogReader<GroupRecord>(GroupLogCodec.Instance, (GroupRecord record, in RecordBatchHeader _) => ledger.Apply(record), null, "offsets", logger).Read(log);
         _machine = new GroupMachine(ledger, settings, now());
-        _writer = new GroupBatchWriter(log, this);
+        _writer = new CoordinatorBatchWriter<GroupRecord>(log, GroupLogCodec.Instance, this);
     }
 
-    public PartitionGroupLog Log { get; }
+    public PartitionCoordinatorLog Log { get; }
 
     /// <summary>An append failed, so the machine may differ from the log. Another coordinator must load the log again.</summary>
     public bool HasStopped { get; private set; }

@@ -1,6 +1,6 @@
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
-using Broker.Node.Groups;
+using Broker.Node.Coordinators;
 using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -51,12 +51,12 @@ public class CoordinatorOfGroupsTests
     public async Task A_coordinator_of_an_earlier_leader_epoch_appends_nothing()
     {
         await using var pair = new ReplicaPair();
-        var log = new PartitionGroupLog(pair[1]);
+        var log = new PartitionCoordinatorLog(pair[1]);
         Assert.Equal(ErrorCode.None, log.Append(PartitionWorld.Batch(), null, 0).Error);
         pair.Elect(2, 1, 2);
         pair.Elect(1, 1, 2);
         Assert.Equal(ErrorCode.NotLeaderOrFollower, log.Append(PartitionWorld.Batch(), null, 0).Error);
-        Assert.Equal(ErrorCode.None, new PartitionGroupLog(pair[1]).Append(PartitionWorld.Batch(), null, 0).Error);
+        Assert.Equal(ErrorCode.None, new PartitionCoordinatorLog(pair[1]).Append(PartitionWorld.Batch(), null, 0).Error);
     }
 
     [Fact]

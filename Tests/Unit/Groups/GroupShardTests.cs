@@ -1,4 +1,5 @@
 using Broker.Core.Groups;
+using Broker.Node.Coordinators;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Broker.Node.Waiting;
@@ -16,6 +17,8 @@ public sealed class GroupShardTests : IDisposable
     private readonly MemoryGroupLog _log = new();
     private readonly GroupSettings _settings = new() { InitialRebalanceDelay = TimeSpan.Zero, MinSessionTimeout = TimeSpan.FromMilliseconds(1) };
     private long _request;
+
+    private ShardContext Context => new(_log, "__consumer_offsets-0", _wheel, Clock.System, NullLogger.Instance);
 
     public void Dispose() => _wheel.Dispose();
 
@@ -92,7 +95,7 @@ public sealed class GroupShardTests : IDisposable
     {
         _log.Hold();
         var shard = NewShard();
-        shard.Open(_ => true);
+        shard.Open();
         _log.HasEnded = true;
         await Wait.UntilAsync(async () => (await Commit(shard, "g", 1)).Error == ErrorCode.NotCoordinator, "clients still wait for the load");
     }
@@ -218,15 +221,14 @@ public sealed class GroupShardTests : IDisposable
     {
         var nextYear = new ManualTime { Now = DateTimeOffset.UtcNow.AddYears(1) };
         var settings = _settings with { OffsetsRetentionCheckInterval = TimeSpan.FromMilliseconds(10) };
-        var shard = new GroupShard(
-            _log, "__consumer_offsets-0", settings, _wheel, Clock.System, new ExpiryClock(new Clock(nextYear), NullLogger.Instance), NullLogger.Instance);
+        var shard = new GroupShard(Context, settings, new ExpiryClock(new Clock(nextYear), NullLogger.Instance), _ => true);
         shard.OpenNew();
         await Commit(shard, "g", 1);
         await Wait.UntilAsync(async () => await Fetch(shard, "g") is null, "the offset has not expired");
     }
 
-    private GroupShard NewShard() => new(
-        _log, "__consumer_offsets-0", _settings, _wheel, Clock.System, new ExpiryClock(Clock.System, NullLogger.Instance), NullLogger.Instance);
+    private GroupShard NewShard(Func<TopicKey, bool>? topicExists = null)
+        => new(Context, _settings, new ExpiryClock(Clock.System, NullLogger.Instance), topicExists ?? (_ => true));
 
     private GroupShard OpenNew()
     {
@@ -237,8 +239,8 @@ public sealed class GroupShardTests : IDisposable
 
     private async Task<GroupShard> Reopen(Func<TopicKey, bool>? topicExists = null)
     {
-        var shard = NewShard();
-        shard.Open(topicExists ?? (_ => true));
+        var shard = NewShard(topicExists);
+        shard.Open();
         using var late = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while ((await Describe(shard, "none")).State == GroupState.Empty)
         {

@@ -1,3 +1,4 @@
+using Broker.Node.Coordinators;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Protocol.Wire;
@@ -6,12 +7,16 @@ using Protocol.Wire.Records;
 namespace Tests.Unit.Groups;
 
 /// <summary>A shard's log in memory. Commits at once unless it is held; can be made to fail.</summary>
-internal sealed class MemoryGroupLog : IGroupLog
+internal sealed class MemoryGroupLog : ICoordinatorLog
 {
     private readonly Lock _lock = new();
     private readonly List<(long Offset, byte[] Bytes)> _batches = [];
     private readonly Queue<(ICommitWaiter Waiter, int Tag)> _held = new();
     private bool _isHeld;
+
+    public int Index => 0;
+
+    public int LeaderEpoch => 0;
 
     public long LogStartOffset { get; private set; }
 

@@ -1,4 +1,5 @@
 using Broker.Core.Groups;
+using Broker.Node.Coordinators;
 using Broker.Node.Groups;
 using Protocol.Wire;
 
@@ -32,7 +33,7 @@ public sealed class PacedRepliesTests
     [
         .. Enumerable.Range(0, count).Select(_ =>
         {
-            var waiter = new GroupWaiter();
+            var waiter = new ReplyWaiter<GroupReply>();
             replies.Send(waiter, reply);
             return waiter.Task;
         }),

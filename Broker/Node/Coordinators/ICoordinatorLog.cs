@@ -1,11 +1,17 @@
 using Broker.Node.Partitions;
 using Protocol.Wire;
 
-namespace Broker.Node.Groups;
+namespace Broker.Node.Coordinators;
 
-/// <summary>The log behind one shard of the group coordinator: a partition of __consumer_offsets, to which nobody else appends.</summary>
-internal interface IGroupLog
+/// <summary>The log behind one shard of a coordinator: a partition of its internal topic. Only the shard appends to it.</summary>
+internal interface ICoordinatorLog
 {
+    /// <summary>The partition's index in its topic.</summary>
+    int Index { get; }
+
+    /// <summary>The leader epoch in which the shard has the log. It is the coordinator's epoch.</summary>
+    int LeaderEpoch { get; }
+
     /// <summary>Offset of the first record.</summary>
     long LogStartOffset { get; }
 
@@ -29,15 +35,17 @@ internal interface IGroupLog
 }
 
 /// <summary>A partition used as a shard's log, while this broker leads the partition.</summary>
-internal sealed class PartitionGroupLog(Partition partition) : IGroupLog
+internal sealed class PartitionCoordinatorLog(Partition partition) : ICoordinatorLog
 {
-    private readonly int _leaderEpoch = partition.AssignedEpoch;
-
     /// <summary>The partition.</summary>
     public Partition Partition => partition;
 
     /// <summary>Whether this broker still leads in the same leader epoch. If not, other brokers may have appended records.</summary>
-    public bool IsSameLeadership => partition.IsLeader && partition.AssignedEpoch == _leaderEpoch;
+    public bool IsSameLeadership => partition.IsLeader && partition.AssignedEpoch == LeaderEpoch;
+
+    public int Index => partition.Index;
+
+    public int LeaderEpoch { get; } = partition.AssignedEpoch;
 
     public long LogStartOffset => partition.LogStartOffset;
 
@@ -48,7 +56,7 @@ internal sealed class PartitionGroupLog(Partition partition) : IGroupLog
     public bool IsCommitted => partition.HighWatermark >= partition.LogEndOffset;
 
     /// <summary>Refused in a later leader epoch: the shard may lack records that another broker has appended meanwhile.</summary>
-    public AppendOutcome Append(Span<byte> batch, ICommitWaiter? waiter, int tag) => partition.AppendInternal(batch, waiter, tag, _leaderEpoch);
+    public AppendOutcome Append(Span<byte> batch, ICommitWaiter? waiter, int tag) => partition.AppendInternal(batch, waiter, tag, LeaderEpoch);
 
     public void ReadCommitted(long fromOffset, BatchVisitor visitor) => partition.ReadCommitted(fromOffset, visitor);
 

@@ -1,17 +1,18 @@
-using Broker.Core.Groups;
+using Broker.Core.Coordinators;
 using Broker.Node.Partitions;
 using Kernel;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
 
-namespace Broker.Node.Groups;
+namespace Broker.Node.Coordinators;
 
 /// <summary>
-/// Writes group records in batches. The records of many requests share a batch. Does not compress them, which is also Kafka's default
+/// Writes a coordinator's records in batches. The records of many requests share a batch. Does not compress them, which is also Kafka's default
 /// (offsets.topic.compression.codec). Owned by a shard, and used by one thread at a time.
 /// </summary>
-internal sealed class GroupBatchWriter(IGroupLog log, ICommitWaiter waiter) : IDisposable
+internal sealed class CoordinatorBatchWriter<TRecord>(ICoordinatorLog log, ICoordinatorCodec<TRecord> codec, ICommitWaiter waiter) : IDisposable
+    where TRecord : class
 {
     // The largest size of a record's other fields besides its key and value.
     private const int RecordOverheadBytes = 32;
@@ -19,6 +20,7 @@ internal sealed class GroupBatchWriter(IGroupLog log, ICommitWaiter waiter) : ID
     private readonly RecordBatchBuilder _builder = new();
     private readonly FrameWriter _key = new();
     private readonly FrameWriter _value = new();
+    private TransactionalProducer? _producer;
     private long _complete;
     private long _announced;
 
@@ -29,7 +31,7 @@ internal sealed class GroupBatchWriter(IGroupLog log, ICommitWaiter waiter) : ID
     public ErrorCode Error { get; private set; }
 
     /// <summary>Adds the records of an append to the current batch. Writes a batch when it is full.</summary>
-    public void Add(long sequence, IReadOnlyList<GroupRecord> records, long nowMs)
+    public void Add(long sequence, IReadOnlyList<TRecord> records, long nowMs)
     {
         foreach (var record in records)
         {
@@ -46,7 +48,7 @@ internal sealed class GroupBatchWriter(IGroupLog log, ICommitWaiter waiter) : ID
     /// Writes a snapshot, which replaces all earlier records, in its own batches. Returns false if it has no records or cannot be written.
     /// <paramref name="whenCommitted"/> is called when the last batch is committed, which may be before this returns.
     /// </summary>
-    public bool AppendSnapshot(IEnumerable<GroupRecord> records, long nowMs, ICommitWaiter whenCommitted)
+    public bool AppendSnapshot(IEnumerable<TRecord> records, long nowMs, ICommitWaiter whenCommitted)
     {
         Flush();
         foreach (var record in records)
@@ -70,20 +72,24 @@ internal sealed class GroupBatchWriter(IGroupLog log, ICommitWaiter waiter) : ID
         _value.Dispose();
     }
 
-    private void Add(GroupRecord record, long nowMs, bool announce)
+    private void Add(TRecord record, long nowMs, bool announce)
     {
         // A frame begins with its length, which does not belong to the record.
         _key.BeginFrame();
-        GroupRecordCodec.WriteKey(record, _key);
+        codec.WriteKey(record, _key);
         var key = _key.Buffer.Span[sizeof(int)..];
         _value.BeginFrame();
-        NullableBytes value = GroupRecordCodec.TryWriteValue(record, _value) ? _value.Buffer.Span[sizeof(int)..] : NullableBytes.Null;
+        NullableBytes value = codec.TryWriteValue(record, _value) ? _value.Buffer.Span[sizeof(int)..] : NullableBytes.Null;
         var size = key.Length + value.Span.Length + RecordOverheadBytes;
-        if (_builder.RecordCount > 0 && _builder.UncompressedSizeBytes + size > Limits.GroupBatchBytes)
+        var producer = codec.TransactionOf(record);
+        if (_builder.RecordCount > 0 && (producer != _producer || _builder.UncompressedSizeBytes + size > Limits.GroupBatchBytes))
         {
             Flush(announce, announce ? waiter : null, 0);
         }
 
+        // A batch belongs to one transaction, or to none.
+        _producer = producer;
+        (_builder.IsTransactional, _builder.ProducerId, _builder.ProducerEpoch) = (producer is not null, producer?.Id ?? -1, producer?.Epoch ?? -1);
         _builder.Append(nowMs, key, value);
     }
 

@@ -1,3 +1,4 @@
+using Broker.Core.Coordinators;
 using Broker.Core.Groups;
 
 namespace Tests.Unit.Groups;
@@ -10,7 +11,7 @@ public class GroupPartitionTests
     [InlineData("a", 97)]
     [InlineData("hello", 99162322)]
     [InlineData("polygenelubricants", int.MinValue)]
-    public void Hashes_are_Javas(string text, int hash) => Assert.Equal(hash, GroupPartition.JavaHash(text));
+    public void Hashes_are_Javas(string text, int hash) => Assert.Equal(hash, CoordinatorPartition.JavaHash(text));
 
     [Fact]
     public void A_hash_of_the_smallest_number_has_a_partition() => Assert.Equal(0, GroupPartition.Of("polygenelubricants", 50));

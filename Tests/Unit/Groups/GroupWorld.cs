@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Broker.Core.Coordinators;
 using Broker.Core.Groups;
 using Kernel.Machines;
 using Protocol.Wire.Codec;
@@ -135,7 +136,7 @@ internal sealed class GroupWorld
 
     public GroupState State => Describe().State;
 
-    public static Guid IdOf(string topic) => new(GroupPartition.JavaHash(topic), 1, 1, new byte[8]);
+    public static Guid IdOf(string topic) => new(CoordinatorPartition.JavaHash(topic), 1, 1, new byte[8]);
 
     /// <summary>One member in a stable first generation.</summary>
     public string JoinAlone(string? instance = null, MemberProtocol[]? protocols = null, int sessionMs = 10_000)

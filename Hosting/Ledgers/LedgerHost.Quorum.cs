@@ -35,7 +35,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
                     r.Key.Directory,
                     r.IsVoter,
                     Math.Max(0, _machine.HighWatermark - r.End),
-                    r.FetchedAt is { } at ? (long)(now - at).TotalMilliseconds : null)).ToList();
+                    r.FetchedAt is { } at ? (long)(now - at).TotalMilliseconds : null) { Level = r.Level }).ToList();
                 return new LedgerStatus(
                     Key.Id,
                     role,

@@ -67,4 +67,8 @@ public sealed record LedgerStatus(
 /// <summary>A replica's state, as its leader knows it.</summary>
 /// <param name="Lag">The number of committed entries that the replica lacks.</param>
 /// <param name="SilentMs">Milliseconds since its last fetch; null if it has not fetched since the leader was elected.</param>
-public sealed record LedgerReplica(int NodeId, Guid Directory, bool IsVoter, long Lag, long? SilentMs);
+public sealed record LedgerReplica(int NodeId, Guid Directory, bool IsVoter, long Lag, long? SilentMs)
+{
+    /// <summary>The newest feature level that the replica can read; 0 if it has not fetched since the leader was elected.</summary>
+    public int Level { get; init; }
+}

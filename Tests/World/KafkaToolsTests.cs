@@ -40,7 +40,7 @@ public sealed class KafkaToolsTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _trio.DisposeAsync();
 
-    /// <summary>kafka-features shows the only feature. Its level can be confirmed, but not lowered.</summary>
+    /// <summary>kafka-features shows the features. The level of eligible leader replicas can be confirmed, but not lowered. That of transactions can change.</summary>
     private async Task ChangeFeaturesAsync()
     {
         const string feature = "eligible.leader.replicas.version";
@@ -49,6 +49,8 @@ public sealed class KafkaToolsTests : IAsyncDisposable
         var refused = await Run.AsyncToEnd(PathOf("features"), ["--bootstrap-server", _trio.Bootstrap, "disable", "--feature", feature], Limit, null, Environment);
         Assert.Equal(1, refused.ExitCode);
         Assert.Contains("the brokers always keep eligible leader replicas", refused.Output, StringComparison.Ordinal);
+        Assert.Contains("downgraded to 1", await AskAsync("features", "downgrade", "--feature", "transaction.version=1"), StringComparison.Ordinal);
+        Assert.Contains("upgraded to 2", await AskAsync("features", "upgrade", "--feature", "transaction.version=2"), StringComparison.Ordinal);
     }
 
     /// <summary>kafka-dump-log reads a closed segment, its indexes and the producer snapshot at its end.</summary>

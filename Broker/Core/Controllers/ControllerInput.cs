@@ -10,7 +10,10 @@ public abstract record ControllerInput
     /// <param name="LeaderId">The node that leads the metadata log; -1 if none is known.</param>
     /// <param name="IsLeader">Whether it is this node.</param>
     /// <param name="BalanceSeconds">leader.imbalance.check.interval.seconds; null if auto.leader.rebalance.enable is off.</param>
-    public sealed record Tick(ClusterImage Image, int LeaderId, bool IsLeader, long? BalanceSeconds) : ControllerInput;
+    /// <param name="Upgraded">
+    /// The nodes that have reported <see cref="FeatureRules.MetadataLevel"/> to this leader, itself included. Null while the metadata log has a lower level.
+    /// </param>
+    public sealed record Tick(ClusterImage Image, int LeaderId, bool IsLeader, long? BalanceSeconds, IReadOnlyCollection<int>? Upgraded = null) : ControllerInput;
 
     /// <summary>A broker's heartbeat. The step's last effect is its <see cref="ControllerEffect.Answer"/>.</summary>
     /// <param name="Connection">Equal for the heartbeats of one connection.</param>

@@ -8,7 +8,8 @@ namespace Broker.Core.Controllers;
 
 /// <summary>
 /// The controller's decisions besides those of the ledger: it answers the brokers' heartbeats, fences brokers whose heartbeats stop, unfences those that have caught
-/// up, lets stopping brokers go, and moves leadership back to the preferred leaders. Every node has one; it acts only while its node leads the metadata log.
+/// up, lets stopping brokers go, moves leadership back to the preferred leaders, and finalizes features after an upgrade. Every node has one; it acts only while its
+/// node leads the metadata log.
 /// </summary>
 /// <param name="sessionTimeout">broker.session.timeout.ms.</param>
 public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<ControllerInput, ControllerEffect>
@@ -32,6 +33,7 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
     private readonly FormerControllers _former = new(sessionTimeout);
     private BrokerSessions _sessions = new(sessionTimeout, GraceAfterDisconnect);
     private bool _leads;
+    private bool _isFinalizing;
     private Instant _balancedAt;
 
     /// <inheritdoc />
@@ -53,6 +55,9 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
                 break;
             case ControllerInput.Decided { Command: ClusterCommand.ChangeBroker change }:
                 _changing.Remove((change.NodeId, change.BrokerEpoch));
+                break;
+            case ControllerInput.Decided { Command: ClusterCommand.FinalizeFeatures }:
+                _isFinalizing = false;
                 break;
             case ControllerInput.Disconnected or ControllerInput.Decided:
                 break;
@@ -148,6 +153,14 @@ public sealed class ControllerMachine(TimeSpan sessionTimeout) : IReactor<Contro
             {
                 _sessions.Remove(nodeId, epoch);
             }
+        }
+
+        // A fenced broker does not hold the features back. It has no part in any ISR, and the quorum refuses it if it returns with an older version.
+        if (!_isFinalizing && tick.Upgraded is { } upgraded && !brokers.IsEmpty && FeatureRules.Missing(tick.Image).Count > 0
+            && brokers.Values.All(broker => broker.IsFenced || upgraded.Contains(broker.NodeId)))
+        {
+            _isFinalizing = true;
+            outbox.Add(new ControllerEffect.Decide(new ClusterCommand.FinalizeFeatures()));
         }
 
         // After a broker's restart, other brokers lead its partitions.

@@ -20,6 +20,8 @@ namespace Broker.Core.Metadata;
 [JsonDerivedType(typeof(ReassignPartitions), nameof(ReassignPartitions))]
 [JsonDerivedType(typeof(ElectLeaders), nameof(ElectLeaders))]
 [JsonDerivedType(typeof(RaiseLeaderEpochs), nameof(RaiseLeaderEpochs))]
+[JsonDerivedType(typeof(UpdateFeatures), nameof(UpdateFeatures))]
+[JsonDerivedType(typeof(FinalizeFeatures), nameof(FinalizeFeatures))]
 public abstract partial record ClusterCommand;
 
 [JsonDerivedType(typeof(Topics), nameof(Topics))]

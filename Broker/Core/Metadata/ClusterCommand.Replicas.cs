@@ -45,6 +45,12 @@ public abstract partial record ClusterCommand
     /// <see cref="ClusterReply.Partitions"/>.
     /// </summary>
     public sealed record RaiseLeaderEpochs(int BrokerId, long BrokerEpoch, IReadOnlyList<LeaderEpochFloor> Partitions) : ClusterCommand;
+
+    /// <summary>Changes the levels of features, for an operator. Reply: <see cref="ClusterReply.Done"/>.</summary>
+    public sealed record UpdateFeatures(IReadOnlyList<FeatureUpdate> Updates, bool ValidateOnly) : ClusterCommand;
+
+    /// <summary>All nodes support the features of this version: gives a level to those without one. Reply: <see cref="ClusterReply.Done"/>.</summary>
+    public sealed record FinalizeFeatures : ClusterCommand;
 }
 
 /// <summary>What a broker sends when it registers.</summary>

@@ -31,6 +31,7 @@ public sealed partial class ClusterLedger
             ClusterRecord.MirrorMoved moved => WithMirror(moved.TopicId, moved.Region, moved.FencingEpoch),
             ClusterRecord.HomeAltered altered => WithHome(altered),
             ClusterRecord.ProducerIdsAllocated allocated => Image with { NextProducerId = Math.Max(Image.NextProducerId, allocated.NextProducerId) },
+            ClusterRecord.FeatureChanged feature => Image with { Features = Image.Features.SetItem(feature.Name, feature.Level) },
             _ => throw new InvariantBrokenException($"unknown record {record.GetType().Name}"),
         };
         Image = image with { Version = Image.Version + 1 };
@@ -84,6 +85,11 @@ public sealed partial class ClusterLedger
         if (image.NextProducerId > 0)
         {
             yield return new ClusterRecord.ProducerIdsAllocated(image.NextProducerId);
+        }
+
+        foreach (var (name, level) in image.Features)
+        {
+            yield return new ClusterRecord.FeatureChanged(name, level);
         }
 
         foreach (var (resource, configs) in image.Configs)

@@ -1,6 +1,7 @@
 using Broker.Core.Configs;
 using Kernel;
 using Kernel.Machines;
+using Protocol.Wire;
 
 namespace Broker.Core.Metadata;
 
@@ -42,6 +43,8 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         ClusterCommand.ReassignPartitions reassign => ReassignPartitions(reassign),
         ClusterCommand.ElectLeaders elect => ElectLeaders(elect),
         ClusterCommand.RaiseLeaderEpochs raise => RaiseLeaderEpochs(raise),
+        ClusterCommand.UpdateFeatures update => FeatureRules.Update(Image, update),
+        ClusterCommand.FinalizeFeatures => new(FeatureRules.Missing(Image), new ClusterReply.Done(ErrorCode.None)),
         _ => throw new InvariantBrokenException($"unknown command {command.GetType().Name}"),
     });
 
@@ -64,6 +67,9 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         var broker = start.Broker ?? new BrokerRegistration(clusterId, _static.NodeId, Guid.Empty, Guid.Empty, [], null);
         records.Add(new ClusterRecord.BrokerRegistered(
             new BrokerImage(broker.NodeId, broker.IncarnationId, broker.DirectoryId, Image.Version, broker.EndPoints, broker.Rack, IsFenced: false)));
+
+        // There is no older node that could not read them.
+        records.AddRange(FeatureRules.Missing(Image));
         return new(records, new ClusterReply.Started(clusterId, epoch));
     }
 

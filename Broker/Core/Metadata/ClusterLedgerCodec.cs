@@ -8,6 +8,10 @@ namespace Broker.Core.Metadata;
 /// <param name="configs">This broker's static settings: partitions in logs from before replication are on this broker.</param>
 public sealed class ClusterLedgerCodec(StaticBrokerConfigs configs) : ILedgerCodec<ClusterRecord, ClusterImage>
 {
+    public int Level => FeatureRules.MetadataLevel;
+
+    public int LevelOf(ClusterRecord record) => record is ClusterRecord.FeatureChanged ? FeatureRules.MetadataLevel : 1;
+
     public void WriteRecord(IBufferWriter<byte> to, ClusterRecord record) => ClusterRecordCodec.Write(to, record);
 
     public ClusterRecord ReadRecord(ReadOnlySpan<byte> bytes)

@@ -26,6 +26,7 @@ public static partial class ClusterRecordCodec
     private const byte PartitionsPlaced = 14;
     private const byte PartitionChanged = 15;
     private const byte HomeAltered = 32;
+    private const byte FeatureChanged = 33;
 
     /// <summary>Appends a record.</summary>
     public static void Write(IBufferWriter<byte> to, ClusterRecord record)
@@ -90,6 +91,11 @@ public static partial class ClusterRecordCodec
                 WriteByte(to, ProducerIdsAllocated);
                 WriteInt64(to, allocated.NextProducerId);
                 break;
+            case ClusterRecord.FeatureChanged feature:
+                WriteByte(to, FeatureChanged);
+                WriteText(to, feature.Name);
+                WriteNumber(to, (ulong)feature.Level);
+                break;
             default:
                 WriteReplicated(to, record);
                 break;
@@ -118,6 +124,7 @@ public static partial class ClusterRecordCodec
             MirrorMoved => new ClusterRecord.MirrorMoved(ReadId(ref from), ReadText(ref from), ReadInt64(ref from)),
             HomeAltered => ReadHome(ref from),
             ProducerIdsAllocated => new ClusterRecord.ProducerIdsAllocated(ReadInt64(ref from)),
+            FeatureChanged => new ClusterRecord.FeatureChanged(ReadText(ref from), ReadLevel(ref from)),
             _ => ReadReplicated(type, ref from),
         };
     }
@@ -138,6 +145,9 @@ public static partial class ClusterRecordCodec
         var origin = ReadMirror(ref from) ?? throw new MetadataLogException("a change of a topic's home without an epoch");
         return new ClusterRecord.HomeAltered(id, origin.Region.Length == 0 ? null : origin.Region, origin.FencingEpoch);
     }
+
+    private static short ReadLevel(ref ReadOnlySpan<byte> from)
+        => ReadInt32(ref from) is var level and <= short.MaxValue ? (short)level : throw new MetadataLogException("the level of a feature is too large");
 
     private static MirrorOrigin? ReadMirror(ref ReadOnlySpan<byte> from)
         => ReadByte(ref from) == 0 ? null : new MirrorOrigin(ReadText(ref from), ReadInt64(ref from));

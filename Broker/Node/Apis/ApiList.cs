@@ -35,7 +35,7 @@ public static class ApiList
         new ListPartitionReassignmentsApi(node.Metadata),
         new ElectLeadersApi(node.Metadata),
         new UnregisterBrokerApi(node.Metadata),
-        new UpdateFeaturesApi(),
+        new UpdateFeaturesApi(node.Metadata),
         new DescribeQuorumApi(node.Metadata, node.Cluster, node.Options.Clock),
         new InitProducerIdApi(node.Metadata, node.ProducerIds),
         new SaslHandshakeApi(),

@@ -1,3 +1,4 @@
+using Broker.Core.Metadata;
 using Broker.Node.Metadata;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -48,16 +49,22 @@ internal sealed class ApiVersionsApi(Func<ApiTable> apis, MetadataStore metadata
             return Refused(error);
         }
 
-        var response = new ApiVersionsResponse
+        var image = metadata.Image;
+        var response = new ApiVersionsResponse { FinalizedFeaturesEpoch = image.Version };
+        foreach (var feature in Feature.All)
         {
             // Older clients cannot read a feature whose smallest level is 0.
-            SupportedFeatures = context.Version < FirstWithLevel0 ? [] : [new() { Name = UpdateFeaturesApi.EligibleLeaderReplicas, MaxVersion = UpdateFeaturesApi.Level }],
-            FinalizedFeatures =
-            [
-                new() { Name = UpdateFeaturesApi.EligibleLeaderReplicas, MinVersionLevel = UpdateFeaturesApi.Level, MaxVersionLevel = UpdateFeaturesApi.Level },
-            ],
-            FinalizedFeaturesEpoch = metadata.Image.Version,
-        };
+            if (context.Version >= FirstWithLevel0)
+            {
+                response.SupportedFeatures.Add(new() { Name = feature.Name, MaxVersion = feature.MaxLevel });
+            }
+
+            if (feature.LevelIn(image) is { } level and > 0)
+            {
+                response.FinalizedFeatures.Add(new() { Name = feature.Name, MinVersionLevel = level, MaxVersionLevel = level });
+            }
+        }
+
         foreach (var api in apis().Public)
         {
             response.ApiKeys.Add(new ApiVersionsResponse.ApiVersion

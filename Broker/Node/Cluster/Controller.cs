@@ -75,8 +75,11 @@ internal sealed partial class Controller : IDisposable
         var (status, settings) = (_host.Status, _store.Settings);
         var (leaderId, isLeader) = (status.Leader?.Key.Id ?? -1, status.Role == RaftRole.Leader);
         _store.NoteController(leaderId);
-        Step(new ControllerInput.Tick(
-            _store.Image, leaderId, isLeader, settings.Bool("auto.leader.rebalance.enable") ? settings.Long("leader.imbalance.check.interval.seconds") : null));
+        long? balanceSeconds = settings.Bool("auto.leader.rebalance.enable") ? settings.Long("leader.imbalance.check.interval.seconds") : null;
+        int[]? upgraded = status.Level < FeatureRules.MetadataLevel
+            ? null
+            : [status.NodeId, .. status.Replicas.Where(static replica => replica.Level >= FeatureRules.MetadataLevel).Select(static replica => replica.NodeId)];
+        Step(new ControllerInput.Tick(_store.Image, leaderId, isLeader, balanceSeconds, upgraded));
         if (isLeader)
         {
             KeepVoters(status);
@@ -131,7 +134,7 @@ internal sealed partial class Controller : IDisposable
         }
         catch (Exception e)
         {
-            LogNotBalanced(_logger, e);
+            LogNotDecided(_logger, e, command.GetType().Name);
         }
         finally
         {
@@ -192,6 +195,6 @@ internal sealed partial class Controller : IDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "A change of broker {NodeId} was not committed; the controller tries again.")]
     private static partial void LogFailed(ILogger logger, Exception failure, int nodeId);
 
-    [LoggerMessage(Level = LogLevel.Warning, Message = "The preferred leaders could not be elected; the controller tries again later.")]
-    private static partial void LogNotBalanced(ILogger logger, Exception failure);
+    [LoggerMessage(Level = LogLevel.Warning, Message = "The command {Command} was not committed; the controller tries again later.")]
+    private static partial void LogNotDecided(ILogger logger, Exception failure, string command);
 }

@@ -48,7 +48,7 @@ internal sealed class ClusterApis : IDisposable
             new IncrementalAlterConfigsApi(metadata),
             new ListConfigResourcesApi(metadata),
             new DescribeTopicPartitionsApi(metadata, Partitions, brokers),
-            new UpdateFeaturesApi(),
+            new UpdateFeaturesApi(metadata),
             new InitProducerIdApi(metadata, new ProducerIds(metadata, 2)),
             new SaslHandshakeApi(),
             new SaslAuthenticateApi(),

@@ -31,6 +31,23 @@ public class UpdateFeaturesApiTests
     }
 
     [Theory]
+    [InlineData(0, 1, false, 1)]
+    [InlineData(2, 1, false, 1)]
+    [InlineData(2, 1, true, 2)]
+    [InlineData(2, 0, false, 0)]
+    public async Task Clients_see_a_lowered_transaction_version(short version, short level, bool isDryRun, int seen)
+    {
+        using var apis = await ClusterApis.StartAsync();
+        var update = new UpdateFeaturesRequest.FeatureUpdateKey { Feature = "transaction.version", MaxVersionLevel = level };
+        (update.AllowDowngrade, update.UpgradeType) = version == 0 ? (true, (sbyte)1) : (false, (sbyte)2);
+        Assert.Equal(0, (await apis.CallAsync<UpdateFeaturesRequest, UpdateFeaturesResponse>(new() { ValidateOnly = isDryRun, FeatureUpdates = [update] }, version)).ErrorCode);
+
+        var answer = await apis.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new() { ClientSoftwareName = "test", ClientSoftwareVersion = "1" }, 4);
+        Assert.Equal(seen == 0 ? [] : [seen], answer.FinalizedFeatures.Where(f => f.Name == update.Feature).Select(f => (int)f.MaxVersionLevel).ToArray());
+        Assert.Contains(answer.SupportedFeatures, f => f is { Name: "transaction.version", MinVersion: 0, MaxVersion: 2 });
+    }
+
+    [Theory]
     [InlineData(0, 1)]
     [InlineData(1, 1)]
     [InlineData(2, 0)]

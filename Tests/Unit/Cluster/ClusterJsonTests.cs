@@ -34,6 +34,8 @@ public class ClusterJsonTests
         new ClusterCommand.ElectLeaders(ElectionKind.Unclean, [new PartitionName("t", 1)]),
         new ClusterCommand.ElectLeaders(ElectionKind.Preferred, null),
         new ClusterCommand.RaiseLeaderEpochs(1, 5, [new LeaderEpochFloor(Id, 4, 12)]),
+        new ClusterCommand.UpdateFeatures([new FeatureUpdate("transaction.version", 1, 2)], true),
+        new ClusterCommand.FinalizeFeatures(),
     ];
 
     [Theory]

@@ -28,6 +28,23 @@ public class ControllerMachineTests
         Assert.Equal([fence], Tick());
     }
 
+    [Fact]
+    public void Features_are_finalized_once_when_the_log_and_all_unfenced_brokers_have_the_new_level()
+    {
+        Assert.Empty(Tick(upgraded: null));
+        Assert.Empty(Tick(upgraded: [0, 1]));
+        var finalize = Assert.IsType<ClusterCommand.FinalizeFeatures>(Assert.Single(Tick(upgraded: [0, 1, 2])));
+        Assert.Empty(Tick(upgraded: [0, 1, 2]));
+
+        // The metadata log has not committed it, and broker 2 has stopped.
+        Step(new ControllerInput.Decided(finalize));
+        _ledger.Run(new ClusterCommand.ChangeBroker(2, _ledger.Image.Brokers[2].BrokerEpoch, BrokerChange.Fence));
+        _ledger.Run(Assert.Single(Tick(upgraded: [0, 1])));
+        Step(new ControllerInput.Decided(finalize));
+        Assert.Equal(2, _ledger.Image.TransactionVersion);
+        Assert.Empty(Tick(upgraded: [0, 1]));
+    }
+
     [Theory]
     [InlineData(1, false, "", FormationStep.Wait)]
     [InlineData(1, false, "n", FormationStep.Wait)]
@@ -46,10 +63,10 @@ public class ControllerMachineTests
         Assert.Equal(step, ClusterFormation.Next(nodeId, wasSingle, controllers, hasMetadata));
     }
 
-    private List<ClusterCommand> Tick()
+    private List<ClusterCommand> Tick(int[]? upgraded = null)
     {
         _now = _now with { Monotonic = _now.Monotonic + ControllerMachine.Interval };
-        return Step(new ControllerInput.Tick(_ledger.Image, LeaderId: 0, IsLeader: true, BalanceSeconds: null));
+        return Step(new ControllerInput.Tick(_ledger.Image, LeaderId: 0, IsLeader: true, BalanceSeconds: null, upgraded));
     }
 
     private void Hear(int broker, string connection) => Step(new ControllerInput.Heartbeat(

@@ -1,0 +1,22 @@
+namespace Broker.Core.Metadata;
+
+/// <summary>A feature of the cluster that has levels (KIP-584). Clients read the finalized levels from ApiVersions, and operators change them with UpdateFeatures.</summary>
+/// <param name="MaxLevel">The highest level that this version supports. The cluster finalizes it by itself, once all nodes support the feature.</param>
+public sealed record Feature(string Name, short MaxLevel)
+{
+    /// <summary>KIP-966. All versions of our brokers keep eligible leader replicas, so the level is always 1 and is not stored.</summary>
+    public static readonly Feature EligibleLeaderReplicas = new("eligible.leader.replicas.version", 1);
+
+    /// <summary>At level 2, clients that can do so use the transaction protocol of KIP-890. At levels 0 and 1, all use the earlier one.</summary>
+    public static readonly Feature Transactions = new("transaction.version", 2);
+
+    /// <summary>The features that this version supports.</summary>
+    public static readonly IReadOnlyList<Feature> All = [EligibleLeaderReplicas, Transactions];
+
+    /// <summary>The finalized level; null until all nodes support the feature.</summary>
+    public short? LevelIn(ClusterImage image) => this == EligibleLeaderReplicas ? MaxLevel : image.Features.TryGetValue(Name, out var level) ? level : null;
+}
+
+/// <summary>An operator's request for another level of a feature.</summary>
+/// <param name="UpgradeType">As in UpdateFeatures: 1 for an upgrade, 2 for a safe downgrade, 3 for an unsafe one.</param>
+public sealed record FeatureUpdate(string Name, short Level, sbyte UpgradeType);

@@ -1,0 +1,56 @@
+using Kernel.Machines;
+using Protocol.Wire;
+
+namespace Broker.Core.Metadata;
+
+/// <summary>Decides the levels of the cluster's features.</summary>
+public static class FeatureRules
+{
+    /// <summary>
+    /// The level of the metadata log from which it can have <see cref="ClusterRecord.FeatureChanged"/>. Nodes report what they read with each fetch of that log. The
+    /// quorum raises its level once all do, and refuses older nodes from then on. Nodes of this level also read transactions and compacted logs.
+    /// </summary>
+    public const int MetadataLevel = 2;
+
+    private const sbyte Upgrade = 1;
+    private const sbyte UnsafeDowngrade = 3;
+
+    /// <summary>The records that give the highest level to each feature without one. A level that an operator has lowered stays.</summary>
+    public static IReadOnlyList<ClusterRecord> Missing(ClusterImage image)
+        => [.. Feature.All.Where(feature => feature.LevelIn(image) is null).Select(static feature => new ClusterRecord.FeatureChanged(feature.Name, feature.MaxLevel))];
+
+    /// <summary>Decides an operator's request. As in Apache Kafka, nothing changes if one update is refused.</summary>
+    public static Decision<ClusterRecord, ClusterReply> Update(ClusterImage image, ClusterCommand.UpdateFeatures command)
+    {
+        var records = new Dictionary<string, ClusterRecord>(StringComparer.Ordinal);
+        foreach (var update in command.Updates)
+        {
+            var feature = Feature.All.FirstOrDefault(feature => feature.Name == update.Name);
+            var present = feature?.LevelIn(image);
+            if (WhyRefused(update, feature, present) is { } why)
+            {
+                return new([], new ClusterReply.Done(ErrorCode.InvalidUpdateVersion, $"No feature was changed, because {update.Name} cannot have level {update.Level}: {why}"));
+            }
+
+            // If the request repeats a feature, its last update counts.
+            records.Remove(update.Name);
+            if (update.Level != present && !command.ValidateOnly)
+            {
+                records.Add(update.Name, new ClusterRecord.FeatureChanged(update.Name, update.Level));
+            }
+        }
+
+        return new([.. records.Values], new ClusterReply.Done(ErrorCode.None));
+    }
+
+    private static string? WhyRefused(FeatureUpdate update, Feature? feature, short? present) =>
+        update.UpgradeType is < Upgrade or > UnsafeDowngrade ? $"upgrade type {update.UpgradeType} is unknown."
+        : feature is null ? "this cluster does not have the feature."
+        : update.Level > feature.MaxLevel ? $"the highest level is {feature.MaxLevel}."
+        : feature == Feature.EligibleLeaderReplicas && update.Level < feature.MaxLevel ? "the brokers always keep eligible leader replicas."
+        : update.Level < 0 ? "the lowest level is 0."
+        : present is null ? "a node of the cluster runs an older version. Upgrade all brokers and controllers. The cluster then raises the level by itself."
+        : update.Level < present && update.UpgradeType == Upgrade ? $"it has level {present}. Ask for a downgrade to lower it."
+        : update.Level > present && update.UpgradeType != Upgrade ? $"it has level {present}. Ask for an upgrade to raise it."
+        : null;
+}

@@ -128,6 +128,9 @@ public static class Limits
     /// <summary>Largest record of a group's state, key and value: what fits a batch of Kafka's default max.message.bytes with its headers.</summary>
     public const int MaxGroupRecordBytes = DefaultMaxBatchBytes - 128;
 
+    /// <summary>Offsets that one open transaction may have in one partition of __consumer_offsets. Further commits get INVALID_COMMIT_OFFSET_SIZE.</summary>
+    public const int MaxPendingOffsetsPerTransaction = 100_000;
+
     /// <summary>A batch of group records is closed at this size; a single larger record has a batch of its own.</summary>
     public const int GroupBatchBytes = 512 * 1024;
 

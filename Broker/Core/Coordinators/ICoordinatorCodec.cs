@@ -18,6 +18,9 @@ public interface ICoordinatorCodec<TRecord>
 
     /// <summary>The producer in whose transaction the record is written; null for a record that counts at once.</summary>
     TransactionalProducer? TransactionOf(TRecord record) => null;
+
+    /// <summary>The record that <see cref="Read"/> has returned, with the producer of its transactional batch.</summary>
+    TRecord InTransaction(TRecord record, TransactionalProducer producer) => record;
 }
 
 /// <summary>The producer of a transaction.</summary>

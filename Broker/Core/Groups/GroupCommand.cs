@@ -1,3 +1,4 @@
+using Broker.Core.Coordinators;
 using Protocol.Wire;
 
 namespace Broker.Core.Groups;
@@ -12,9 +13,10 @@ public abstract record GroupCommand
     /// <summary>Stores a group's present generation. UNKNOWN_SERVER_ERROR when the record would be larger than a batch may be, as in Kafka.</summary>
     public sealed record StoreGroup(string GroupId, GroupImage Image) : GroupCommand;
 
-    /// <summary>Stores positions. One error each, in order: NONE or OFFSET_METADATA_TOO_LARGE.</summary>
+    /// <summary>Stores positions. One error each, in order: NONE, OFFSET_METADATA_TOO_LARGE, or INVALID_COMMIT_OFFSET_SIZE if the transaction has too many.</summary>
     /// <param name="RetentionMs">How long the positions live, as requests before version 5 could say; -1: by the group's rules.</param>
-    public sealed record CommitOffsets(string GroupId, IReadOnlyList<OffsetToCommit> Offsets, long RetentionMs) : GroupCommand;
+    /// <param name="Producer">The producer in whose transaction they are committed, if any.</param>
+    public sealed record CommitOffsets(string GroupId, IReadOnlyList<OffsetToCommit> Offsets, long RetentionMs, TransactionalProducer? Producer = null) : GroupCommand;
 
     /// <summary>
     /// Stores offsets that the group committed in another region, if they are newer than the stored ones. The reply has an error for each offset, in order: NONE,

@@ -1,3 +1,6 @@
+using Broker.Core.Append;
+using Broker.Core.Coordinators;
+
 namespace Broker.Core.Groups;
 
 /// <summary>What can happen to the groups of one shard. A closed hierarchy; each request is answered exactly once, by its number.</summary>
@@ -47,7 +50,7 @@ public abstract record GroupInput
     /// <summary>LeaveGroup. Answer: <see cref="GroupReply.Left"/>.</summary>
     public sealed record Leave(long Request, string GroupId, IReadOnlyList<LeavingMember> Members) : GroupInput;
 
-    /// <summary>OffsetCommit. Answer: <see cref="GroupReply.Offsets"/>.</summary>
+    /// <summary>OffsetCommit or TxnOffsetCommit. Answer: <see cref="GroupReply.Offsets"/>.</summary>
     /// <param name="Generation">-1 for a commit without membership.</param>
     /// <param name="RetentionMs">How long the positions live; -1: by the group's rules.</param>
     public sealed record CommitOffsets(
@@ -57,7 +60,20 @@ public abstract record GroupInput
         string? InstanceId,
         int Generation,
         long RetentionMs,
-        IReadOnlyList<OffsetToCommit> Offsets) : GroupInput;
+        IReadOnlyList<OffsetToCommit> Offsets) : GroupInput
+    {
+        /// <summary>The producer in whose transaction the offsets are committed; null for OffsetCommit.</summary>
+        public TransactionalProducer? Producer { get; init; }
+
+        /// <summary>From the verification of that transaction. The shard checks it before the machine gets the input.</summary>
+        public VerificationGuard Guard { get; init; }
+    }
+
+    /// <summary>
+    /// A marker ends a transaction. The partition may refuse it, so the shard appends it first, as the append with <see cref="GroupMachine.NextSequence"/>. Answer:
+    /// <see cref="GroupReply.Plain"/>, once it is committed.
+    /// </summary>
+    public sealed record EndTransaction(long Request, MarkerWrite Marker) : GroupInput;
 
     /// <summary>
     /// Offsets that the group committed in another region. Answer: <see cref="GroupReply.Offsets"/>; NON_EMPTY_GROUP if the group has members in this cluster,

@@ -5,7 +5,7 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <summary>
-/// What one partition of __consumer_offsets says: groups as last stored, and committed positions. Owned by the shard of that partition.
+/// What one partition of __consumer_offsets says: groups as last stored, and committed and pending offsets. Owned by the shard of that partition.
 /// Between calls it holds exactly what the applied records say, so that replaying the log gives the same state again.
 /// </summary>
 public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, GroupRecord, LedgerReply>
@@ -15,13 +15,16 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     private readonly Dictionary<string, StoredGroup> _groups = new(StringComparer.Ordinal);
 
     /// <summary>All groups of which there is a record, in no order.</summary>
-    public IEnumerable<string> GroupIds => _groups.Keys;
+    public IEnumerable<string> GroupIds => _groups.Keys.Union(Pending.GroupIds, StringComparer.Ordinal);
+
+    /// <summary>The offsets of transactions that have not ended yet.</summary>
+    public PendingOffsets Pending { get; } = new();
 
     /// <summary>Committed positions, over all groups.</summary>
     public int OffsetCount { get; private set; }
 
     /// <summary>Whether anything is stored of the group.</summary>
-    public bool Contains(string groupId) => _groups.ContainsKey(groupId);
+    public bool Contains(string groupId) => _groups.ContainsKey(groupId) || Pending.Contains(groupId);
 
     /// <summary>The group as last stored; null when only positions, or nothing, are known of it.</summary>
     public GroupImage? FindGroup(string groupId) => _groups.GetValueOrDefault(groupId)?.Image;
@@ -33,7 +36,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     public CommittedOffset? FindOffset(string groupId, string topic, int partition)
         => _groups.TryGetValue(groupId, out var group) ? group.Offsets.GetValueOrDefault(new OffsetKey(topic, partition)) : null;
 
-    /// <summary>The topics that positions are kept of.</summary>
+    /// <summary>The topics of the committed offsets.</summary>
     public IReadOnlySet<TopicKey> Topics()
     {
         var topics = new HashSet<TopicKey>();
@@ -91,19 +94,18 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 group.Image = null;
                 DropWhenNothingIsLeft(removed.GroupId, group);
                 break;
-            case GroupRecord.OffsetStored stored:
-                var offsets = Touch(stored.GroupId).Offsets;
-                OffsetCount -= offsets.Count;
-                offsets[new OffsetKey(stored.Topic, stored.Partition)] = stored.Value;
-                OffsetCount += offsets.Count;
+            case GroupRecord.OffsetStored { Producer: { } producer } pending:
+                Pending.Add(producer.Id, pending);
                 break;
-            case GroupRecord.OffsetRemoved removed when _groups.TryGetValue(removed.GroupId, out var group):
-                if (group.Offsets.Remove(new OffsetKey(removed.Topic, removed.Partition)))
-                {
-                    OffsetCount--;
-                }
-
-                DropWhenNothingIsLeft(removed.GroupId, group);
+            case GroupRecord.OffsetStored stored:
+                Pending.Replace(stored.GroupId, new OffsetKey(stored.Topic, stored.Partition));
+                Store(stored);
+                break;
+            case GroupRecord.OffsetRemoved removed:
+                Remove(removed.GroupId, new OffsetKey(removed.Topic, removed.Partition));
+                break;
+            case GroupRecord.TransactionEnded ended:
+                Pending.End(ended.ProducerId, ended.IsCommit).ForEach(Store);
                 break;
         }
     }
@@ -126,7 +128,13 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             return new([], new LedgerReply(ErrorCode.None, errors));
         }
 
-        var stored = OffsetsOf(command.GroupId);
+        if (command.Producer is { } producer && Limits.MaxPendingOffsetsPerTransaction
+            < Pending.CountWith(producer.Id, command.GroupId, command.Offsets.Select(static offset => new OffsetKey(offset.Topic, offset.Partition))))
+        {
+            Array.Fill(errors, ErrorCode.InvalidCommitOffsetSize);
+            return new([], new LedgerReply(ErrorCode.None, errors));
+        }
+
         var expires = command.RetentionMs < 0 ? -1 : now.WallMs + Math.Min(command.RetentionMs, long.MaxValue - now.WallMs);
         for (var i = 0; i < errors.Length; i++)
         {
@@ -137,9 +145,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 continue;
             }
 
-            var committedMs = TimeOfCommit(stored.GetValueOrDefault(new OffsetKey(offset.Topic, offset.Partition)), now);
+            var committedMs = TimeOfCommit(Newest(command.GroupId, new OffsetKey(offset.Topic, offset.Partition)), now);
             var value = new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, expires, offset.TopicId);
-            records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value));
+            records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value) { Producer = command.Producer });
         }
 
         return new(records, new LedgerReply(ErrorCode.None, errors));
@@ -158,13 +166,12 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// </summary>
     private Decision<GroupRecord, LedgerReply> DecideImport(GroupCommand.ImportOffsets command)
     {
-        var stored = OffsetsOf(command.GroupId);
         var records = new List<GroupRecord>();
         var errors = new ErrorCode[command.Offsets.Count];
         for (var i = 0; i < errors.Length; i++)
         {
             var (offset, committedMs, isStored) = command.Offsets[i];
-            var present = stored.GetValueOrDefault(new OffsetKey(offset.Topic, offset.Partition));
+            var present = Newest(command.GroupId, new OffsetKey(offset.Topic, offset.Partition));
             if (present is null && isStored)
             {
                 errors[i] = ErrorCode.GroupIdNotFound;
@@ -190,7 +197,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
         var records = new List<GroupRecord>();
         foreach (var key in command.Offsets)
         {
-            if (stored.ContainsKey(key))
+            if (stored.ContainsKey(key) || Pending.Contains(command.GroupId, key))
             {
                 records.Add(new GroupRecord.OffsetRemoved(command.GroupId, key.Topic, key.Partition));
             }
@@ -201,18 +208,13 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
 
     private Decision<GroupRecord, LedgerReply> DecideDeleteGroup(GroupCommand.DeleteGroup command)
     {
-        if (!_groups.TryGetValue(command.GroupId, out var group))
-        {
-            return new([], LedgerReply.Done);
-        }
-
         var records = new List<GroupRecord>();
-        foreach (var key in group.Offsets.Keys)
+        foreach (var key in KeysOf(command.GroupId))
         {
             records.Add(new GroupRecord.OffsetRemoved(command.GroupId, key.Topic, key.Partition));
         }
 
-        if (group.Image is not null)
+        if (FindGroup(command.GroupId) is not null)
         {
             records.Add(new GroupRecord.GroupRemoved(command.GroupId));
         }
@@ -226,7 +228,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
         var retentionMs = (long)settings.OffsetsRetention.TotalMilliseconds;
         foreach (var (key, value) in OffsetsOf(command.GroupId))
         {
-            if (command.Subscribed is { } subscribed && subscribed.Contains(key.Topic))
+            if (command.Subscribed?.Contains(key.Topic) == true || Pending.Contains(command.GroupId, key))
             {
                 continue;
             }
@@ -246,19 +248,19 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     private Decision<GroupRecord, LedgerReply> DecideRemoveTopics(GroupCommand.RemoveTopics command)
     {
         var byName = command.Topics.ToLookup(topic => topic.Name, topic => topic.Id, StringComparer.Ordinal);
+
+        // An offset without a topic id belongs to the deleted topic. One with another id belongs to a newer topic with the same name.
+        bool IsGone(OffsetKey key, CommittedOffset? value) => value is null || value.TopicId == Guid.Empty || byName[key.Topic].Contains(value.TopicId);
+
         List<GroupRecord>? records = null;
-        foreach (var (groupId, group) in _groups)
+        foreach (var groupId in GroupIds)
         {
-            foreach (var (key, value) in group.Offsets)
+            foreach (var key in KeysOf(groupId))
             {
-                // An offset without a topic id belongs to the deleted topic. One with another id belongs to a newer topic with the same name.
-                foreach (var id in byName[key.Topic])
+                // A tombstone would also remove a pending offset of the newer topic. Then the old offset stays until a later check.
+                if (byName.Contains(key.Topic) && IsGone(key, FindOffset(groupId, key.Topic, key.Partition)) && Pending.Of(groupId, key).All(pending => IsGone(key, pending.Value)))
                 {
-                    if (value.TopicId == id || value.TopicId == Guid.Empty)
-                    {
-                        (records ??= []).Add(new GroupRecord.OffsetRemoved(groupId, key.Topic, key.Partition));
-                        break;
-                    }
+                    (records ??= []).Add(new GroupRecord.OffsetRemoved(groupId, key.Topic, key.Partition));
                 }
             }
         }
@@ -274,20 +276,59 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     private Decision<GroupRecord, LedgerReply> DecideLower(GroupCommand.LowerOffsets command)
     {
         var records = new List<GroupRecord>();
-        foreach (var (groupId, group) in _groups)
+        foreach (var groupId in GroupIds)
         {
-            foreach (var (key, value) in group.Offsets)
+            foreach (var key in KeysOf(groupId))
             {
-                if (key.Topic == command.Topic.Name && (value.TopicId == command.Topic.Id || value.TopicId == Guid.Empty)
-                    && command.Ends.TryGetValue(key.Partition, out var end) && value.Offset > end)
+                if (key.Topic != command.Topic.Name || !command.Ends.TryGetValue(key.Partition, out var end))
                 {
-                    var lower = value with { Offset = end, LeaderEpoch = -1, CommitTimestampMs = value.CommitTimestampMs + 1 };
+                    continue;
+                }
+
+                CommittedOffset? Lowered(CommittedOffset? value) => value?.Offset > end && (value.TopicId == command.Topic.Id || value.TopicId == Guid.Empty)
+                    ? value with { Offset = end, LeaderEpoch = -1, CommitTimestampMs = value.CommitTimestampMs + 1 }
+                    : null;
+
+                var lower = Lowered(FindOffset(groupId, key.Topic, key.Partition));
+                if (lower is not null)
+                {
                     records.Add(new GroupRecord.OffsetStored(groupId, key.Topic, key.Partition, lower));
+                }
+
+                // The last record of a partition counts. So all its pending offsets are written again, each in its transaction.
+                var pending = Pending.Of(groupId, key).ToList();
+                if (lower is not null || pending.Exists(record => Lowered(record.Value) is not null))
+                {
+                    records.AddRange(pending.Select(record => record with { Value = Lowered(record.Value) ?? record.Value }));
                 }
             }
         }
 
         return new(records, LedgerReply.Done);
+    }
+
+    /// <summary>The partitions in which a group has committed or pending offsets.</summary>
+    private IEnumerable<OffsetKey> KeysOf(string groupId) => Pending.Contains(groupId) ? OffsetsOf(groupId).Keys.Union(Pending.KeysOf(groupId)) : OffsetsOf(groupId).Keys;
+
+    /// <summary>The partition's offset if all open transactions commit.</summary>
+    private CommittedOffset? Newest(string groupId, OffsetKey key) => Pending.Of(groupId, key).LastOrDefault()?.Value ?? FindOffset(groupId, key.Topic, key.Partition);
+
+    private void Store(GroupRecord.OffsetStored stored)
+    {
+        var offsets = Touch(stored.GroupId).Offsets;
+        OffsetCount -= offsets.Count;
+        offsets[new OffsetKey(stored.Topic, stored.Partition)] = stored.Value;
+        OffsetCount += offsets.Count;
+    }
+
+    private void Remove(string groupId, OffsetKey key)
+    {
+        Pending.Remove(groupId, key);
+        if (_groups.TryGetValue(groupId, out var group) && group.Offsets.Remove(key))
+        {
+            OffsetCount--;
+            DropWhenNothingIsLeft(groupId, group);
+        }
     }
 
     private StoredGroup Touch(string groupId)

@@ -17,4 +17,11 @@ public sealed class GroupLogCodec : ICoordinatorCodec<GroupRecord>
 
     /// <inheritdoc />
     public GroupRecord? Read(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value) => GroupRecordCodec.Read(key, value);
+
+    /// <inheritdoc />
+    public TransactionalProducer? TransactionOf(GroupRecord record) => (record as GroupRecord.OffsetStored)?.Producer;
+
+    /// <inheritdoc />
+    public GroupRecord InTransaction(GroupRecord record, TransactionalProducer producer)
+        => record is GroupRecord.OffsetStored stored ? stored with { Producer = producer } : record;
 }

@@ -26,10 +26,23 @@ public sealed partial class GroupMachine
             Touch(member);
         }
 
-        var decision = _ledger.Decide(new GroupCommand.CommitOffsets(input.GroupId, input.Offsets, input.RetentionMs), _now);
+        var decision = _ledger.Decide(new GroupCommand.CommitOffsets(input.GroupId, input.Offsets, input.RetentionMs, input.Producer), _now);
         Append(group, decision.Records);
         var reply = new GroupReply.Offsets(decision.Reply.Error, decision.Reply.Partitions);
         AnswerAfter(decision.Records.Count == 0 ? 0 : group.LastAppend, input.Request, reply);
+    }
+
+    private void EndTransaction(GroupInput.EndTransaction input)
+    {
+        _appended++;
+        foreach (var pending in _ledger.Pending.OfProducer(input.Marker.ProducerId))
+        {
+            // OffsetFetch shows the outcome only when the marker is committed.
+            _groups[pending.GroupId].LastAppend = _appended;
+        }
+
+        _ledger.Apply(new GroupRecord.TransactionEnded(input.Marker.ProducerId, input.Marker.IsCommit));
+        AnswerAfter(_appended, input.Request, GroupReply.Plain.Ok);
     }
 
     private void ImportOffsets(GroupInput.ImportOffsets input)
@@ -106,12 +119,13 @@ public sealed partial class GroupMachine
                 return ErrorCode.IllegalGeneration;
             }
         }
-        else if (group.State != GroupState.Empty)
+        else if (group.State != GroupState.Empty && input.Producer is null)
         {
+            // A producer need not name a member: before KIP-447 it could not.
             return ErrorCode.UnknownMemberId;
         }
 
-        return group.State == GroupState.CompletingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
+        return group.State == GroupState.CompletingRebalance && input.Producer is null ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
     private void FetchOffsets(GroupInput.FetchOffsets input)
@@ -137,7 +151,8 @@ public sealed partial class GroupMachine
 
         // Wait until the offsets are committed. Otherwise a client could read offsets that are lost in a crash.
         var shown = _groups.TryGetValue(input.GroupId, out var group) ? group.LastAppend : _lastDeletion;
-        AnswerAfter(shown, input.Request, new GroupReply.Fetched(ErrorCode.None, found));
+        var unstable = _ledger.Pending.Contains(input.GroupId) ? found.Select(static pair => pair.Key).Where(key => _ledger.Pending.Contains(input.GroupId, key)).ToHashSet() : null;
+        AnswerAfter(shown, input.Request, new GroupReply.Fetched(ErrorCode.None, found) { Unstable = unstable });
     }
 
     private void DeleteOffsets(GroupInput.DeleteOffsets input)
@@ -202,7 +217,7 @@ public sealed partial class GroupMachine
     /// <summary>
     /// Removes expired offsets (KIP-211). In an empty group, the retention time counts from when the last member left. In a group that
     /// never had members, and in a stable consumer group for topics that it no longer subscribes to, it counts from the commit. Also
-    /// removes empty groups without offsets.
+    /// removes empty groups without committed or pending offsets.
     /// </summary>
     private void ExpireOffsets(long expiryMs)
     {
@@ -214,7 +229,7 @@ public sealed partial class GroupMachine
                 Append(group, _ledger.Decide(command, _now with { WallMs = expiryMs }).Records);
             }
 
-            if (group.State == GroupState.Empty && group.PendingCount == 0 && _ledger.OffsetsOf(group.GroupId).Count == 0)
+            if (group.State == GroupState.Empty && group.PendingCount == 0 && _ledger.OffsetsOf(group.GroupId).Count == 0 && !_ledger.Pending.Contains(group.GroupId))
             {
                 (ended ??= []).Add(group);
             }

@@ -58,6 +58,9 @@ public sealed partial class GroupMachine : IReactor<GroupInput, GroupEffect>
     /// <summary>When the next session, rebalance or retention check may be over.</summary>
     public Instant? Deadline => _deadlines.Next is { } next && next < _nextExpiry ? next : _nextExpiry;
 
+    /// <summary>The sequence of the next append.</summary>
+    public long NextSequence => _appended + 1;
+
     /// <summary>Groups that exist.</summary>
     public int GroupCount => _groups.Count;
 
@@ -98,6 +101,9 @@ public sealed partial class GroupMachine : IReactor<GroupInput, GroupEffect>
                 break;
             case GroupInput.CommitOffsets i:
                 CommitOffsets(i);
+                break;
+            case GroupInput.EndTransaction i:
+                EndTransaction(i);
                 break;
             case GroupInput.ImportOffsets i:
                 ImportOffsets(i);

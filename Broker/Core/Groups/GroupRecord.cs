@@ -1,3 +1,5 @@
+using Broker.Core.Coordinators;
+
 namespace Broker.Core.Groups;
 
 /// <summary>What happened to groups and offsets: the records of __consumer_offsets that this broker writes and understands. A closed hierarchy.</summary>
@@ -10,10 +12,17 @@ public abstract record GroupRecord(string GroupId)
     public sealed record GroupRemoved(string GroupId) : GroupRecord(GroupId);
 
     /// <summary>A position was committed. Replaces what was there.</summary>
-    public sealed record OffsetStored(string GroupId, string Topic, int Partition, CommittedOffset Value) : GroupRecord(GroupId);
+    public sealed record OffsetStored(string GroupId, string Topic, int Partition, CommittedOffset Value) : GroupRecord(GroupId)
+    {
+        /// <summary>If set, the offset is pending until a marker ends this producer's transaction. The record's batch has the producer.</summary>
+        public TransactionalProducer? Producer { get; init; }
+    }
 
-    /// <summary>A committed offset was deleted (tombstone).</summary>
+    /// <summary>A committed offset was deleted (tombstone), together with the pending ones of its partition.</summary>
     public sealed record OffsetRemoved(string GroupId, string Topic, int Partition) : GroupRecord(GroupId);
+
+    /// <summary>A marker has ended a producer's transaction, for all groups. It is a control batch, which the partition writes.</summary>
+    public sealed record TransactionEnded(long ProducerId, bool IsCommit) : GroupRecord("");
 }
 
 /// <summary>A classic group as its log has it. Immutable.</summary>

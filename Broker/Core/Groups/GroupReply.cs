@@ -42,7 +42,11 @@ public abstract record GroupReply(ErrorCode Error)
     public sealed record Offsets(ErrorCode Error, IReadOnlyList<ErrorCode> Partitions) : GroupReply(Error);
 
     /// <summary>To <see cref="GroupInput.FetchOffsets"/>: the keys that were asked for, in order, with null where nothing is stored; or all that is stored.</summary>
-    public sealed record Fetched(ErrorCode Error, IReadOnlyList<KeyValuePair<OffsetKey, CommittedOffset?>> Found) : GroupReply(Error);
+    public sealed record Fetched(ErrorCode Error, IReadOnlyList<KeyValuePair<OffsetKey, CommittedOffset?>> Found) : GroupReply(Error)
+    {
+        /// <summary>The partitions in which the group has pending offsets; null if there are none.</summary>
+        public IReadOnlySet<OffsetKey>? Unstable { get; init; }
+    }
 
     /// <summary>To <see cref="GroupInput.Describe"/>.</summary>
     public sealed record Described(ErrorCode Error, GroupDescription Group) : GroupReply(Error);

@@ -58,6 +58,7 @@ public static class ApiList
 
         // Groups
         .. GroupApis.Create(node.Groups, brokers),
+        new TxnOffsetCommitApi(node.Groups, node.TransactionCheck),
 
         // Private
         new MirrorAppendApi(node.Partitions, node.Options.FederationSecret),

@@ -14,7 +14,7 @@ namespace Broker.Node.Apis;
 /// <summary>
 /// OffsetFetch. From version 8 on, a request can have several groups; from version 10 on, it identifies topics by id. If a partition has no
 /// committed offset, or its topic was deleted, the response has -1 without an error. Groups that do not fit into the response get the error
-/// MESSAGE_TOO_LARGE.
+/// MESSAGE_TOO_LARGE. If the request asks for stable offsets, partitions with offsets in open transactions get UNSTABLE_OFFSET_COMMIT (KIP-447).
 /// </summary>
 internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetFetchRequest, OffsetFetchResponse>
 {
@@ -45,7 +45,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
             isReady &= pending[i].IsCompletedSuccessfully;
         }
 
-        return isReady ? new(Respond(context.Version, groups, names, Array.ConvertAll(pending, p => p.Result))) : AwaitAsync();
+        return isReady ? new(Respond(context.Version, request.RequireStable, groups, names, Array.ConvertAll(pending, p => p.Result))) : AwaitAsync();
 
         async ValueTask<OffsetFetchResponse?> AwaitAsync()
         {
@@ -55,7 +55,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
                 replies[i] = await pending[i].ConfigureAwait(false);
             }
 
-            return Respond(context.Version, groups, names, replies);
+            return Respond(context.Version, request.RequireStable, groups, names, replies);
         }
     }
 
@@ -99,13 +99,13 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         => version >= FirstWithTopicIds ? coordinator.Metadata.Find(topic.TopicId)?.Name : topic.Name;
 
     /// <param name="names">For each group, the names of the requested topics, as used in the request to the group.</param>
-    private OffsetFetchResponse Respond(short version, List<AskedGroup> groups, string?[][] names, GroupReply[] replies)
+    private OffsetFetchResponse Respond(short version, bool requireStable, List<AskedGroup> groups, string?[][] names, GroupReply[] replies)
     {
         var response = new OffsetFetchResponse();
         var room = new GroupAnswerRoom();
         for (var i = 0; i < replies.Length; i++)
         {
-            var found = room.IsFull ? null : Find(version, groups[i], names[i], replies[i]);
+            var found = room.IsFull ? null : Find(version, requireStable, groups[i], names[i], replies[i]);
             var fits = found is not null && room.TryTake(new OffsetFetchResponse { Groups = [found] }.SizeOf(Math.Max(version, FirstBatchedVersion)));
             response.Groups.Add(fits ? found! : Refused(groups[i], ErrorCode.MessageTooLarge));
         }
@@ -118,7 +118,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         return response;
     }
 
-    private FoundGroup Find(short version, AskedGroup asked, string?[] names, GroupReply reply)
+    private FoundGroup Find(short version, bool requireStable, AskedGroup asked, string?[] names, GroupReply reply)
     {
         if (reply is not GroupReply.Fetched { Error: ErrorCode.None } fetched)
         {
@@ -126,9 +126,10 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         }
 
         var group = new FoundGroup { GroupId = asked.GroupId };
+        var unstable = requireStable ? fetched.Unstable : null;
         if (asked.Topics is null)
         {
-            AddAll(group, fetched, version);
+            AddAll(group, fetched, unstable, version);
             return group;
         }
 
@@ -142,9 +143,9 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
             var partitions = new List<FoundPartition>(topic.PartitionIndexes.Count);
             foreach (var partition in topic.PartitionIndexes)
             {
-                var value = names[i] is null ? null : fetched.Found[next++].Value;
+                var (key, value) = names[i] is null ? default : fetched.Found[next++];
                 var isUnknown = version >= FirstWithTopicIds && (names[i] is null || known is null);
-                partitions.Add(isUnknown ? Nothing(partition, ErrorCode.UnknownTopicId) : ToPartition(partition, value, known));
+                partitions.Add(isUnknown ? Nothing(partition, ErrorCode.UnknownTopicId) : ToPartition(key, value, known, unstable));
             }
 
             group.Topics.Add(ToAnswer(topic, partitions));
@@ -165,7 +166,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         return group;
     }
 
-    private void AddAll(FoundGroup group, GroupReply.Fetched fetched, short version)
+    private void AddAll(FoundGroup group, GroupReply.Fetched fetched, IReadOnlySet<OffsetKey>? unstable, short version)
     {
         var image = coordinator.Metadata;
         var topics = new Dictionary<string, FoundTopic>(StringComparer.Ordinal);
@@ -184,16 +185,16 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
                 group.Topics.Add(topic);
             }
 
-            topic.Partitions.Add(ToPartition(key.Partition, value, known));
+            topic.Partitions.Add(ToPartition(key, value, known, unstable));
         }
     }
 
-    private static FoundPartition ToPartition(int index, CommittedOffset? offset, TopicImage? topic)
-        => offset is null || !IsOf(offset, topic)
-            ? Nothing(index, ErrorCode.None)
+    private static FoundPartition ToPartition(OffsetKey key, CommittedOffset? offset, TopicImage? topic, IReadOnlySet<OffsetKey>? unstable)
+        => unstable?.Contains(key) == true ? Nothing(key.Partition, ErrorCode.UnstableOffsetCommit)
+            : offset is null || !IsOf(offset, topic) ? Nothing(key.Partition, ErrorCode.None)
             : new()
             {
-                PartitionIndex = index,
+                PartitionIndex = key.Partition,
                 CommittedOffset = offset.Offset,
                 CommittedLeaderEpoch = offset.LeaderEpoch,
                 Metadata = offset.Metadata,

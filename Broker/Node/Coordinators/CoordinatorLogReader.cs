@@ -49,7 +49,7 @@ internal sealed partial class CoordinatorLogReader<TRecord>(
             {
                 if (records.Key.ToArray() is { } key && codec.Read(key, ValueOf(records)) is { } record)
                 {
-                    onRecord(record, in header);
+                    onRecord(header.IsTransactional ? codec.InTransaction(record, new(header.ProducerId, header.ProducerEpoch)) : record, in header);
                 }
             }
             catch (WireFormatException e)

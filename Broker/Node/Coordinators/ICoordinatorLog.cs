@@ -1,3 +1,5 @@
+using Broker.Core.Append;
+using Broker.Core.Coordinators;
 using Broker.Node.Partitions;
 using Protocol.Wire;
 
@@ -26,6 +28,12 @@ internal interface ICoordinatorLog
 
     /// <inheritdoc cref="Partition.AppendInternal"/>
     AppendOutcome Append(Span<byte> batch, ICommitWaiter? waiter, int tag);
+
+    /// <inheritdoc cref="Partition.AppendMarker"/>
+    AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag);
+
+    /// <inheritdoc cref="PartitionTransactions.CheckVerified"/>
+    ErrorCode CheckVerified(TransactionalProducer producer, in VerificationGuard guard);
 
     /// <inheritdoc cref="Partition.ReadCommitted"/>
     void ReadCommitted(long fromOffset, BatchVisitor visitor);
@@ -57,6 +65,11 @@ internal sealed class PartitionCoordinatorLog(Partition partition) : ICoordinato
 
     /// <summary>Refused in a later leader epoch: the shard may lack records that another broker has appended meanwhile.</summary>
     public AppendOutcome Append(Span<byte> batch, ICommitWaiter? waiter, int tag) => partition.AppendInternal(batch, waiter, tag, LeaderEpoch);
+
+    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag) => partition.AppendMarker(marker, waiter, tag, LeaderEpoch);
+
+    public ErrorCode CheckVerified(TransactionalProducer producer, in VerificationGuard guard)
+        => partition.Transactions.CheckVerified(new ProducerBatch(producer.Id, producer.Epoch, -1, 0, -1, true, false), guard).Error;
 
     public void ReadCommitted(long fromOffset, BatchVisitor visitor) => partition.ReadCommitted(fromOffset, visitor);
 

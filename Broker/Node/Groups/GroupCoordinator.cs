@@ -1,3 +1,4 @@
+using Broker.Core.Append;
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Coordinators;
@@ -116,6 +117,25 @@ public sealed class GroupCoordinator : IDisposable
         }
 
         return ErrorCode.None;
+    }
+
+    /// <summary>
+    /// Appends a marker to a partition of __consumer_offsets, which commits or drops the producer's pending offsets. Completes when the marker is committed. The
+    /// errors are those of any partition.
+    /// </summary>
+    internal async Task<ErrorCode> WriteMarkerAsync(int partition, MarkerWrite marker)
+    {
+        var request = NextRequest();
+        var reply = await SubmitAsync(_runtime.FindAsync(partition), new GroupInput.EndTransaction(request, marker), request).ConfigureAwait(false);
+        return reply.Error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress ? ErrorCode.NotLeaderOrFollower : reply.Error;
+    }
+
+    /// <summary>The group's partition of __consumer_offsets, or why this broker does not serve the group now.</summary>
+    internal async ValueTask<(Partition? Partition, ErrorCode Error)> FindPartitionAsync(string groupId)
+    {
+        var (shard, error) = await _runtime.FindAsync(groupId).ConfigureAwait(false);
+        error = shard?.Refusal ?? error;
+        return (error == ErrorCode.None ? ((PartitionCoordinatorLog)shard!.Log).Partition : null, error);
     }
 
     /// <summary>Creates __consumer_offsets if it does not exist. Returns COORDINATOR_NOT_AVAILABLE if that fails.</summary>

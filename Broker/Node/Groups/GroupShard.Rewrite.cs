@@ -19,7 +19,9 @@ internal sealed partial class GroupShard
 
     protected override void OnFlushed()
     {
-        if (_isRewriting || Writer.Error != ErrorCode.None || LogBytes < Math.Max(Limits.MinGroupLogRewriteBytes, _liveBytes * Limits.GroupLogGrowth))
+        // A snapshot has no pending offsets, so the log is rewritten only while no transaction is open.
+        if (_isRewriting || Writer.Error != ErrorCode.None || _ledger!.Pending.GroupIds.Count > 0
+            || LogBytes < Math.Max(Limits.MinGroupLogRewriteBytes, _liveBytes * Limits.GroupLogGrowth))
         {
             return;
         }

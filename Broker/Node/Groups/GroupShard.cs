@@ -1,3 +1,5 @@
+using Broker.Core.Append;
+using Broker.Core.Coordinators;
 using Broker.Core.Groups;
 using Broker.Node.Coordinators;
 using Broker.Node.Partitions;
@@ -26,6 +28,8 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
 
     protected override void Replay(GroupRecord record, in RecordBatchHeader batch) => _ledger!.Apply(record);
 
+    protected override void ReplayMarker(long producerId, TransactionMarker marker) => _ledger!.Apply(new GroupRecord.TransactionEnded(producerId, marker.IsCommit));
+
     protected override void Serve(Now now)
     {
         _machine = new GroupMachine(_ledger!, settings, now);
@@ -39,6 +43,16 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
 
     protected override void Step(GroupInput input, Now now)
     {
+        switch (input)
+        {
+            case GroupInput.CommitOffsets { Producer: { } producer } commit when Check(producer, commit.Guard) is var error and not ErrorCode.None:
+                Answer(commit.Request, Refuse(error));
+                return;
+            case GroupInput.EndTransaction end when AppendMarker(end.Marker) is var error and not ErrorCode.None:
+                Answer(end.Request, Refuse(error));
+                return;
+        }
+
         _machine!.Step(input, now, _outbox);
         foreach (var effect in _outbox.Effects)
         {
@@ -70,6 +84,28 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
         (_ledger, _machine) = (null, null);
         _outbox.Clear();
         _replies.EndStep();
+    }
+
+    /// <summary>
+    /// The machine applies offsets before they are appended, so the partition is asked now. Its answer holds, because markers go through this shard too.
+    /// </summary>
+    private ErrorCode Check(TransactionalProducer producer, in VerificationGuard guard)
+    {
+        Writer.Flush();
+        return Log.CheckVerified(producer, guard) switch
+        {
+            ErrorCode.None => ErrorCode.None,
+            ErrorCode.InvalidProducerEpoch => ErrorCode.InvalidProducerEpoch,
+
+            // A marker or another leader came in between. The client repeats its request, and the next verification decides.
+            _ => ErrorCode.CoordinatorLoadInProgress,
+        };
+    }
+
+    private ErrorCode AppendMarker(in MarkerWrite marker)
+    {
+        Writer.Flush();
+        return Writer.Error != ErrorCode.None ? Writer.Error : Log.AppendMarker(marker, this, unchecked((int)_machine!.NextSequence)).Error;
     }
 
     private void Reconcile()

@@ -14,7 +14,7 @@ internal sealed class GroupCoordinatorModel
     private readonly Prng _random;
     private readonly Outbox<GroupEffect> _outbox = new();
     private readonly Action<long, GroupReply> _answered;
-    private readonly List<(byte[] Key, byte[]? Value)> _log = [];
+    private readonly List<GroupRecord> _log = [];
     private readonly Queue<(long Sequence, int LogEnd)> _undurable = new();
     private int _durableEnd;
     private GroupMachine _machine;
@@ -31,6 +31,12 @@ internal sealed class GroupCoordinatorModel
 
     public void Step(GroupInput input, Now now)
     {
+        if (input is GroupInput.EndTransaction end)
+        {
+            _log.Add(new GroupRecord.TransactionEnded(end.Marker.ProducerId, end.Marker.IsCommit));
+            _undurable.Enqueue((_machine.NextSequence, _log.Count));
+        }
+
         _machine.Step(input, now, _outbox);
         var effects = _outbox.Effects.ToList();
         _outbox.Clear();
@@ -39,7 +45,7 @@ internal sealed class GroupCoordinatorModel
             switch (effect)
             {
                 case GroupEffect.Append append:
-                    _log.AddRange(append.Records.Select(Encode));
+                    _log.AddRange(append.Records.Select(AsRead));
                     _undurable.Enqueue((append.Sequence, _log.Count));
                     break;
                 case GroupEffect.Answer answer:
@@ -80,17 +86,21 @@ internal sealed class GroupCoordinatorModel
     public GroupLedger Replay()
     {
         var ledger = new GroupLedger(_settings);
-        foreach (var (key, value) in _log)
-        {
-            ledger.Apply(GroupRecordCodec.Read(key, value is null ? null : (ReadOnlyMemory<byte>?)value)!);
-        }
-
+        _log.ForEach(ledger.Apply);
         return ledger;
     }
 
     /// <summary>A ledger's whole state as text; equal for equal states.</summary>
     public static string Fingerprint(GroupLedger ledger)
         => string.Join('\n', ledger.Snapshot().Select(Encode).Select(r => Convert.ToHexString(r.Key) + ":" + Convert.ToHexString(r.Value!)).Order(StringComparer.Ordinal));
+
+    /// <summary>The record after it was written to the log and read again.</summary>
+    private static GroupRecord AsRead(GroupRecord record)
+    {
+        var (codec, (key, value)) = (GroupLogCodec.Instance, Encode(record));
+        var read = codec.Read(key, value is null ? null : (ReadOnlyMemory<byte>?)value)!;
+        return codec.TransactionOf(record) is { } producer ? codec.InTransaction(read, producer) : read;
+    }
 
     private static (byte[] Key, byte[]? Value) Encode(GroupRecord record)
     {

@@ -1,3 +1,5 @@
+using Broker.Core.Append;
+using Broker.Core.Coordinators;
 using Broker.Core.Groups;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -7,7 +9,7 @@ using Protocol.Wire.Messages;
 namespace Tests.Simulation.Groups;
 
 /// <summary>
-/// Consumers of a few groups, a coordinator that crashes, a disk that takes its time: all driven by one seed. What must hold is checked
+/// Consumers of a few groups that also commit in transactions, a coordinator that crashes, a disk that takes its time: all driven by one seed. What must hold is checked
 /// whenever somebody learns something.
 /// </summary>
 internal sealed class GroupSimulation
@@ -22,6 +24,7 @@ internal sealed class GroupSimulation
     private readonly Dictionary<(string Group, int Generation, int Partition), string> _owners = [];
     private readonly Dictionary<string, int> _generations = [];
     private readonly Dictionary<(string Group, int Partition), OffsetTrack> _offsets = [];
+    private readonly Transaction?[] _transactions = new Transaction?[3];
     private long _requests;
     private Now _now = new(new Instant(0), 1_700_000_000_000);
 
@@ -135,6 +138,11 @@ internal sealed class GroupSimulation
 
         if (_random.Chance(0.1))
         {
+            EndTransaction(_random.Next(_transactions.Length));
+        }
+
+        if (_random.Chance(0.1))
+        {
             Fetch();
         }
 
@@ -179,6 +187,10 @@ internal sealed class GroupSimulation
             consumer.Disconnect();
         }
 
+        foreach (var transaction in _transactions)
+        {
+            transaction?.AwaitsMarker = false;
+        }
 
         _coordinator.Crash(_now);
     }
@@ -193,15 +205,60 @@ internal sealed class GroupSimulation
         var partition = consumer.Owned[_random.Next(consumer.Owned.Count)];
         var track = Track(consumer.Group, partition);
         var value = ++track.LastSent;
+        var producerId = _random.Next(_transactions.Length);
+        var transaction = _random.Chance(0.3) && _transactions[producerId]?.IsCommit is null ? _transactions[producerId] ??= new() : null;
+        if (transaction is not null)
+        {
+            track.Hidden.Add(value);
+            transaction.Sent.Add((track, value));
+        }
+
         Send(
-            r => new GroupInput.CommitOffsets(r, consumer.Group, consumer.MemberId, null, consumer.Generation, -1, [new("t", TopicId, partition, value, -1, null)]),
+            r => new GroupInput.CommitOffsets(r, consumer.Group, consumer.MemberId, null, consumer.Generation, -1, [new("t", TopicId, partition, value, -1, null)])
+            {
+                Producer = transaction is null ? null : new TransactionalProducer(producerId, 0),
+            },
             (_, reply) =>
             {
-                if (reply is GroupReply.Offsets { Error: ErrorCode.None })
+                if (reply is not GroupReply.Offsets { Error: ErrorCode.None })
+                {
+                    return;
+                }
+
+                if (transaction is null)
                 {
                     track.LastAcknowledged = Math.Max(track.LastAcknowledged, value);
                 }
+                else
+                {
+                    transaction.Acknowledged.Add((track, value));
+                }
             });
+    }
+
+    /// <summary>Sends the marker of a producer's transaction, or sends it again after a crash.</summary>
+    private void EndTransaction(int producerId)
+    {
+        if (_transactions[producerId] is not { AwaitsMarker: false } transaction)
+        {
+            return;
+        }
+
+        var isCommit = transaction.IsCommit ??= _random.Chance(0.7);
+        transaction.AwaitsMarker = true;
+        foreach (var (track, value) in isCommit ? transaction.Sent : [])
+        {
+            track.Hidden.Remove(value);
+        }
+
+        Send(r => new GroupInput.EndTransaction(r, new MarkerWrite(producerId, 0, isCommit, 0, 1)), (_, _) =>
+        {
+            _transactions[producerId] = null;
+            foreach (var (track, value) in isCommit ? transaction.Acknowledged : [])
+            {
+                track.LastAcknowledged = Math.Max(track.LastAcknowledged, value);
+            }
+        });
     }
 
     private void Fetch()
@@ -214,6 +271,7 @@ internal sealed class GroupSimulation
         {
             var seen = ((GroupReply.Fetched)reply).Found[0].Value?.Offset ?? 0;
             Require(seen >= atLeast && seen <= track.LastSent, $"{group}/{partition} is at {seen}, not between {atLeast} and {track.LastSent}");
+            Require(!track.Hidden.Contains(seen), $"{group}/{partition} is not at {seen}, whose transaction is open or aborted");
             track.LastSeen = Math.Max(track.LastSeen, seen);
         });
     }
@@ -297,5 +355,19 @@ internal sealed class GroupSimulation
 
         public long LastSeen { get; set; }
 
+        /// <summary>The offsets of open and aborted transactions.</summary>
+        public HashSet<long> Hidden { get; } = [];
+    }
+
+    private sealed class Transaction
+    {
+        public List<(OffsetTrack Track, long Offset)> Sent { get; } = [];
+
+        public List<(OffsetTrack Track, long Offset)> Acknowledged { get; } = [];
+
+        /// <summary>Null until the transaction is decided.</summary>
+        public bool? IsCommit { get; set; }
+
+        public bool AwaitsMarker { get; set; }
     }
 }

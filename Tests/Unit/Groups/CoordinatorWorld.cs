@@ -9,8 +9,10 @@ using Broker.Node.Apis;
 using Broker.Node.Groups;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
+using Broker.Node.Producing;
 using Broker.Node.Waiting;
 using Hosting;
+using Kernel.Ids;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Protocol.Transport;
@@ -25,7 +27,7 @@ namespace Tests.Unit.Groups;
 /// A coordinator over partitions whose disk tests can have refuse or wait, and whose timers run when a test moves the time. All partitions share the disk.
 /// Dispose it once.
 /// </summary>
-internal sealed class CoordinatorWorld : IAsyncDisposable
+internal sealed class CoordinatorWorld : ITransactionVerifier, IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("coordinator-").FullName;
     private readonly PartitionWorld _world;
@@ -44,6 +46,7 @@ internal sealed class CoordinatorWorld : IAsyncDisposable
         Metadata = MetadataStore.Open(_directory, StaticBrokerConfigs.Default, Clock.System, NullLogger.Instance);
         Groups = new GroupCoordinator(_world.Table, Metadata, _wheel, clock, new GroupSettings(), NullLogger.Instance);
         _apis = GroupApis.Create(Groups, new ClusterBrokers(Metadata, new BrokerOptions { DataDirectory = _directory, Listeners = [] })).ToDictionary(api => api.Key);
+        _apis.Add(ApiKey.TxnOffsetCommit, new TxnOffsetCommitApi(Groups, new TransactionCheck(this)));
     }
 
     public MetadataStore Metadata { get; }
@@ -51,6 +54,12 @@ internal sealed class CoordinatorWorld : IAsyncDisposable
     public GroupCoordinator Groups { get; }
 
     public Storage.FaultyStorage Disk => _world.Disk;
+
+    /// <summary>The transaction coordinator's answer. Its argument says whether it has to add the partition.</summary>
+    public Func<bool, ValueTask<ErrorCode>> Verify { get; set; } = _ => new(ErrorCode.None);
+
+    /// <summary>The first partition of __consumer_offsets.</summary>
+    public Broker.Node.Partitions.Partition Partition => _world.Table.Find(TopicNames.ConsumerOffsets, 0)!;
 
     /// <summary>A world with some topics whose groups are loaded, and with position 5 of each topic's partition 0.</summary>
     public static async Task<CoordinatorWorld> StartAsync(int partitions = 1, params string[] topics)
@@ -120,6 +129,9 @@ internal sealed class CoordinatorWorld : IAsyncDisposable
         response.Read(ref reader, version);
         return response;
     }
+
+    public async ValueTask<ErrorCode[]> VerifyAsync(string transactionalId, long producerId, short producerEpoch, IReadOnlyList<TopicPartition> partitions, bool adds)
+        => [await Verify(adds)];
 
     public async ValueTask DisposeAsync()
     {

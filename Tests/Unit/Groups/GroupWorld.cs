@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Broker.Core.Append;
 using Broker.Core.Coordinators;
 using Broker.Core.Groups;
 using Kernel.Machines;
@@ -123,6 +124,30 @@ internal sealed class GroupWorld
 
     public GroupReply.Offsets Commit(long offset, string memberId = "", int generation = -1, string topic = "t", int partition = 0, string? metadata = null, long retentionMs = -1, string? instance = null, string group = Group)
         => ReplyTo<GroupReply.Offsets>(BeginCommit(offset, memberId, generation, topic, partition, metadata, retentionMs, instance, group))!;
+
+    public GroupReply.Offsets CommitInTransaction(long producerId, long offset, string memberId = "", int generation = -1, string topic = "t", Guid? topicId = null)
+        => ReplyTo<GroupReply.Offsets>(Send(r => new GroupInput.CommitOffsets(
+            r, Group, memberId, null, generation, -1, [new OffsetToCommit(topic, topicId ?? IdOf(topic), 0, offset, -1, null)])
+        {
+            Producer = new TransactionalProducer(producerId, 0),
+        }))!;
+
+    /// <summary>Appends a marker, as the shard does, and returns the number of the request.</summary>
+    public long EndTransaction(long producerId, bool isCommit)
+    {
+        Log.Add(new GroupRecord.TransactionEnded(producerId, isCommit));
+        Assert.Equal(++_appended, Machine.NextSequence);
+        var request = Send(r => new GroupInput.EndTransaction(r, new MarkerWrite(producerId, 0, isCommit, 0, 1)));
+        if (IsCommitting)
+        {
+            CommitAll();
+        }
+
+        return request;
+    }
+
+    public bool IsUnstable(string topic = "t")
+        => ReplyTo<GroupReply.Fetched>(Send(r => new GroupInput.FetchOffsets(r, Group, [new OffsetKey(topic, 0)])))!.Unstable?.Count > 0;
 
     public long? Fetch(string topic = "t", int partition = 0, string group = Group)
         => ReplyTo<GroupReply.Fetched>(Send(r => new GroupInput.FetchOffsets(r, group, [new OffsetKey(topic, partition)])))!.Found[0].Value?.Offset;

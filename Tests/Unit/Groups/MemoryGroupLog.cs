@@ -1,3 +1,5 @@
+using Broker.Core.Append;
+using Broker.Core.Coordinators;
 using Broker.Node.Coordinators;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
@@ -80,6 +82,11 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
 
         return new AppendOutcome(ErrorCode.None);
     }
+
+    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag)
+        => Append(new TransactionMarker(marker.IsCommit, marker.CoordinatorEpoch).ToBatch(marker.ProducerId, marker.ProducerEpoch, 0), waiter, tag);
+
+    public ErrorCode CheckVerified(TransactionalProducer producer, in VerificationGuard guard) => ErrorCode.None;
 
     public void ReadCommitted(long fromOffset, BatchVisitor visitor)
     {

@@ -99,6 +99,30 @@ public static class Limits
     /// <summary>What offset.metadata.max.bytes may be set to: the text is stored with an int16 length, and a UTF-16 unit may take three bytes.</summary>
     public const int MaxOffsetMetadataUnits = 10_000;
 
+    /// <summary>Characters of a transactional id, with its tenant's prefix. Coordinators keep all ids in memory.</summary>
+    public const int MaxTransactionalIdChars = 1024;
+
+    /// <summary>Transactional ids of one tenant in a cluster. Each partition of __transaction_state allows an equal part of them.</summary>
+    public const int MaxTransactionalIdsPerTenant = 50_000;
+
+    /// <summary>Partitions of one transaction. Each change of the transaction stores all of them.</summary>
+    public const int MaxPartitionsPerTransaction = 10_000;
+
+    /// <summary>Topics of one transaction. With the longest names, its record then has about 300 KB.</summary>
+    public const int MaxTopicsPerTransaction = 1000;
+
+    /// <summary>Requests that wait for the markers of one transaction. Further ones get CONCURRENT_TRANSACTIONS at once.</summary>
+    public const int MaxWaitingRequestsPerTransaction = 1000;
+
+    /// <summary>Characters of the pattern in ListTransactions.</summary>
+    public const int MaxTransactionalIdPatternChars = 1024;
+
+    /// <summary>Markers or partitions to verify in one request to another broker.</summary>
+    public const int MaxTransactionCallsPerRequest = 1000;
+
+    /// <summary>Markers or partitions to verify that wait for a connection to one broker. Further ones fail at once, and are repeated later.</summary>
+    public const int MaxQueuedTransactionCalls = 100_000;
+
     /// <summary>Group, member and instance ids, protocol types and names: the records of groups store them with an int16 length.</summary>
     public const int MaxGroupStringBytes = short.MaxValue;
 

@@ -1,0 +1,38 @@
+namespace Broker.Core.Transactions;
+
+/// <summary>What the <see cref="TransactionLedger"/> decides for one transactional id. A closed hierarchy.</summary>
+public abstract record TransactionCommand
+{
+    private TransactionCommand(string transactionalId) => TransactionalId = transactionalId;
+
+    /// <summary>The id, with its tenant's prefix.</summary>
+    public string TransactionalId { get; }
+
+    /// <summary>A producer id that no one has had, or -1. The host adds one if the reply is <see cref="TransactionReply.NeedsProducerId"/>.</summary>
+    public long NewProducerId { get; init; } = -1;
+
+    /// <summary>InitProducerId.</summary>
+    /// <param name="Producer">The id and epoch of a producer that recovers from an error (KIP-360); <see cref="ProducerSession.None"/> for a new instance.</param>
+    public sealed record Init(string TransactionalId, int TimeoutMs, ProducerSession Producer) : TransactionCommand(TransactionalId);
+
+    /// <summary>AddPartitionsToTxn and AddOffsetsToTxn. The host has checked that the partitions exist.</summary>
+    public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TransactionPartition> Partitions)
+        : TransactionCommand(TransactionalId);
+
+    /// <summary>The leader of partitions asks whether they belong to the ongoing transaction (KIP-890).</summary>
+    public sealed record Verify(string TransactionalId, ProducerSession Producer, IReadOnlyList<TransactionPartition> Partitions)
+        : TransactionCommand(TransactionalId);
+
+    /// <summary>EndTxn.</summary>
+    /// <param name="BumpsEpoch">The producer uses transaction version 2, and continues with the epoch of the reply.</param>
+    public sealed record EndTransaction(string TransactionalId, ProducerSession Producer, bool IsCommit, bool BumpsEpoch) : TransactionCommand(TransactionalId);
+
+    /// <summary>DescribeTransactions.</summary>
+    public sealed record Describe(string TransactionalId) : TransactionCommand(TransactionalId);
+
+    /// <summary>The ongoing transaction has taken longer than its timeout.</summary>
+    public sealed record TimeOut(string TransactionalId) : TransactionCommand(TransactionalId);
+
+    /// <summary>All partitions of the prepared transaction have their marker.</summary>
+    public sealed record Complete(string TransactionalId) : TransactionCommand(TransactionalId);
+}

@@ -1,0 +1,252 @@
+using System.Runtime.InteropServices;
+using Kernel;
+using Kernel.Machines;
+using Protocol.Wire;
+using Decision = Kernel.Machines.Decision<Broker.Core.Transactions.TransactionRecord, Broker.Core.Transactions.TransactionReply>;
+
+namespace Broker.Core.Transactions;
+
+/// <summary>
+/// The transactional ids of one partition of __transaction_state, and the rules by which they change (KIP-98, KIP-360, KIP-890). Owned by a
+/// <see cref="TransactionMachine"/>, which decides when replies and markers are sent.
+/// </summary>
+public sealed class TransactionLedger(TransactionSettings settings) : ILedger<TransactionCommand, TransactionRecord, TransactionReply>
+{
+    private const short BumpingVersion = 2;
+
+    private static readonly TransactionReply Done = new TransactionReply.Plain(ErrorCode.None);
+    private static readonly TransactionReply Later = new TransactionReply.Plain(ErrorCode.ConcurrentTransactions);
+
+    private readonly Dictionary<string, TransactionMetadata> _transactions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, int> _idsByTenant = new(StringComparer.Ordinal);
+
+    /// <summary>All ids with their state.</summary>
+    public IReadOnlyDictionary<string, TransactionMetadata> Transactions => _transactions;
+
+    internal TransactionBug Bug { get; set; }
+
+    /// <summary>The tenant that gateways have put before an id; empty for an id without a prefix.</summary>
+    public static string TenantOf(string transactionalId) => transactionalId[..Math.Max(0, transactionalId.IndexOf('.'))];
+
+    public Decision<TransactionRecord, TransactionReply> Decide(TransactionCommand command, Now now)
+    {
+        if (command.TransactionalId.Length is 0 or > Limits.MaxTransactionalIdChars)
+        {
+            return Refuse(ErrorCode.InvalidRequest);
+        }
+
+        var present = _transactions.GetValueOrDefault(command.TransactionalId);
+        return (command, present) switch
+        {
+            (TransactionCommand.Init init, _) => Init(init, present, now.WallMs),
+            (TransactionCommand.Describe, null) => Refuse(ErrorCode.TransactionalIdNotFound),
+            (_, null) => Refuse(ErrorCode.InvalidProducerIdMapping),
+            (TransactionCommand.Describe, _) => new([], new TransactionReply.Found([new(command.TransactionalId, present)])),
+            (TransactionCommand.Add add, _) => Add(add, present, now.WallMs),
+            (TransactionCommand.Verify verify, _) => Verify(verify, present),
+            (TransactionCommand.EndTransaction end, _) => End(end, present, now.WallMs),
+            (TransactionCommand.TimeOut, { State: TransactionState.Ongoing }) => Store(command, Fence(present, isReplaced: false, now.WallMs), Done),
+            (TransactionCommand.Complete, { IsPrepared: true }) => Store(command, Complete(present, now.WallMs), Done),
+            _ => Refuse(ErrorCode.InvalidTxnState),
+        };
+    }
+
+    public void Apply(TransactionRecord record)
+    {
+        var before = _transactions.Count;
+        if (record.Metadata is { } metadata)
+        {
+            _transactions[record.TransactionalId] = metadata;
+        }
+        else
+        {
+            _transactions.Remove(record.TransactionalId);
+        }
+
+        if (_transactions.Count != before)
+        {
+            var tenant = TenantOf(record.TransactionalId);
+            if ((CollectionsMarshal.GetValueRefOrAddDefault(_idsByTenant, tenant, out _) += _transactions.Count - before) == 0)
+            {
+                _idsByTenant.Remove(tenant);
+            }
+        }
+    }
+
+    /// <summary>The tombstones of the ids that have not been used for transactional.id.expiration.ms.</summary>
+    public List<TransactionRecord> FindExpired(long expiryMs) =>
+    [
+        .. _transactions
+            .Where(entry => (!entry.Value.IsOpen || Bug == TransactionBug.OpenTransactionExpires) && entry.Value.UpdatedMs <= expiryMs - settings.IdExpirationMs)
+            .Select(static entry => new TransactionRecord(entry.Key, null)),
+    ];
+
+    private Decision Init(TransactionCommand.Init init, TransactionMetadata? present, long nowMs)
+    {
+        if (init.TimeoutMs <= 0 || init.TimeoutMs > settings.MaxTimeoutMs)
+        {
+            return Refuse(ErrorCode.InvalidTransactionTimeout);
+        }
+
+        var fresh = new TransactionMetadata(ProducerSession.None, init.TimeoutMs, TransactionState.Empty, nowMs);
+        if (present is null)
+        {
+            return _idsByTenant.GetValueOrDefault(TenantOf(init.TransactionalId)) >= settings.MaxIdsPerTenant
+                ? Refuse(ErrorCode.PolicyViolation)
+                : GrantNewId(init, fresh);
+        }
+
+        var isNewInstance = init.Producer == ProducerSession.None;
+        if (!isNewInstance && !present.IsCurrent(init.Producer) && !present.IsPrevious(init.Producer))
+        {
+            return Refuse(ErrorCode.ProducerFenced);
+        }
+
+        if (present.IsPrepared)
+        {
+            return new([], Later);
+        }
+
+        if (present.State == TransactionState.Ongoing && Bug != TransactionBug.InitIgnoresOngoing)
+        {
+            return Store(init, Fence(present, isNewInstance, nowMs), Later);
+        }
+
+        if (present.IsPrevious(init.Producer))
+        {
+            return GrantAgain(init, present, nowMs);
+        }
+
+        var next = fresh with { Producer = present.Producer.Bumped, PreviousProducerId = init.Producer.Id };
+        return present.Producer.Epoch >= ProducerSession.MaxEpoch ? GrantNewId(init, next) : Store(init, next, new TransactionReply.Granted(next.Producer));
+    }
+
+    private Decision Add(TransactionCommand.Add add, TransactionMetadata present, long nowMs)
+    {
+        if (Check(add.Producer, present) is var error and not ErrorCode.None)
+        {
+            return Refuse(error);
+        }
+
+        if (present.IsPrepared && Bug != TransactionBug.AddWhilePrepared)
+        {
+            return new([], Later);
+        }
+
+        var isOngoing = present.State == TransactionState.Ongoing;
+        var partitions = (Bug == TransactionBug.EarlierPartitionsForgotten ? TransactionMetadata.NoPartitions : present.Partitions).Union(add.Partitions);
+        if (isOngoing && add.Partitions.All(present.Partitions.Contains))
+        {
+            return new([], Done);
+        }
+
+        if (partitions.Count > Limits.MaxPartitionsPerTransaction
+            || (partitions.Count > Limits.MaxTopicsPerTransaction && partitions.DistinctBy(static p => p.Topic).Count() > Limits.MaxTopicsPerTransaction))
+        {
+            return Refuse(ErrorCode.PolicyViolation);
+        }
+
+        var next = new TransactionMetadata(present.Producer, present.TimeoutMs, TransactionState.Ongoing, nowMs)
+        {
+            Partitions = partitions,
+            StartedMs = isOngoing ? present.StartedMs : nowMs,
+        };
+        return Store(add, next, Done);
+    }
+
+    private Decision Verify(TransactionCommand.Verify verify, TransactionMetadata present)
+    {
+        if (Check(verify.Producer, present) is var error and not ErrorCode.None)
+        {
+            return Refuse(error);
+        }
+
+        var missing = verify.Partitions.Where(partition => present.State != TransactionState.Ongoing || !present.Partitions.Contains(partition)).ToHashSet();
+        return new([], missing.Count == 0 ? Done : new TransactionReply.Unverified(missing));
+    }
+
+    private Decision End(TransactionCommand.EndTransaction end, TransactionMetadata present, long nowMs)
+    {
+        var isSameResult = present.HasEndedWith(end.IsCommit) || (Bug == TransactionBug.RepeatedEndIgnoresResult && present.HasEndedWith(!end.IsCommit));
+        if (end.BumpsEpoch && present.IsPrevious(end.Producer) && present.State != TransactionState.Empty)
+        {
+            // The producer repeats its request, or its transaction has timed out.
+            return isSameResult ? GrantAgain(end, present, nowMs) : Refuse(ErrorCode.InvalidTxnState);
+        }
+
+        if (Check(end.Producer, present) is var error and not ErrorCode.None)
+        {
+            return Refuse(error);
+        }
+
+        var isOngoing = present.State == TransactionState.Ongoing;
+        if (!end.BumpsEpoch || Bug == TransactionBug.EndWithoutBump)
+        {
+            var granted = new TransactionReply.Granted(present.Producer);
+            return isOngoing ? Store(end, Prepare(present, end.IsCommit, nowMs), granted)
+                : isSameResult ? new([], granted)
+                : Refuse(ErrorCode.InvalidTxnState);
+        }
+
+        if (present.IsPrepared)
+        {
+            return new([], Later);
+        }
+
+        // A producer may abort without knowing whether a partition was added. The new epoch fences its requests that are still under way.
+        if (!isOngoing && end.IsCommit)
+        {
+            return Refuse(ErrorCode.InvalidTxnState);
+        }
+
+        var next = Bump(Prepare(present, end.IsCommit, nowMs), present.Producer.Id);
+
+        // The markers need the old id. So a producer without a further epoch gets its new id when it repeats the request.
+        return Store(end, next, next.Producer.Epoch > ProducerSession.MaxEpoch ? Later : new TransactionReply.Granted(next.Producer));
+    }
+
+    private ErrorCode Check(ProducerSession producer, TransactionMetadata present) =>
+        producer.Id != present.Producer.Id ? (present.IsPrevious(producer) ? ErrorCode.ProducerFenced : ErrorCode.InvalidProducerIdMapping)
+        : present.IsCurrent(producer) || Bug == TransactionBug.OldEpochAccepted ? ErrorCode.None
+        : ErrorCode.ProducerFenced;
+
+    /// <summary>Aborts the ongoing transaction with markers of the next epoch, so that partitions refuse what its producer still sends.</summary>
+    /// <param name="isReplaced">Another instance takes over. Otherwise the producer may ask for the new epoch.</param>
+    private TransactionMetadata Fence(TransactionMetadata present, bool isReplaced, long nowMs)
+    {
+        var aborted = Prepare(present, isCommit: false, nowMs);
+        return Bug == TransactionBug.AbortWithoutFencing ? aborted : Bump(aborted, isReplaced ? -1 : present.Producer.Id);
+    }
+
+    private static TransactionMetadata Bump(TransactionMetadata ended, long previousProducerId)
+        => ended with { Producer = ended.Producer.Bumped, PreviousProducerId = previousProducerId, TransactionVersion = BumpingVersion };
+
+    private static TransactionMetadata Prepare(TransactionMetadata present, bool isCommit, long nowMs)
+    {
+        var prepared = present with { State = isCommit ? TransactionState.PrepareCommit : TransactionState.PrepareAbort, UpdatedMs = nowMs };
+        return prepared.Partitions.IsEmpty ? Complete(prepared, nowMs) : prepared;
+    }
+
+    private static TransactionMetadata Complete(TransactionMetadata prepared, long nowMs) => prepared with
+    {
+        State = prepared.State == TransactionState.PrepareCommit ? TransactionState.CompleteCommit : TransactionState.CompleteAbort,
+        Partitions = TransactionMetadata.NoPartitions,
+        UpdatedMs = nowMs,
+    };
+
+    /// <summary>Tells a producer the epoch that it has missed. If only markers may have that epoch, the producer gets a new id once they are written.</summary>
+    private static Decision GrantAgain(TransactionCommand command, TransactionMetadata present, long nowMs) =>
+        present.Producer.Epoch <= ProducerSession.MaxEpoch ? new([], new TransactionReply.Granted(present.Producer))
+        : present.IsPrepared ? new([], Later)
+        : GrantNewId(command, present with { UpdatedMs = nowMs });
+
+    private static Decision GrantNewId(TransactionCommand command, TransactionMetadata next)
+    {
+        var producer = new ProducerSession(command.NewProducerId, 0);
+        return producer.Id < 0 ? new([], new TransactionReply.NeedsProducerId()) : Store(command, next with { Producer = producer }, new TransactionReply.Granted(producer));
+    }
+
+    private static Decision Store(TransactionCommand command, TransactionMetadata next, TransactionReply reply) => new([new(command.TransactionalId, next)], reply);
+
+    private static Decision Refuse(ErrorCode error) => new([], new TransactionReply.Plain(error));
+}

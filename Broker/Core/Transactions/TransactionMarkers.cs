@@ -1,0 +1,16 @@
+using Protocol.Wire;
+using Protocol.Wire.Records;
+
+namespace Broker.Core.Transactions;
+
+/// <summary>The markers that end one transaction, one for each of its partitions. Immutable.</summary>
+/// <param name="TransactionVersion">See <see cref="TransactionMetadata.TransactionVersion"/>.</param>
+public sealed record TransactionMarkers(
+    string TransactionalId, ProducerSession Producer, TransactionMarker Marker, short TransactionVersion, IReadOnlyCollection<TransactionPartition> Partitions)
+{
+    /// <summary>
+    /// Whether a partition needs no further attempt after this answer. If it knows a later epoch of the producer, the transaction has ended there already. All other
+    /// errors pass, or another coordinator takes over.
+    /// </summary>
+    public static bool IsSettledBy(ErrorCode answer) => answer is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
+}

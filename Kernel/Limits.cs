@@ -114,6 +114,9 @@ public static class Limits
     /// <summary>Requests that wait for the markers of one transaction. Further ones get CONCURRENT_TRANSACTIONS at once.</summary>
     public const int MaxWaitingRequestsPerTransaction = 1000;
 
+    /// <summary>Partitions in one answer to DescribeTransactions. The last transaction is always complete.</summary>
+    public const int MaxDescribedTransactionPartitions = 100_000;
+
     /// <summary>Characters of the pattern in ListTransactions.</summary>
     public const int MaxTransactionalIdPatternChars = 1024;
 

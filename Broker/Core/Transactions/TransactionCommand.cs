@@ -1,3 +1,5 @@
+using Kernel.Ids;
+
 namespace Broker.Core.Transactions;
 
 /// <summary>What the <see cref="TransactionLedger"/> decides for one transactional id. A closed hierarchy.</summary>
@@ -16,11 +18,11 @@ public abstract record TransactionCommand
     public sealed record Init(string TransactionalId, int TimeoutMs, ProducerSession Producer) : TransactionCommand(TransactionalId);
 
     /// <summary>AddPartitionsToTxn and AddOffsetsToTxn. The host has checked that the partitions exist.</summary>
-    public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TransactionPartition> Partitions)
+    public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions)
         : TransactionCommand(TransactionalId);
 
     /// <summary>The leader of partitions asks whether they belong to the ongoing transaction (KIP-890).</summary>
-    public sealed record Verify(string TransactionalId, ProducerSession Producer, IReadOnlyList<TransactionPartition> Partitions)
+    public sealed record Verify(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions)
         : TransactionCommand(TransactionalId);
 
     /// <summary>EndTxn.</summary>

@@ -1,3 +1,4 @@
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -6,7 +7,7 @@ namespace Broker.Core.Transactions;
 /// <summary>The markers that end one transaction, one for each of its partitions. Immutable.</summary>
 /// <param name="TransactionVersion">See <see cref="TransactionMetadata.TransactionVersion"/>.</param>
 public sealed record TransactionMarkers(
-    string TransactionalId, ProducerSession Producer, TransactionMarker Marker, short TransactionVersion, IReadOnlyCollection<TransactionPartition> Partitions)
+    string TransactionalId, ProducerSession Producer, TransactionMarker Marker, short TransactionVersion, IReadOnlyCollection<TopicPartition> Partitions)
 {
     /// <summary>
     /// Whether a partition needs no further attempt after this answer. If it knows a later epoch of the producer, the transaction has ended there already. All other

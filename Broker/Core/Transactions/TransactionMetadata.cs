@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Kernel.Ids;
 
 namespace Broker.Core.Transactions;
 
@@ -20,10 +21,11 @@ public readonly record struct ProducerSession(long Id, short Epoch)
 public sealed record TransactionMetadata(ProducerSession Producer, int TimeoutMs, TransactionState State, long UpdatedMs)
 {
     /// <summary>The partitions of a transaction that has none.</summary>
-    public static ImmutableSortedSet<TransactionPartition> NoPartitions { get; } = ImmutableSortedSet.Create(TransactionPartition.Order);
+    public static ImmutableSortedSet<TopicPartition> NoPartitions { get; } = ImmutableSortedSet<TopicPartition>.Empty.WithComparer(
+        Comparer<TopicPartition>.Create(static (a, b) => string.CompareOrdinal(a.Topic, b.Topic) is var order and not 0 ? order : a.Partition.CompareTo(b.Partition)));
 
-    /// <summary>The partitions of an ongoing or prepared transaction.</summary>
-    public ImmutableSortedSet<TransactionPartition> Partitions { get; init; } = NoPartitions;
+    /// <summary>The partitions of an ongoing or prepared transaction, sorted by topic.</summary>
+    public ImmutableSortedSet<TopicPartition> Partitions { get; init; } = NoPartitions;
 
     /// <summary>When the latest transaction started, in milliseconds since the Unix epoch; -1 if there was none.</summary>
     public long StartedMs { get; init; } = -1;

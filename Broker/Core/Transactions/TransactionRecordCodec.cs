@@ -1,4 +1,5 @@
 using Broker.Core.Coordinators;
+using Kernel.Ids;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 
@@ -17,13 +18,13 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
     /// <summary>The only instance that is needed.</summary>
     public static TransactionRecordCodec Instance { get; } = new();
 
-    public void WriteKey(TransactionRecord record, FrameWriter writer)
+    public void WriteKey(TransactionRecord record, FrameWriter to)
     {
-        writer.WriteInt16(KeyType);
-        new TransactionLogKey { TransactionalId = record.TransactionalId }.Write(writer, KeyVersion);
+        to.WriteInt16(KeyType);
+        new TransactionLogKey { TransactionalId = record.TransactionalId }.Write(to, KeyVersion);
     }
 
-    public bool TryWriteValue(TransactionRecord record, FrameWriter writer)
+    public bool TryWriteValue(TransactionRecord record, FrameWriter to)
     {
         if (record.Metadata is not { } metadata)
         {
@@ -38,10 +39,10 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
                 topics.Add(new() { Topic = partition.Topic });
             }
 
-            topics[^1].PartitionIds.Add(partition.Index);
+            topics[^1].PartitionIds.Add(partition.Partition);
         }
 
-        writer.WriteInt16(ValueVersion);
+        to.WriteInt16(ValueVersion);
         new TransactionLogValue
         {
             ProducerId = metadata.Producer.Id,
@@ -53,7 +54,7 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
             TransactionLastUpdateTimestampMs = metadata.UpdatedMs,
             TransactionStartTimestampMs = metadata.StartedMs,
             ClientTransactionVersion = metadata.TransactionVersion,
-        }.Write(writer, ValueVersion);
+        }.Write(to, ValueVersion);
         return true;
     }
 
@@ -91,7 +92,7 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
         return new TransactionRecord(id.TransactionalId, new(producer, message.TransactionTimeoutMs, state, message.TransactionLastUpdateTimestampMs)
         {
             Partitions = TransactionMetadata.NoPartitions.Union(
-                (message.TransactionPartitions ?? []).SelectMany(static topic => topic.PartitionIds.Select(index => new TransactionPartition(topic.Topic, index)))),
+                (message.TransactionPartitions ?? []).SelectMany(static topic => topic.PartitionIds.Select(index => new TopicPartition(topic.Topic, index)))),
             StartedMs = message.TransactionStartTimestampMs,
             PreviousProducerId = message.PreviousProducerId,
             TransactionVersion = message.ClientTransactionVersion,

@@ -1,3 +1,4 @@
+using Kernel.Ids;
 using Protocol.Wire;
 
 namespace Broker.Core.Transactions;
@@ -20,7 +21,7 @@ public abstract record TransactionReply
     public sealed record NeedsProducerId() : TransactionReply(ErrorCode.CoordinatorNotAvailable);
 
     /// <summary>These partitions do not belong to an ongoing transaction. The others that were asked for do.</summary>
-    public sealed record Unverified(IReadOnlySet<TransactionPartition> Partitions) : TransactionReply(ErrorCode.TransactionAbortable);
+    public sealed record Unverified(IReadOnlySet<TopicPartition> Partitions) : TransactionReply(ErrorCode.TransactionAbortable);
 
     /// <summary>Transactional ids with their state.</summary>
     public sealed record Found(IReadOnlyList<KeyValuePair<string, TransactionMetadata>> Transactions) : TransactionReply(ErrorCode.None);

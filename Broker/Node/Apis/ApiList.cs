@@ -37,7 +37,7 @@ public static class ApiList
         new UnregisterBrokerApi(node.Metadata),
         new UpdateFeaturesApi(node.Metadata),
         new DescribeQuorumApi(node.Metadata, node.Cluster, node.Options.Clock),
-        new InitProducerIdApi(node.Metadata, node.ProducerIds),
+        new InitProducerIdApi(node.ProducerIds, node.Transactions),
         new SaslHandshakeApi(),
         new SaslAuthenticateApi(),
 
@@ -56,8 +56,10 @@ public static class ApiList
         new DescribeLogDirsApi(node.Partitions),
         new AlterReplicaLogDirsApi(node.Partitions),
 
-        // Groups
-        .. GroupApis.Create(node.Groups, brokers),
+        // Groups and transactions
+        new FindCoordinatorApi(node.Groups, node.Transactions, brokers),
+        .. GroupApis.Create(node.Groups),
+        .. TransactionApis.Create(node.Transactions, node.Groups),
         new TxnOffsetCommitApi(node.Groups, node.TransactionCheck),
 
         // Private

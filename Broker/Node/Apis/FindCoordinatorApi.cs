@@ -2,16 +2,18 @@ using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Groups;
 using Broker.Node.Listening;
+using Broker.Node.Transactions;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Broker.Node.Apis;
 
 /// <summary>
-/// FindCoordinator: a group's coordinator is the leader of the group's partition of __consumer_offsets. The response has its address on the listener that the
-/// client used. The first request for a group creates the topic. For all other keys the coordinator is this broker.
+/// FindCoordinator: a group's coordinator is the leader of the group's partition of __consumer_offsets. For a transactional id, the topic is
+/// __transaction_state. The first request creates the topic. The response has the address on the listener that the client used. For share keys, it names this broker.
 /// </summary>
-internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, ClusterBrokers brokers) : Api<FindCoordinatorRequest, FindCoordinatorResponse>
+internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, TransactionCoordinator transactions, ClusterBrokers brokers)
+    : Api<FindCoordinatorRequest, FindCoordinatorResponse>
 {
     private const sbyte GroupKeyType = 0;
     private const sbyte TransactionKeyType = 1;
@@ -23,8 +25,9 @@ internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, ClusterBr
     protected override ValueTask<FindCoordinatorResponse?> HandleAsync(RequestContext context, FindCoordinatorRequest request)
     {
         // Version 0 has no key type: only groups had coordinators.
-        var needsTopic = context.Version == 0 || request.KeyType == GroupKeyType;
-        var ready = needsTopic ? coordinator.EnsureTopicAsync() : new(ErrorCode.None);
+        var ready = context.Version == 0 || request.KeyType == GroupKeyType ? coordinator.EnsureTopicAsync()
+            : request.KeyType == TransactionKeyType ? transactions.EnsureTopicAsync()
+            : new(ErrorCode.None);
         return ready.IsCompletedSuccessfully ? new(Respond(context, request, ready.Result)) : AwaitAsync(ready);
 
         async ValueTask<FindCoordinatorResponse?> AwaitAsync(ValueTask<ErrorCode> pending)
@@ -57,7 +60,7 @@ internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, ClusterBr
     {
         var (error, message) = context.Version > 0 && WhyRefused(context.Version, keyType, key) is { } why
             ? (ErrorCode.InvalidRequest, why)
-            : ready != ErrorCode.None ? (ready, "The coordinator is not available.") : (ErrorCode.None, "");
+            : ready != ErrorCode.None ? (ready, WhyUnavailable(keyType)) : (ErrorCode.None, "");
         var found = error == ErrorCode.None ? CoordinatorOf(context.Connection.Listener, context.Version == 0 ? GroupKeyType : keyType, key) : null;
         if (error == ErrorCode.None && found is null)
         {
@@ -74,8 +77,13 @@ internal sealed class FindCoordinatorApi(GroupCoordinator coordinator, ClusterBr
         var image = coordinator.Metadata;
         return keyType == GroupKeyType && image.Find(TopicNames.ConsumerOffsets) is { } offsets
             ? brokers.Find(image, offsets.Partitions[GroupPartition.Of(key, offsets.PartitionCount)].Leader, listener)
+            : keyType == TransactionKeyType ? brokers.Find(image, transactions.CoordinatorOf(key), listener)
             : brokers.Self(listener);
     }
+
+    private string WhyUnavailable(sbyte keyType) => keyType == TransactionKeyType && !coordinator.Metadata.HasTransactions
+        ? "Transactions are available once all brokers and controllers of the cluster run a release that has them."
+        : "The coordinator is not available.";
 
     private static string? WhyRefused(short version, sbyte keyType, string key) => keyType switch
     {

@@ -5,9 +5,8 @@ namespace Broker.Node.Apis;
 /// <summary>The APIs of groups and their offsets, for the node's <see cref="ApiTable"/>.</summary>
 internal static class GroupApis
 {
-    public static IReadOnlyList<IApi> Create(GroupCoordinator coordinator, ClusterBrokers brokers) =>
+    public static IReadOnlyList<IApi> Create(GroupCoordinator coordinator) =>
     [
-        new FindCoordinatorApi(coordinator, brokers),
         new JoinGroupApi(coordinator),
         new SyncGroupApi(coordinator),
         new HeartbeatApi(coordinator),

@@ -1,17 +1,19 @@
+using Broker.Core.Transactions;
 using Broker.Node.Metadata;
+using Broker.Node.Transactions;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Broker.Node.Apis;
 
 /// <summary>
-/// Assigns ids to idempotent producers (KIP-98). Transactions are not supported, so a valid transactional id is refused with
-/// TRANSACTIONAL_ID_AUTHORIZATION_FAILED. This is the only error after which every client gives up. After more fitting ones, such as
-/// COORDINATOR_NOT_AVAILABLE, clients would try again until the application's timeout.
+/// Assigns ids to idempotent producers (KIP-98). A producer with a transactional id gets the next epoch of that id from its coordinator, which fences earlier
+/// instances.
 /// </summary>
-internal sealed class InitProducerIdApi(MetadataStore metadata, ProducerIds producerIds) : Api<InitProducerIdRequest, InitProducerIdResponse>
+internal sealed class InitProducerIdApi(ProducerIds producerIds, TransactionCoordinator transactions) : Api<InitProducerIdRequest, InitProducerIdResponse>
 {
     private const long None = -1;
+    private const short FirstFencedVersion = 4;
 
     protected override ValueTask<InitProducerIdResponse?> HandleAsync(RequestContext context, InitProducerIdRequest request)
     {
@@ -22,13 +24,19 @@ internal sealed class InitProducerIdApi(MetadataStore metadata, ProducerIds prod
 
         if (request.TransactionalId is not null)
         {
-            return Refused(request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > metadata.Settings.Int("transaction.max.timeout.ms")
-                ? ErrorCode.InvalidTransactionTimeout
-                : ErrorCode.TransactionalIdAuthorizationFailed);
+            return InitTransactionsAsync(context.Version, request.TransactionalId, request);
         }
 
         var pending = producerIds.NextAsync();
         return pending.IsCompletedSuccessfully ? new(Given(pending.Result)) : AwaitAsync(pending);
+    }
+
+    private async ValueTask<InitProducerIdResponse?> InitTransactionsAsync(short version, string transactionalId, InitProducerIdRequest request)
+    {
+        var init = new TransactionCommand.Init(transactionalId, request.TransactionTimeoutMs, new ProducerSession(request.ProducerId, request.ProducerEpoch));
+        var reply = await transactions.ExecuteAsync(init).ConfigureAwait(false);
+        var producer = (reply as TransactionReply.Granted)?.Producer ?? ProducerSession.None;
+        return new() { ErrorCode = TransactionApis.CodeOf(reply.Error, version >= FirstFencedVersion), ProducerId = producer.Id, ProducerEpoch = producer.Epoch };
     }
 
     private static async ValueTask<InitProducerIdResponse?> AwaitAsync(ValueTask<long> pending)

@@ -2,6 +2,7 @@ using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Groups;
 using Broker.Node.Metadata;
+using Broker.Node.Transactions;
 
 namespace Broker.Node.Apis;
 
@@ -10,9 +11,10 @@ internal static class NewTopics
 {
     private const int BrokerDefault = -1;
 
-    /// <summary>A topic that a client's metadata request creates. The topic of committed offsets is the same as if the first group had created it.</summary>
+    /// <summary>A topic that a client's metadata request creates. An internal topic is the same as if its coordinator had created it.</summary>
     public static NewTopic Automatic(string name, MetadataStore metadata)
         => name == TopicNames.ConsumerOffsets
             ? OffsetsTopic.Wanted(metadata, GroupSettings.Of(metadata.Settings))
+            : name == TopicNames.TransactionState ? TransactionTopic.Wanted(metadata)
             : new NewTopic(name, BrokerDefault, BrokerDefault, [], []);
 }

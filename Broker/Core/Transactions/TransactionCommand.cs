@@ -13,7 +13,7 @@ public abstract record TransactionCommand
     /// <summary>A producer id that no one has had, or -1. The host adds one if the reply is <see cref="TransactionReply.NeedsProducerId"/>.</summary>
     public long NewProducerId { get; init; } = -1;
 
-    /// <summary>InitProducerId.</summary>
+    /// <summary>InitProducerId. The host has checked the timeout, which every broker does.</summary>
     /// <param name="Producer">The id and epoch of a producer that recovers from an error (KIP-360); <see cref="ProducerSession.None"/> for a new instance.</param>
     public sealed record Init(string TransactionalId, int TimeoutMs, ProducerSession Producer) : TransactionCommand(TransactionalId);
 

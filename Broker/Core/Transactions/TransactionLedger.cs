@@ -83,11 +83,6 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
 
     private Decision Init(TransactionCommand.Init init, TransactionMetadata? present, long nowMs)
     {
-        if (init.TimeoutMs <= 0 || init.TimeoutMs > settings.MaxTimeoutMs)
-        {
-            return Refuse(ErrorCode.InvalidTransactionTimeout);
-        }
-
         var fresh = new TransactionMetadata(ProducerSession.None, init.TimeoutMs, TransactionState.Empty, nowMs);
         if (present is null)
         {

@@ -6,9 +6,6 @@ namespace Broker.Core.Transactions;
 /// <summary>How transactions are coordinated: Kafka's transaction.* broker settings, with Apache Kafka 4.3's defaults. Immutable.</summary>
 public sealed record TransactionSettings
 {
-    /// <summary>transaction.max.timeout.ms: a producer with a longer timeout is refused with INVALID_TRANSACTION_TIMEOUT.</summary>
-    public int MaxTimeoutMs { get; init; } = 900_000;
-
     /// <summary>transactional.id.expiration.ms: how long an id without an open transaction is kept after its last use.</summary>
     public long IdExpirationMs { get; init; } = 604_800_000;
 
@@ -28,7 +25,6 @@ public sealed record TransactionSettings
     /// <param name="partitions">The number of partitions of __transaction_state, which share each tenant's limit.</param>
     public static TransactionSettings Of(BrokerConfigView configs, int partitions) => new()
     {
-        MaxTimeoutMs = configs.Int("transaction.max.timeout.ms"),
         IdExpirationMs = configs.Int("transactional.id.expiration.ms"),
         ExpirationCheckInterval = TimeSpan.FromMilliseconds(Math.Max(1, configs.Int("transaction.remove.expired.transaction.cleanup.interval.ms"))),
         MaxIdsPerTenant = Math.Max(1, Limits.MaxTransactionalIdsPerTenant / partitions),

@@ -37,7 +37,7 @@ public static class ApiList
         new UnregisterBrokerApi(node.Metadata),
         new UpdateFeaturesApi(node.Metadata),
         new DescribeQuorumApi(node.Metadata, node.Cluster, node.Options.Clock),
-        new InitProducerIdApi(node.ProducerIds, node.Transactions),
+        new InitProducerIdApi(node.Metadata, node.ProducerIds, node.Transactions),
         new SaslHandshakeApi(),
         new SaslAuthenticateApi(),
 

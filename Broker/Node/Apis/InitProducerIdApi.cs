@@ -10,7 +10,8 @@ namespace Broker.Node.Apis;
 /// Assigns ids to idempotent producers (KIP-98). A producer with a transactional id gets the next epoch of that id from its coordinator, which fences earlier
 /// instances.
 /// </summary>
-internal sealed class InitProducerIdApi(ProducerIds producerIds, TransactionCoordinator transactions) : Api<InitProducerIdRequest, InitProducerIdResponse>
+internal sealed class InitProducerIdApi(MetadataStore metadata, ProducerIds producerIds, TransactionCoordinator transactions)
+    : Api<InitProducerIdRequest, InitProducerIdResponse>
 {
     private const long None = -1;
     private const short FirstFencedVersion = 4;
@@ -24,7 +25,9 @@ internal sealed class InitProducerIdApi(ProducerIds producerIds, TransactionCoor
 
         if (request.TransactionalId is not null)
         {
-            return InitTransactionsAsync(context.Version, request.TransactionalId, request);
+            return request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > metadata.Settings.Int("transaction.max.timeout.ms")
+                ? Refused(ErrorCode.InvalidTransactionTimeout)
+                : InitTransactionsAsync(context.Version, request.TransactionalId, request);
         }
 
         var pending = producerIds.NextAsync();

@@ -2,15 +2,13 @@ using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Broker.Core.Transactions;
 using Broker.Node.Metadata;
+using Broker.Node.Producing;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Broker.Node.Transactions;
-
-/// <summary>Appends a marker to a partition that this broker leads, and completes when it is committed, or after a limit.</summary>
-internal delegate Task<ErrorCode> LocalMarkerWriter(TopicPartition partition, MarkerWrite marker);
 
 /// <summary>Brings the markers of transactions to the leaders of their partitions, and repeats them until they are committed. One for each broker. Thread-safe.</summary>
 internal sealed partial class MarkerSender : IAsyncDisposable
@@ -24,8 +22,8 @@ internal sealed partial class MarkerSender : IAsyncDisposable
 
     private readonly BrokerOptions _options;
     private readonly MetadataStore _metadata;
-    private readonly LocalMarkerWriter _writeLocal;
-    private readonly TransactionMetrics _metrics;
+    private readonly MarkerWriter _local;
+    private readonly TransactionCounts _metrics;
 
     // A response waits for its slowest marker. So markers that have failed, or that wait for other regions, have their own requests.
     private readonly Calls _fast;
@@ -34,9 +32,9 @@ internal sealed partial class MarkerSender : IAsyncDisposable
     private volatile ClusterImage? _applied;
     private volatile bool _isClosed;
 
-    public MarkerSender(BrokerOptions options, MetadataStore metadata, LocalMarkerWriter writeLocal, TransactionMetrics metrics)
+    public MarkerSender(BrokerOptions options, MetadataStore metadata, MarkerWriter local, TransactionCounts metrics)
     {
-        (_options, _metadata, _writeLocal, _metrics) = (options, metadata, writeLocal, metrics);
+        (_options, _metadata, _local, _metrics) = (options, metadata, local, metrics);
         (_fast, _slow) = (new Calls(options, metadata), new Calls(options, metadata));
 
         // A shard can be opened before the store publishes the image that makes this broker its leader. With the image before, a new topic would seem deleted.
@@ -120,7 +118,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
     {
         try
         {
-            return await _writeLocal(partition, write).ConfigureAwait(false);
+            return await _local.WriteAsync(partition, write).ConfigureAwait(false);
         }
         catch (Exception e)
         {

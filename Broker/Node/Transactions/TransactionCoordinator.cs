@@ -3,6 +3,7 @@ using Broker.Core.Transactions;
 using Broker.Node.Coordinators;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Producing;
 using Broker.Node.Waiting;
 using Hosting;
 using Kernel;
@@ -22,7 +23,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     private static readonly TimeSpan WarningInterval = TimeSpan.FromSeconds(10);
 
     private readonly CoordinatorRuntime<TransactionShard> _runtime;
-    private readonly TransactionMetrics _metrics = new();
+    private readonly TransactionCounts _metrics = new();
     private readonly MarkerSender _sender;
     private readonly MetadataStore _metadata;
     private readonly ProducerIds _producerIds;
@@ -30,12 +31,12 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     private readonly ILogger _logger;
     private long _nextWarningTicks = long.MinValue;
 
-    /// <param name="writeLocal">Writes the marker of a partition that this broker leads.</param>
+    /// <param name="markers">Writes the markers of the partitions that this broker leads.</param>
     public TransactionCoordinator(
-        BrokerOptions options, PartitionTable partitions, MetadataStore metadata, ProducerIds producerIds, TimingWheel wheel, LocalMarkerWriter writeLocal)
+        BrokerOptions options, PartitionTable partitions, MetadataStore metadata, ProducerIds producerIds, TimingWheel wheel, MarkerWriter markers)
     {
         (_metadata, _producerIds, _clock, _logger) = (metadata, producerIds, options.Clock, options.Logger);
-        _sender = new MarkerSender(options, metadata, writeLocal, _metrics);
+        _sender = new MarkerSender(options, metadata, markers, _metrics);
         _runtime = new CoordinatorRuntime<TransactionShard>(
             TopicNames.TransactionState, () => TransactionTopic.Wanted(metadata), CreateShard, partitions, metadata, wheel, _clock, _logger);
 

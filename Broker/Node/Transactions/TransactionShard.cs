@@ -11,7 +11,7 @@ namespace Broker.Node.Transactions;
 /// <summary>Runs the <see cref="TransactionMachine"/> of one partition of __transaction_state during one leader epoch, and has its markers sent.</summary>
 /// <param name="expiryClock">The clock by which transactional ids expire.</param>
 internal sealed partial class TransactionShard(
-    ShardContext context, TransactionSettings settings, MarkerSender sender, TransactionMetrics metrics, ExpiryClock expiryClock)
+    ShardContext context, TransactionSettings settings, MarkerSender sender, TransactionCounts metrics, ExpiryClock expiryClock)
     : CoordinatorShard<TransactionInput, TransactionRecord, TransactionReply>(context, TransactionRecordCodec.Instance)
 {
     private readonly Outbox<TransactionEffect> _outbox = new();

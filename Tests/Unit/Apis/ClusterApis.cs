@@ -6,6 +6,9 @@ using Broker.Node.Apis;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Producing;
+using Broker.Node.Transactions;
+using Broker.Node.Waiting;
 using Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -25,6 +28,7 @@ internal sealed class ClusterApis : IDisposable
 
     private readonly string _directory;
     private readonly ApiDispatcher _dispatcher;
+    private readonly TimingWheel _wheel = new(Clock.System);
     private int _correlationId;
 
     private ClusterApis(MetadataStore metadata, string directory, byte[] secret)
@@ -34,6 +38,7 @@ internal sealed class ClusterApis : IDisposable
         var options = new BrokerOptions { DataDirectory = directory, Listeners = [], NodeId = NodeId, Rack = "eu" };
         Partitions = new PartitionTable(new PartitionTableOptions(directory, FlushMode.Batch, Clock.System, NullLogger.Instance));
         var brokers = new ClusterBrokers(metadata, options);
+        var ids = new ProducerIds(metadata, 2);
         ApiTable? table = null;
         table = new ApiTable(
         [
@@ -49,7 +54,7 @@ internal sealed class ClusterApis : IDisposable
             new ListConfigResourcesApi(metadata),
             new DescribeTopicPartitionsApi(metadata, Partitions, brokers),
             new UpdateFeaturesApi(metadata),
-            new InitProducerIdApi(metadata, new ProducerIds(metadata, 2)),
+            new InitProducerIdApi(metadata, ids, new TransactionCoordinator(options, Partitions, metadata, ids, _wheel, new MarkerWriter(Partitions, null))),
             new SaslHandshakeApi(),
             new SaslAuthenticateApi(),
             new MirrorOpenApi(metadata, Partitions, () => secret),
@@ -82,6 +87,7 @@ internal sealed class ClusterApis : IDisposable
 
     public void Dispose()
     {
+        _wheel.Dispose();
         Metadata.Dispose();
         Directory.Delete(_directory, recursive: true);
     }

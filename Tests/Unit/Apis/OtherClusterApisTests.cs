@@ -45,7 +45,6 @@ public class OtherClusterApisTests
     [InlineData("x", 0, -1, -1, 50)]
     [InlineData("x", -1, -1, -1, 50)]
     [InlineData("x", 900_001, -1, -1, 50)]
-    [InlineData("x", 900_000, -1, -1, 53)]
     public async Task Other_producers_are_refused_for_good(string? id, int timeoutMs, long producerId, short epoch, short error)
     {
         using var apis = await ClusterApis.StartAsync();

@@ -44,6 +44,9 @@ internal sealed class BrokerCluster : IAsyncDisposable
     /// <summary>The clock of the next starts.</summary>
     public Clock Clock { get; set; } = Clock.System;
 
+    /// <summary>Further settings of the next starts.</summary>
+    public Dictionary<string, string> Properties { get; } = [];
+
     public Dictionary<int, BrokerNode> Nodes { get; } = [];
 
     public string FolderOf(int id) => Path.Combine(_folder, $"{id}");
@@ -58,7 +61,7 @@ internal sealed class BrokerCluster : IAsyncDisposable
         Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, _ports[id - 1]), "127.0.0.1", _ports[id - 1])],
         Logger = logger ?? new LinesLogger($"broker {id}", _lines),
         Clock = Clock,
-        Properties = new Dictionary<string, string>
+        Properties = new Dictionary<string, string>(Properties)
         {
             ["broker.session.timeout.ms"] = $"{SessionTimeoutMs}", ["broker.heartbeat.interval.ms"] = "200", ["default.replication.factor"] = $"{_replicas}",
             ["replica.selector.class"] = IsRackAware ? RackAwareReplicaSelector.ClassName : "",

@@ -45,7 +45,7 @@ internal sealed class CoordinatorWorld : ITransactionVerifier, IAsyncDisposable
         _world.Table.Put(_offsets, _world.Settings, leaderEpoch: 0);
         Metadata = MetadataStore.Open(_directory, StaticBrokerConfigs.Default, Clock.System, NullLogger.Instance);
         Groups = new GroupCoordinator(_world.Table, Metadata, _wheel, clock, new GroupSettings(), NullLogger.Instance);
-        _apis = GroupApis.Create(Groups, new ClusterBrokers(Metadata, new BrokerOptions { DataDirectory = _directory, Listeners = [] })).ToDictionary(api => api.Key);
+        _apis = GroupApis.Create(Groups).ToDictionary(api => api.Key);
         _apis.Add(ApiKey.TxnOffsetCommit, new TxnOffsetCommitApi(Groups, new TransactionCheck(this)));
     }
 

@@ -3,7 +3,7 @@ using Hosting;
 namespace Broker.Node.Transactions;
 
 /// <summary>Counts what the transaction coordinator of one broker does. Thread-safe.</summary>
-internal sealed class TransactionMetrics
+internal sealed class TransactionCounts
 {
     private long _committed;
     private long _aborted;

@@ -38,6 +38,9 @@ internal enum TransactionBug
     /// <summary>Adding partitions forgets those that were added before.</summary>
     EarlierPartitionsForgotten,
 
+    /// <summary>A request of version 1 that looks like a repeat is answered without a record.</summary>
+    DeposedCoordinatorAnswers,
+
     /// <summary>An id expires although its transaction is open.</summary>
     OpenTransactionExpires,
 }

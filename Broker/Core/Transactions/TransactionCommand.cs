@@ -18,7 +18,8 @@ public abstract record TransactionCommand
     public sealed record Init(string TransactionalId, int TimeoutMs, ProducerSession Producer) : TransactionCommand(TransactionalId);
 
     /// <summary>AddPartitionsToTxn and AddOffsetsToTxn. The host has checked that the partitions exist.</summary>
-    public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions)
+    /// <param name="IsImplicit">The partitions' leader adds them for a producer of transaction version 2.</param>
+    public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions, bool IsImplicit = false)
         : TransactionCommand(TransactionalId);
 
     /// <summary>The leader of partitions asks whether they belong to the ongoing transaction (KIP-890).</summary>

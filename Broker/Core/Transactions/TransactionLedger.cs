@@ -130,7 +130,9 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
 
         var isOngoing = present.State == TransactionState.Ongoing;
         var partitions = (Bug == TransactionBug.EarlierPartitionsForgotten ? TransactionMetadata.NoPartitions : present.Partitions).Union(add.Partitions);
-        if (isOngoing && add.Partitions.All(present.Partitions.Contains))
+
+        // In version 1, a deposed coordinator could mistake the request for a repeat in an earlier transaction. It cannot commit a record, so one is written.
+        if (isOngoing && (add.IsImplicit || Bug == TransactionBug.DeposedCoordinatorAnswers) && add.Partitions.All(present.Partitions.Contains))
         {
             return new([], Done);
         }
@@ -177,10 +179,13 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var isOngoing = present.State == TransactionState.Ongoing;
         if (!end.BumpsEpoch || Bug == TransactionBug.EndWithoutBump)
         {
+            // A repeat writes a record too, for the same reason as when partitions are added.
             var granted = new TransactionReply.Granted(present.Producer);
             return isOngoing ? Store(end, Prepare(present, end.IsCommit, nowMs), granted)
-                : isSameResult ? new([], granted)
-                : Refuse(ErrorCode.InvalidTxnState);
+                : !isSameResult ? Refuse(ErrorCode.InvalidTxnState)
+                : present.IsPrepared ? new([], Later)
+                : Bug == TransactionBug.DeposedCoordinatorAnswers ? new([], granted)
+                : Store(end, present, granted);
         }
 
         if (present.IsPrepared)

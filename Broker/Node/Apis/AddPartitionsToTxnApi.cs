@@ -36,8 +36,8 @@ internal sealed class AddPartitionsToTxnApi(TransactionCoordinator coordinator) 
     private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddAsync(short version, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction asked)
     {
         List<TopicPartition> partitions = [.. asked.Topics.SelectMany(static topic => topic.Partitions.Select(index => new TopicPartition(topic.Name, index)))];
-        var errors = await coordinator.AddAsync(asked.TransactionalId, new ProducerSession(asked.ProducerId, asked.ProducerEpoch), partitions, asked.VerifyOnly)
-            .ConfigureAwait(false);
+        var add = new TransactionCommand.Add(asked.TransactionalId, new(asked.ProducerId, asked.ProducerEpoch), partitions, IsImplicit: version >= FirstBatchedVersion);
+        var errors = await coordinator.AddAsync(add, asked.VerifyOnly).ConfigureAwait(false);
         var next = 0;
         return new()
         {

@@ -96,17 +96,15 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     }
 
     /// <summary>Adds partitions to a transaction, or verifies that they belong to it. Returns one error for each partition. If one does not exist, none is added.</summary>
-    public async ValueTask<ErrorCode[]> AddAsync(string transactionalId, ProducerSession producer, IReadOnlyList<TopicPartition> partitions, bool isVerifyOnly)
+    public async ValueTask<ErrorCode[]> AddAsync(TransactionCommand.Add add, bool isVerifyOnly)
     {
-        var image = Metadata;
+        var (image, partitions) = (Metadata, add.Partitions);
         if (!isVerifyOnly && !partitions.All(Exists))
         {
             return [.. partitions.Select(partition => Exists(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition)];
         }
 
-        var reply = await ExecuteAsync(isVerifyOnly
-            ? new TransactionCommand.Verify(transactionalId, producer, partitions)
-            : new TransactionCommand.Add(transactionalId, producer, partitions)).ConfigureAwait(false);
+        var reply = await ExecuteAsync(isVerifyOnly ? new TransactionCommand.Verify(add.TransactionalId, add.Producer, partitions) : add).ConfigureAwait(false);
         return [.. partitions.Select(partition => reply is TransactionReply.Unverified some && !some.Partitions.Contains(partition) ? ErrorCode.None : reply.Error)];
 
         // A marker in __transaction_state would have no meaning, so that topic is unknown to producers.

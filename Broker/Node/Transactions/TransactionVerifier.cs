@@ -34,7 +34,7 @@ internal sealed class TransactionVerifier(BrokerOptions options, MetadataStore m
         try
         {
             var errors = nodeId == options.NodeId
-                ? coordinator.AddAsync(transactionalId, producer, partitions, isVerifyOnly: !adds).AsTask()
+                ? coordinator.AddAsync(new(transactionalId, producer, partitions, IsImplicit: true), isVerifyOnly: !adds).AsTask()
                 : _calls.CallAsync(nodeId, new Call(transactionalId, producer, partitions, adds));
             return await errors.WaitAsync(Timeout, options.Clock.Provider).ConfigureAwait(false);
         }

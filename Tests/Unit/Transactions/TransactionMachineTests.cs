@@ -19,12 +19,28 @@ public class TransactionMachineTests
         var repeated = world.Submit(new TransactionCommand.EndTransaction(Id, producer, IsCommit: true, BumpsEpoch: false));
         Assert.Equal((null, null, 0), (world[end], world[repeated], world.Markers.Count));
         world.Commit();
-        Assert.Equal((producer, producer), (Granted(world[end]), Granted(world[repeated])));
+        Assert.Equal(producer, Granted(world[end]));
         var markers = world.WriteMarkers();
+        Assert.Equal(producer, Granted(world[repeated]));
         Assert.Equal((producer, true, 1, 0), (markers.Producer, markers.Marker.IsCommit, markers.Marker.CoordinatorEpoch, markers.TransactionVersion));
         Assert.Equal([A, B], markers.Partitions);
         Assert.Equal(TransactionState.CompleteCommit, world.Stored!.State);
         Assert.Equal(ErrorCode.InvalidTxnState, world.End(producer, isCommit: false, bumps: false).Error);
+    }
+
+    /// <summary>The coordinator may be deposed, and the request may belong to a later transaction.</summary>
+    [Fact]
+    public void A_repeated_request_of_version_1_succeeds_only_after_a_record_is_committed()
+    {
+        var (world, producer) = Ongoing();
+        var add = world.Submit(new TransactionCommand.Add(Id, producer, [A]));
+        Assert.Null(world[add]);
+        world.End(producer, isCommit: true, bumps: false);
+        world.WriteMarkers();
+        var end = world.Submit(new TransactionCommand.EndTransaction(Id, producer, IsCommit: true, BumpsEpoch: false));
+        Assert.Null(world[end]);
+        world.Commit();
+        Assert.Equal((ErrorCode.None, ErrorCode.None), (world[add]!.Error, world[end]!.Error));
     }
 
     [Fact]

@@ -90,7 +90,7 @@ internal sealed class TransactionalClient(BrokerCluster cluster, string id, int 
         {
             var answer = response.Responses[0].Partitions[0];
             HashSet<long> aborted = [];
-            for (var bytes = answer.Records.Memory.Span; bytes.Length > 0; bytes = bytes[new RecordBatchHeader(bytes).TotalBytes..])
+            for (var bytes = answer.Records.Memory.Span; bytes.Length > 0; bytes = bytes[(int)new RecordBatchHeader(bytes).BatchLengthBytes..])
             {
                 var header = new RecordBatchHeader(bytes);
                 var (producerId, offset) = (header.ProducerId, header.BaseOffset);
@@ -101,7 +101,7 @@ internal sealed class TransactionalClient(BrokerCluster cluster, string id, int 
                 }
                 else if (!aborted.Contains(producerId))
                 {
-                    using var record = new RecordReader(bytes[..header.TotalBytes]);
+                    using var record = new RecordReader(bytes[..(int)header.BatchLengthBytes]);
                     Assert.True(record.MoveNext());
                     values.Add(Encoding.UTF8.GetString(record.Value.Span));
                 }

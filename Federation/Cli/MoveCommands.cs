@@ -159,6 +159,11 @@ internal static class MoveCommands
             Output.Say($"none found: {region} has returned, and its disks have no further records. If they are from a backup, records that it acknowledged later may be missing.");
         }
 
+        foreach (var m in moves.Moves.Where(static m => m.Loss == "none"))
+        {
+            Array.ForEach(m.Unknown ?? [], unknown => Output.Say($"{m.Tenant}.{m.Topic}: not known: {unknown}"));
+        }
+
         foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
         {
             Output.Say($"{m.Tenant}.{m.Topic}: {Explanation(m)}");

@@ -153,6 +153,9 @@ public sealed class ProducerStates
         return true;
     }
 
+    /// <summary>Whether the log has records of the producer's transaction, and no marker after them.</summary>
+    public bool HasOpenTransaction(long producerId) => _entries.GetValueOrDefault(producerId) is { OpenTransactionOffset: >= 0 };
+
     /// <summary>Whether the log may have a marker of the producer at or after an offset.</summary>
     public bool HasMarkerSince(long producerId, long offset) =>
         _forgottenMarkerOffset >= offset || (_entries.TryGetValue(producerId, out var entry) && entry.MarkerOffset >= offset);

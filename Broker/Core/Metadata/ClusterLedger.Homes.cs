@@ -55,6 +55,7 @@ public sealed partial class ClusterLedger
         {
             records.Add(new ClusterRecord.ConfigChanged(
                 resource, TopicImage.FailoverConfig, alter.LastFailover > 0 ? alter.LastFailover.ToString(CultureInfo.InvariantCulture) : null));
+            records.Add(new ClusterRecord.ConfigChanged(resource, TopicImage.AbortsConfig, alter.LastFailover > 0 ? "true" : null));
         }
 
         if (alter.Region is null && topic.Mirror is not null)
@@ -118,7 +119,9 @@ public sealed partial class ClusterLedger
     {
         Mirror = altered.Region is { } region ? new MirrorOrigin(region, altered.FencingEpoch) : null,
         HomeEpoch = altered.Region is null ? altered.FencingEpoch : 0,
-        EarlierHomes = altered.FencingEpoch != topic.FencingEpoch ? []
+
+        // A topic's first home has the fencing epoch 1, although it was never told so.
+        EarlierHomes = altered.FencingEpoch != (topic.Mirror?.FencingEpoch ?? Math.Max(1, topic.HomeEpoch)) ? []
             : altered.Region == topic.Mirror?.Region ? topic.EarlierHomes
             : topic.EarlierHomes.Add(topic.Mirror?.Region),
     });

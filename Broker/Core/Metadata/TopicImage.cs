@@ -24,6 +24,7 @@ public sealed record TopicImage(
     // Settings of the topic that Kafka does not have. Clients cannot see or change them. Only AlterHome changes them.
     internal const string LeaseConfig = "federation.lease";
     internal const string FailoverConfig = "federation.failover";
+    internal const string AbortsConfig = "federation.failover.aborts";
 
     /// <summary>A topic whose partitions are all on one broker.</summary>
     public TopicImage(
@@ -51,6 +52,13 @@ public sealed record TopicImage(
     internal ImmutableArray<string?> EarlierHomes { get; init; } = [];
 
     /// <summary>
+    /// Whether this cluster was the home, and has stopped accepting writes for a planned move that has not ended. No other region has written to the topic since. After a
+    /// failover, the fencing epoch is a higher one.
+    /// </summary>
+    [JsonIgnore]
+    public bool IsHandingOver => Mirror is not null && EarlierHomes is [.., null];
+
+    /// <summary>
     /// Each broker accepts and acknowledges writes only while it has a lease for the topic. A home that becomes a mirror keeps this: it may still have to
     /// acknowledge earlier writes.
     /// </summary>
@@ -63,10 +71,17 @@ public sealed record TopicImage(
         long.TryParse(Configs.GetValueOrDefault(FailoverConfig), NumberStyles.None, CultureInfo.InvariantCulture, out var epoch) ? epoch : 0;
 
     /// <summary>
-    /// Adds the topic's present <see cref="LeaseConfig"/> and <see cref="FailoverConfig"/> to new settings, which come from clients or from the home's region.
+    /// Whether the transactions that were open at <see cref="LastFailover"/> are aborted. If a version without transactions carried it out, they are committed: its mirrors
+    /// got only records of committed transactions, and showed them before their markers had arrived.
+    /// </summary>
+    [JsonIgnore]
+    public bool AbortsAfterFailover => Configs.ContainsKey(AbortsConfig);
+
+    /// <summary>
+    /// Adds the topic's present settings that only AlterHome changes to new settings, which come from clients or from the home's region.
     /// </summary>
     internal ImmutableSortedDictionary<string, string> WithOwn(ImmutableSortedDictionary<string, string> configs) =>
-        configs.SetItems(Configs.Where(static config => config.Key is LeaseConfig or FailoverConfig));
+        configs.SetItems(Configs.Where(static config => config.Key is LeaseConfig or FailoverConfig or AbortsConfig));
 
     public int PartitionCount => Partitions.Length;
 

@@ -1,7 +1,9 @@
+using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Broker.Node.Groups;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
+using Broker.Node.Waiting;
 using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -14,6 +16,9 @@ namespace Broker.Node.Apis;
 internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partitions, GroupCoordinator? groups = null, Func<ReadOnlyMemory<byte>>? secret = null)
     : Api<AlterHomeRequest, AlterHomeResponse>
 {
+    /// <summary>How long a planned move waits for open transactions before control has them aborted. All producers of the topic wait meanwhile.</summary>
+    private static readonly TimeSpan TransactionWait = TimeSpan.FromSeconds(1);
+
     protected override async ValueTask<AlterHomeResponse?> HandleAsync(RequestContext context, AlterHomeRequest request)
     {
         if (secret is not null && !LinkProof.IsValid(secret().Span, request.TopicId, request.FencingEpoch, request.Proof.Span))
@@ -71,7 +76,40 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
             return Refused(refusal.Error, refusal.ErrorMessage);
         }
 
-        return await new Ends([.. topic.Partitions.Where(static partition => partition.IsLeader)]).CollectAsync().ConfigureAwait(false);
+        // The same partitions for both steps: in one that this broker began to lead in between, a transaction may be open.
+        List<Partition> led = [.. topic.Partitions.Where(static partition => partition.IsLeader)];
+        var leaderEpochs = led.ConvertAll(static partition => partition.AssignedEpoch);
+        var answer = await EndTransactionsAsync(topic, image, led).ConfigureAwait(false) ?? await new Ends(led).CollectAsync().ConfigureAwait(false);
+
+        // After an election, the log may have lost a marker that had ended a transaction.
+        return image.IsHandingOver && answer.ErrorCode == 0 && !led.Select(static partition => partition.AssignedEpoch).SequenceEqual(leaderEpochs)
+            ? Refused(ErrorCode.NotLeaderOrFollower, $"A partition of topic {topic.Name} has got another leader.")
+            : answer;
+    }
+
+    /// <summary>Returns null once no transaction is open that would stay open for ever at the new home; else the refusal.</summary>
+    private async ValueTask<AlterHomeResponse?> EndTransactionsAsync(Topic topic, TopicImage image, List<Partition> led)
+    {
+        if (!image.IsHandingOver)
+        {
+            return led.Select(static partition => partition.Home.EndInherited()).FirstOrDefault(static error => error != ErrorCode.None) is var error and not ErrorCode.None
+                ? Refused(error, $"The transactions that were open in topic {topic.Name} at the failover cannot be aborted now: {error}.")
+                : null;
+        }
+
+        List<(int Partition, ActiveProducer Producer)> open = [];
+        bool HaveEnded() => (open = [.. led.SelectMany(static partition => partition.Home.OpenTransactions().Select(producer => (partition.Index, producer)))]).Count == 0;
+        if (await ReplicaWait.UntilAsync(partitions.Options.Clock, HaveEnded, TransactionWait).ConfigureAwait(false))
+        {
+            return null;
+        }
+
+        var refusal = Refused(
+            ErrorCode.ConcurrentTransactions,
+            $"The transaction of producer {open[0].Producer.ProducerId} is still open in partition {open[0].Partition} of topic {topic.Name}, from offset "
+            + $"{open[0].Producer.OpenTransactionOffset} on. If its coordinator does not end it, abort it with kafka-transactions.sh.");
+        refusal.OpenProducerIds = [.. open.Select(static transaction => transaction.Producer.ProducerId).Distinct()];
+        return refusal;
     }
 
     private async ValueTask<ErrorCode> LowerOffsetsAsync(Topic topic, List<AlterHomeRequest.PartitionCut> cuts)
@@ -117,7 +155,25 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
 
             OnCommitted(-1, ErrorCode.None);
             await _committed.Task.ConfigureAwait(false);
-            return _error == 0 ? new AlterHomeResponse { Partitions = [.. _ends] } : Refused((ErrorCode)_error, message ?? $"A partition failed: {(ErrorCode)_error}.");
+            if (_error != 0)
+            {
+                return Refused((ErrorCode)_error, message ?? $"A partition failed: {(ErrorCode)_error}.");
+            }
+
+            try
+            {
+                for (var i = 0; i < partitions.Count; i++)
+                {
+                    var aborted = partitions[i].Home.AbortedAtFailover();
+                    (_ends[i].AbortedTransactions, _ends[i].AbortedFrom) = (aborted.Count, aborted.Count == 0 ? 0 : aborted.Min(static first => first.FirstOffset));
+                }
+            }
+            catch (IOException failure)
+            {
+                return Refused(ErrorCode.KafkaStorageError, failure.Message);
+            }
+
+            return new AlterHomeResponse { Partitions = [.. _ends] };
         }
 
         public void OnCommitted(int tag, ErrorCode error)

@@ -33,6 +33,7 @@ public sealed class Partition : IFlushable
         Offsets = new(this);
         Retention = new(this);
         Transactions = new(this);
+        Home = new(this);
     }
 
     /// <summary>The topic that the partition belongs to.</summary>
@@ -118,6 +119,8 @@ public sealed class Partition : IFlushable
     internal PartitionRetention Retention { get; }
 
     internal PartitionTransactions Transactions { get; }
+
+    internal PartitionHome Home { get; }
 
     /// <summary>
     /// The leader epoch for metadata responses. Clients send it with their requests, and the broker compares it with <see cref="LeaderEpoch"/>. The two

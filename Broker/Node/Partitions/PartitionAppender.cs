@@ -1,6 +1,7 @@
 using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
+using Broker.Node.Storage;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -78,16 +79,15 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
 
     /// <summary>
     /// Appends the marker that ends a producer's transaction, unless its producer epoch or coordinator epoch is fenced. Calls the waiter once the marker is committed,
-    /// unless the outcome is an error.
+    /// unless the outcome is an error. In a mirror, the marker may count as written without being appended: see <see cref="PartitionHome.NeedsMarker"/>.
     /// </summary>
     /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
-    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch)
-    {
-        if (Topic.Mirror is null && !IsWritable)
-        {
-            return AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower);
-        }
+    public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch) =>
+        Topic.Mirror is null && !IsWritable ? AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower) : StoreMarker(marker, waiter, tag, leaderEpoch);
 
+    /// <summary>The same, also if the partition is not <see cref="IsWritable"/>.</summary>
+    public AppendOutcome StoreMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch)
+    {
         var nowMs = Services.WallMs;
         var batch = marker.Marker.ToBatch(marker.ProducerId, marker.ProducerEpoch, nowMs);
         return Store(batch, Topic.Settings, nowMs, Sender.Broker, waiter, tag, acksAll: true, leaderEpoch, marker: marker);
@@ -115,6 +115,12 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
         var walk = new RecordBatchReader(batches.Span);
         while (walk.MoveNext())
         {
+            if (walk.Header.IsTransactional || walk.Header.IsControl)
+            {
+                // No coordinator of this cluster would end the transaction. Control nodes of this version append such records without their transaction.
+                return AppendOutcome.Refused(ErrorCode.InvalidRecord, "The fork has records of transactions. Upgrade all control nodes to append it.");
+            }
+
             var (end, count) = (Partition.LogEndOffset, walk.Header.RecordCount);
             var outcome = Store(walk.Current.ToArray(), Topic.Settings, Services.WallMs, Sender.FormerHome, waiter: null, tag, acksAll: true);
             if (outcome.Error != ErrorCode.None)
@@ -152,7 +158,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
             }
 
             // Checked again under the lock: once a home has reported its end offset, no batch may follow.
-            if (Topic.Mirror is { } mirror)
+            if (marker is null && Topic.Mirror is { } mirror)
             {
                 return HomeIsElsewhere(mirror);
             }
@@ -169,7 +175,7 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
 
             var header = new RecordBatchHeader(batch);
             var producer = ProducerBatch.Of(header);
-            var verdict = marker is { } asked ? Log.EnsureProducers(settings).CheckMarker(asked)
+            var verdict = marker is { } asked ? CheckMarker(asked, log, settings)
                 : sender != Sender.Broker && producer.HasProducerId ? Check(producer, settings, sender)
                 : ProducerVerdict.Append;
             if (guard is { } verified && verdict.IsAppend)
@@ -214,6 +220,11 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
         Commits.Complete(after);
         return outcome;
     }
+
+    /// <summary>A marker that is not needed is answered like a duplicate, when the log is committed: the one that ended its transaction may not be yet.</summary>
+    private ProducerVerdict CheckMarker(in MarkerWrite marker, SegmentedLog log, LogSettings settings) => Partition.Home.NeedsMarker(marker.ProducerId)
+        ? Log.EnsureProducers(settings).CheckMarker(marker)
+        : new(ErrorCode.None, IsDuplicate: true, log.NextOffset, log.NextOffset - 1, MaxTimestamp: -1);
 
     private ProducerVerdict Check(in ProducerBatch producer, LogSettings settings, Sender sender)
     {

@@ -269,7 +269,8 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
             return false;
         }
 
-        return Math.Abs(log.SizeBytes - _checkpointedBytes) >= manyBytes || Math.Abs(nowMs - Volatile.Read(ref _uncheckpointedSinceMs)) >= interval.TotalMilliseconds * (0.5 + Share);
+        return Math.Abs(log.SizeBytes - _checkpointedBytes) >= manyBytes
+            || Math.Abs(nowMs - Volatile.Read(ref _uncheckpointedSinceMs)) >= interval.TotalMilliseconds * (0.5 + Share);
     }
 
     /// <summary>What the next checkpoint must write; null if there is nothing. Takes the lock.</summary>

@@ -167,6 +167,12 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
     private void Look(Partition partition, long nowMs, long manyBytes, bool isRetention, bool isUnload)
     {
         partition.NoteHighWatermark();
+        if (partition.Topic.Settings.FailoverEpoch > 0 && partition.IsWritable)
+        {
+            // AlterHome does this at a failover, but not in versions without transactions.
+            partition.Home.EndInherited();
+        }
+
         if (partition.WantsCheckpoint(nowMs, manyBytes, CheckpointInterval))
         {
             _due.Add(partition);

@@ -19,7 +19,7 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
             return ErrorCode.UnknownTopicOrPartition;
         }
 
-        var committed = !found.Topic.IsInternal ? found.AppendMarkerAsync(marker)
+        var committed = !found.Topic.IsInternal ? AppendAsync(found, marker)
             : partition.Topic == TopicNames.ConsumerOffsets && completeOffsets is not null ? completeOffsets(found.Index, marker)
             : Task.FromResult(ErrorCode.InvalidTopicException);
         try
@@ -30,5 +30,21 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
         {
             return ErrorCode.RequestTimedOut;
         }
+    }
+
+    /// <summary>With rpo.max, a commit marker waits for other regions as records do: without it, a failover aborts the transaction.</summary>
+    private static async Task<ErrorCode> AppendAsync(Partition partition, MarkerWrite marker)
+    {
+        var (regions, committed) = (marker.IsCommit ? partition.OtherRegionsOrNull() : null, new CommitCompletion());
+        var outcome = partition.AppendMarker(marker, committed);
+        var error = outcome.Error == ErrorCode.None ? await committed.Task.ConfigureAwait(false) : outcome.Error;
+        if (error != ErrorCode.None || regions is null)
+        {
+            return error;
+        }
+
+        var copied = new CommitCompletion();
+        regions.Await(Math.Min(outcome.BaseOffset + 1, partition.LogEndOffset), copied, tag: 0);
+        return await copied.Task.ConfigureAwait(false);
     }
 }

@@ -10,9 +10,12 @@ internal static class ReplicaWait
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Returns false if the condition does not hold within <see cref="Limit"/>.</summary>
-    public static async Task<bool> UntilAsync(Clock clock, Func<bool> condition, CancellationToken cancel = default)
+    public static Task<bool> UntilAsync(Clock clock, Func<bool> condition, CancellationToken cancel = default) => UntilAsync(clock, condition, Limit, cancel);
+
+    /// <summary>Returns false if the condition does not hold within a time.</summary>
+    public static async Task<bool> UntilAsync(Clock clock, Func<bool> condition, TimeSpan limit, CancellationToken cancel = default)
     {
-        var end = clock.Monotonic + Limit;
+        var end = clock.Monotonic + limit;
         while (!condition())
         {
             if (clock.Monotonic > end)

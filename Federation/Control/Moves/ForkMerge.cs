@@ -14,6 +14,10 @@ namespace Federation.Control.Moves;
 /// Appends a fork's records to its topic on the home's cluster, batch by batch, with their producers' ids and sequences. Leaves out batches that the topic has already:
 /// their producers have sent them again, or an interrupted run has appended them. Create one for each run. Throws <see cref="IOException"/> when a cluster or the
 /// region that keeps the fork cannot be reached, or refuses.
+/// <para>
+/// Of transactions, only the committed ones are appended (<see cref="CommittedBatches"/>). One that began before the fork was aborted by the new home. Its first batches
+/// are read from the topic, so that the whole transaction is appended.
+/// </para>
 /// </summary>
 /// <param name="bootstrap">A broker of the home's cluster.</param>
 /// <param name="keeper">The region that keeps the fork.</param>
@@ -28,29 +32,40 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
     {
         var name = fork.ClusterNameOf(topic.Tenant);
         Task<(byte[] Records, long From)> ReadForkAsync(long offset) => keeper.ReadForkAsync(name, range.Partition, offset, cancel);
-        var missing = new HashSet<BatchIdentity>();
-        await foreach (var (_, batches) in ReadAsync(ReadForkAsync, range.From, range.To).ConfigureAwait(false))
+        var log = new TopicReader(_calls, topic.ClusterName);
+        Task<(byte[] Records, long From)> ReadLogAsync(long offset) => log.ReadAsync(range.Partition, offset, cancel);
+        var begun = await log.AbortedAcrossAsync(range.Partition, range.From, cancel).ConfigureAwait(false);
+        async IAsyncEnumerable<List<Batch>> ReadOldHomeAsync()
         {
-            missing.UnionWith(batches.Select(static batch => batch.Identity));
+            await foreach (var batches in ReadAsync(ReadLogAsync, begun.Values.Append(range.From).Min(), range.From).ConfigureAwait(false))
+            {
+                yield return batches.FindAll(batch => batch.Offset < range.From && batch.Offset >= begun.GetValueOrDefault(batch.TransactionOf, long.MaxValue));
+            }
+
+            await foreach (var batches in ReadAsync(ReadForkAsync, range.From, range.To).ConfigureAwait(false))
+            {
+                yield return batches;
+            }
         }
+
+        var wanted = new Dictionary<long, BatchIdentity>();
+        await AddAllAsync(ReadOldHomeAsync(), new((offset, identity) => wanted[offset] = identity)).ConfigureAwait(false);
 
         // Since the failover, the topic's log differs from the fork's. An empty append returns its end.
-        var log = new TopicReader(_calls, topic.ClusterName);
+        var missing = wanted.Values.ToHashSet();
         var (end, _) = await AppendAsync(range.Partition, [], cancel).ConfigureAwait(false);
-        await foreach (var (_, batches) in ReadAsync(offset => log.ReadAsync(range.Partition, offset, cancel), range.From, end).ConfigureAwait(false))
-        {
-            missing.ExceptWith(batches.Select(static batch => batch.Identity));
-        }
+        await AddAllAsync(ReadAsync(ReadLogAsync, range.From, end), new((_, identity) => missing.Remove(identity))).ConfigureAwait(false);
 
         var (appended, present) = (0L, 0L);
-        await foreach (var (bytes, batches) in ReadAsync(ReadForkAsync, range.From, range.To).ConfigureAwait(false))
+        await foreach (var read in ReadOldHomeAsync().ConfigureAwait(false))
         {
-            var lacking = batches.FindAll(batch => missing.Contains(batch.Identity));
+            var batches = read.FindAll(batch => wanted.ContainsKey(batch.Offset));
+            var lacking = batches.FindAll(batch => missing.Contains(wanted[batch.Offset]));
             var sent = lacking.Sum(static batch => (long)batch.Records);
             var known = batches.Sum(static batch => (long)batch.Records) - sent;
             if (sent > 0)
             {
-                byte[] records = lacking.Count == batches.Count ? bytes : [.. lacking.SelectMany(batch => bytes[batch.Bytes])];
+                byte[] records = [.. lacking.SelectMany(static batch => CommittedBatches.ToAppend(batch.Bytes.Span))];
                 var (_, again) = await AppendAsync(range.Partition, records, cancel).ConfigureAwait(false);
                 (sent, known) = (sent - again, known + again);
             }
@@ -63,8 +78,16 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
 
     public ValueTask DisposeAsync() => _calls.DisposeAsync();
 
+    private static async Task AddAllAsync(IAsyncEnumerable<List<Batch>> log, CommittedBatches committed)
+    {
+        await foreach (var batches in log.ConfigureAwait(false))
+        {
+            batches.ForEach(batch => committed.Add(batch.Bytes.Span));
+        }
+    }
+
     /// <summary>Reads all batches between two offsets. Records that were deleted are left out.</summary>
-    private static async IAsyncEnumerable<(byte[] Bytes, List<Batch> Batches)> ReadAsync(Func<long, Task<(byte[] Records, long From)>> read, long from, long to)
+    private static async IAsyncEnumerable<List<Batch>> ReadAsync(Func<long, Task<(byte[] Records, long From)>> read, long from, long to)
     {
         for (var next = from; next < to;)
         {
@@ -82,7 +105,7 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
             }
 
             next = batches[^1].NextOffset;
-            yield return (records, batches);
+            yield return batches;
         }
     }
 
@@ -93,7 +116,8 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
         while (walk.MoveNext())
         {
             var header = walk.Header;
-            batches.Add(new(BatchIdentity.Of(header), walk.PositionBytes..walk.NextPositionBytes, header.NextOffset, header.RecordCount));
+            var bytes = records.AsMemory(walk.PositionBytes..walk.NextPositionBytes);
+            batches.Add(new(bytes, header.BaseOffset, header.NextOffset, header.RecordCount, header.IsTransactional ? header.ProducerId : -1));
         }
 
         return batches;
@@ -123,6 +147,6 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
             : throw new IOException($"the home refuses the records of partition {partition}: {result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}"}");
     }
 
-    /// <param name="Bytes">Where the batch is in the bytes that were read.</param>
-    private sealed record Batch(BatchIdentity Identity, Range Bytes, long NextOffset, int Records);
+    /// <param name="TransactionOf">The producer id of a batch in a transaction; else -1.</param>
+    private sealed record Batch(ReadOnlyMemory<byte> Bytes, long Offset, long NextOffset, int Records, long TransactionOf);
 }

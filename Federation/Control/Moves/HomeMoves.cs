@@ -163,7 +163,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
                     : report.Acknowledged.Contains(range) ? "acknowledgement"
                     : "heartbeat",
             }).ToArray(),
-            Unknown = mayHaveHadMore ? Unheard(evidence?.Gateways) : null,
+            Unknown = ((mayHaveHadMore ? Unheard(evidence?.Gateways) : null) ?? []).Concat(Aborted(report)).ToArray() is { Length: > 0 } unknown ? unknown : null,
             SilentMs = report.Evidence is LossEvidence.Heartbeat or LossEvidence.None ? evidence?.SilentMs : null,
             Fork = report.Fork is { } fork ? ForkRules.KeyOf(topic, fork) : null,
         };
@@ -174,6 +174,12 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         .Where(report => topic.Move is not null || LossReport.Of(topic) is not { IsOpen: true } last
             || (report.Home?.Region, report.FencingEpoch) != (last.Home?.Region, last.FencingEpoch))
         .GroupBy(static report => (report.Home!.Region, report.Loss, report.Evidence)).Select(same => Describe(topic, LossReport.Join(same)));
+
+    /// <summary>The transactions that the new home has aborted without knowing their outcome, until an operator has decided about the missing records.</summary>
+    private static IEnumerable<string> Aborted(LossReport report) => report.Loss is Loss.Reconciled or Loss.Discarded or Loss.Closed ? []
+        : report.Aborted.Select(static partition =>
+            $"whether the old home had committed the transactions that were open in partition {partition.Partition}. The new home has aborted "
+            + $"{partition.Aborted!.Transactions}, with records from offset {partition.Aborted.FirstOffset} on");
 
     /// <summary>The gateways that could not be asked what the old home had acknowledged; null if all answered.</summary>
     private static string[]? Unheard(GatewayEvidence? evidence) => evidence switch

@@ -53,6 +53,16 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             {
                 var (brokers, partitions) = await FindAsync(topicId, limited).ConfigureAwait(false);
                 var answers = await Task.WhenAll(brokers.Select(broker => AskAsync(broker, request, limited))).ConfigureAwait(false);
+                if (answers.SelectMany(static answer => answer?.OpenProducerIds ?? []).Distinct().ToList() is { Count: > 0 } open)
+                {
+                    // The brokers have waited for these transactions. The next attempt finds out whether they have ended.
+                    var calls = new ClusterCalls(First, clock);
+                    await using (calls.ConfigureAwait(false))
+                    {
+                        await TransactionAborts.BeginAsync(calls, brokers, open, limited).ConfigureAwait(false);
+                    }
+                }
+
                 return answers.Length > 0 && Array.TrueForAll(answers, static answer => answer is null) ? new(ErrorCode.None, null, [])
                     : Join([.. answers.OfType<AlterHomeResponse>()], partitions);
             },
@@ -185,12 +195,12 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
 
         return new(ErrorCode.None, null, [.. ends.Values])
         {
-            Skipped =
-            [
-                .. answers.SelectMany(static answer => answer.Partitions).Where(static partition => partition.SkippedRecords > 0)
-                    .GroupBy(static partition => partition.Index, static partition => partition.SkippedRecords)
-                    .Select(static numbers => new SkippedRecords(numbers.Key, numbers.Max())),
-            ],
+            Skipped = SkippedRules.Join(answers.SelectMany(static answer => answer.Partitions)
+                .Where(static partition => partition.SkippedRecords > 0 || partition.AbortedTransactions > 0)
+                .Select(static partition => new SkippedRecords(partition.Index, partition.SkippedRecords)
+                {
+                    Aborted = partition.AbortedTransactions > 0 ? new(partition.AbortedTransactions, partition.AbortedFrom) : null,
+                })),
         };
     }
 

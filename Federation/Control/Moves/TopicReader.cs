@@ -13,6 +13,7 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
     // The last version with topic names instead of ids.
     private const short FetchVersion = 12;
     private const short ListOffsetsVersion = 7;
+    private const sbyte ReadCommitted = 1;
     private const long EarliestTimestamp = -2;
     private const int MaxFetchBytes = 4 * 1024 * 1024;
     private IReadOnlyDictionary<(string Topic, int Partition), DnsEndPoint>? _leaders;
@@ -24,18 +25,8 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
     /// <param name="maxBytes">The first batch is returned even if it is longer.</param>
     public async Task<(byte[] Records, long From)> ReadAsync(int partition, long offset, CancellationToken cancel, int maxBytes = MaxFetchBytes)
     {
-        _leaders ??= (await calls.LayoutAsync([name], cancel).ConfigureAwait(false)).Leaders;
-        if (!_leaders.TryGetValue((name, partition), out var leader))
-        {
-            throw new IOException($"partition {partition} of {name} has no leader");
-        }
-
-        var fetch = new FetchRequest
-        {
-            MinBytes = 1,
-            MaxBytes = maxBytes,
-            Topics = [new() { Topic = name, Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }] }],
-        };
+        var leader = await LeaderAsync(partition, cancel).ConfigureAwait(false);
+        var fetch = Fetch(partition, offset, maxBytes);
         using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
         var fetched = reply.Message.Responses[0].Partitions[0];
         if (fetched.ErrorCode == 0)
@@ -49,6 +40,41 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
         }
 
         throw new IOException($"partition {partition} of {name} cannot be read from offset {offset} on: {(ErrorCode)fetched.ErrorCode}");
+    }
+
+    /// <summary>
+    /// The aborted transactions that began before an offset, and whose markers are at or after it: the first offset for each producer id. Throws <see cref="IOException"/>
+    /// when the partition cannot be read, or a transaction from before the offset is still open.
+    /// </summary>
+    public async Task<Dictionary<long, long>> AbortedAcrossAsync(int partition, long offset, CancellationToken cancel)
+    {
+        var fetch = Fetch(partition, offset, maxBytes: 1);
+        fetch.IsolationLevel = ReadCommitted;
+        var leader = await LeaderAsync(partition, cancel).ConfigureAwait(false);
+        using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
+        var fetched = reply.Message.Responses[0].Partitions[0];
+        if ((ErrorCode)fetched.ErrorCode is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
+        {
+            throw new IOException($"partition {partition} of {name} cannot be read from offset {offset} on: {(ErrorCode)fetched.ErrorCode}");
+        }
+
+        return fetched.ErrorCode == 0 && fetched.LastStableOffset < Math.Min(offset, fetched.HighWatermark)
+            ? throw new IOException($"partition {partition} of {name} has an open transaction at offset {fetched.LastStableOffset}")
+            : (fetched.AbortedTransactions ?? []).Where(aborted => aborted.FirstOffset < offset).GroupBy(static aborted => aborted.ProducerId)
+                .ToDictionary(static same => same.Key, static same => same.Max(static aborted => aborted.FirstOffset));
+    }
+
+    private FetchRequest Fetch(int partition, long offset, int maxBytes) => new()
+    {
+        MinBytes = 1,
+        MaxBytes = maxBytes,
+        Topics = [new() { Topic = name, Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }] }],
+    };
+
+    private async Task<DnsEndPoint> LeaderAsync(int partition, CancellationToken cancel)
+    {
+        _leaders ??= (await calls.LayoutAsync([name], cancel).ConfigureAwait(false)).Leaders;
+        return _leaders.GetValueOrDefault((name, partition)) ?? throw new IOException($"partition {partition} of {name} has no leader");
     }
 
     /// <summary>The partition's log start offset.</summary>

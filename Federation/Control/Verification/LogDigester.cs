@@ -97,7 +97,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
         }
 
         // An empty answer means a gap up to the end only if the broker had something to return.
-        if (fetched.ErrorCode != 0 || (fetched.Records.LengthBytes == 0 && (reply.Message.ThrottleTimeMs > 0 || fetched.HighWatermark <= digest.Next)))
+        if (fetched.ErrorCode != 0 || (fetched.Records.LengthBytes == 0 && (reply.Message.ThrottleTimeMs > 0 || fetched.LastStableOffset <= digest.Next)))
         {
             throw new IOException($"offset {digest.Next} cannot be read: {(fetched.ErrorCode == 0 ? "the broker returns no records" : (ErrorCode)fetched.ErrorCode)}");
         }

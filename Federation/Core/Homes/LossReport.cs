@@ -65,6 +65,9 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     /// </summary>
     public IReadOnlyList<OffsetRange> Skipped { get; init; } = [];
 
+    /// <summary>The partitions in which the new home has aborted transactions. These begin before the <see cref="Ranges"/>.</summary>
+    public IReadOnlyList<SkippedRecords> Aborted { get; init; } = [];
+
     /// <summary>Whether acknowledged records may be missing, and no operator has accepted that.</summary>
     public bool IsOpen => Loss is Loss.Possible or Loss.Lost;
 
@@ -81,7 +84,12 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
     /// <summary>The report on one lost home.</summary>
     internal static LossReport Of(LossFacts facts, PlantedBug bug = PlantedBug.None)
     {
-        var report = Judge(facts, bug) with { Home = facts.Home, FencingEpoch = facts.FencingEpoch };
+        var report = Judge(facts, bug) with
+        {
+            Home = facts.Home,
+            FencingEpoch = facts.FencingEpoch,
+            Aborted = facts.Skipped.Where(static skipped => skipped.Aborted is not null).ToArray() is { Length: > 0 } aborted ? aborted : Nothing.Aborted,
+        };
         return facts.IsClosed && report.IsOpen ? report with { Loss = Loss.Closed } : report;
     }
 
@@ -137,6 +145,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
             Ranges = [.. first.Ranges.Union(second.Ranges)],
             Acknowledged = [.. first.Acknowledged, .. second.Acknowledged],
             Skipped = [.. first.Skipped, .. second.Skipped],
+            Aborted = [.. first.Aborted.Union(second.Aborted)],
             Fork = first.Fork ?? second.Fork,
         };
     }

@@ -64,7 +64,8 @@ public static class LossRules
         var all = last.LostBefore.Prepend(new(last.From, last.AtRisk)).Select(lost => new LossFacts(lost, epoch, topic.HomeStart)
         {
             // If several homes were lost, it is not known which one had these records.
-            Skipped = last.LostBefore.IsEmpty ? last.Skipped : [],
+            Skipped = last.LostBefore.IsEmpty ? last.Skipped
+                : [.. last.Skipped.Where(static skipped => skipped.Aborted is not null).Select(static skipped => skipped with { Records = 0 })],
             HasReturned = (topic.CutOf(lost.Region) ?? topic.FormerMirrorIn(lost.Region)?.Cut) is not { } cut || (last.FencingEpoch > 0 && cut.FencingEpoch > epoch),
             Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch),
             IsClosed = last.Closed.Contains(lost.Region),

@@ -23,7 +23,18 @@ public static class SkippedRules
     /// <summary>Whether the ledger lacks some of these numbers.</summary>
     /// <param name="last">The topic's last move.</param>
     public static bool AreNew(FinishedMove last, IReadOnlyList<SkippedRecords> partitions) =>
-        partitions.Any(skipped => !last.Skipped.Any(known => known.Partition == skipped.Partition && known.Records >= skipped.Records));
+        partitions.Any(skipped => !last.Skipped.Any(known =>
+            known.Partition == skipped.Partition && known.Records >= skipped.Records && (known.Aborted is not null || skipped.Aborted is null)));
+
+    /// <summary>One entry for each partition, in their order, with its highest numbers.</summary>
+    public static IReadOnlyList<SkippedRecords> Join(IEnumerable<SkippedRecords> partitions) =>
+    [
+        .. partitions.GroupBy(static skipped => skipped.Partition).OrderBy(static same => same.Key)
+            .Select(static same => new SkippedRecords(same.Key, same.Max(static skipped => skipped.Records))
+            {
+                Aborted = same.Select(static skipped => skipped.Aborted).MaxBy(static aborted => aborted?.Transactions ?? 0),
+            }),
+    ];
 
     /// <summary>Keeps the highest number of each partition: a broker that starts again counts from zero.</summary>
     internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.NoteSkipped note)
@@ -33,11 +44,7 @@ public static class SkippedRules
             return MoveRules.Unchanged(topic);
         }
 
-        IReadOnlyList<SkippedRecords> all =
-        [
-            .. last.Skipped.Concat(note.Partitions).GroupBy(static skipped => skipped.Partition, static skipped => skipped.Records)
-                .OrderBy(static records => records.Key).Select(static records => new SkippedRecords(records.Key, records.Max())),
-        ];
+        var all = Join(last.Skipped.Concat(note.Partitions));
         return new(
             [new FederationRecord.RecordsSkipped(note.Tenant, note.Name, note.FencingEpoch, all)],
             new FederationReply(FederationError.None, Topic: topic with { LastMove = last with { Skipped = [.. all] } }));

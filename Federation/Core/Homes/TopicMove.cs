@@ -62,7 +62,7 @@ public sealed record FinishedMove(RegionId From, RegionId To, bool IsFailover, l
     /// <summary>See <see cref="TopicMove.LostBefore"/>.</summary>
     public ImmutableArray<LostHome> LostBefore { get; init; } = [];
 
-    /// <summary>After a failover: the partitions in which idempotent producers have left out records at the new home, ordered by number.</summary>
+    /// <summary>After a failover: the partitions in which idempotent producers have left out records at the new home, or it has aborted transactions, ordered by number.</summary>
     public ImmutableArray<SkippedRecords> Skipped { get; init; } = [];
 
     /// <summary>After a failover: the lost homes whose reports an operator has closed.</summary>
@@ -74,7 +74,15 @@ public sealed record FinishedMove(RegionId From, RegionId To, bool IsFailover, l
 /// has acknowledged them, or the producers have given up.
 /// </summary>
 /// <param name="Records">At least so many.</param>
-public sealed record SkippedRecords(int Partition, long Records);
+public sealed record SkippedRecords(int Partition, long Records)
+{
+    /// <summary>The transactions that the new home has aborted in the partition; null if there are none.</summary>
+    public AbortedAtFailover? Aborted { get; init; }
+}
+
+/// <summary>Transactions that were open in a partition of the new home at a failover. The old home may have committed them, but their markers had not arrived.</summary>
+/// <param name="FirstOffset">Where the earliest one begins.</param>
+public sealed record AbortedAtFailover(int Transactions, long FirstOffset);
 
 /// <summary>A home that a failover gave up.</summary>
 /// <param name="AtRisk">What the mirror link last knew about it.</param>

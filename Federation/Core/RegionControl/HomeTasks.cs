@@ -169,6 +169,13 @@ public sealed class HomeTasks
         }
 
         yield return task.IsReached(alter.Result.Ends) ? All.One(Report(topic, task, alter.Result.Ends)) : new Pause(DrainPoll);
+
+        // The ledger takes this only after the failover has ended. If it is not noted now, SkippedRecordsCount notes it later.
+        if (task.Step == HomeStep.Promoted && topic.Move is { IsFailover: true }
+            && alter.Result.Skipped.Where(static skipped => skipped.Aborted is not null).Select(static skipped => skipped with { Records = 0 }).ToList() is { Count: > 0 } aborted)
+        {
+            yield return new Execute(new FederationCommand.NoteSkipped(topic.Tenant.Name, topic.Name, task.FencingEpoch, aborted));
+        }
     }
 
     /// <summary>

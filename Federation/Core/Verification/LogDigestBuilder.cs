@@ -22,7 +22,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
 
     /// <summary>Adds the answer to a fetch from <see cref="Next"/>.</summary>
     /// <param name="records">May end within a batch. Empty if compaction has removed all further records.</param>
-    /// <param name="aborted">The aborted transactions in the answer. Mirrors do not have their records.</param>
+    /// <param name="aborted">The aborted transactions in the answer. Their records are left out, because mirrors lack those that older versions have copied.</param>
     public void Add(ReadOnlySpan<byte> records, AbortedRecords aborted)
     {
         var from = Next;

@@ -44,11 +44,12 @@ internal sealed class LinkStream : IDisposable
     /// StreamLost, except after <see cref="Dispose"/>.
     /// </summary>
     /// <param name="address">The address of the source's link.</param>
-    public static LinkStream Start(int number, CallInvoker invoker, Uri address, RegionId region, RegionId source, long clockMs, Action<MirrorInput> post)
+    public static LinkStream Start(
+        int number, CallInvoker invoker, Uri address, RegionId region, RegionId source, long clockMs, TransactionSupport transactions, Action<MirrorInput> post)
     {
         var stream = new LinkStream(number, post);
-        var hello = new Hello { Version = Source.LinkService.Version, SourceRegion = source.Name, DestinationRegion = region.Name, ClockMs = clockMs };
-        _ = Task.Run(() => stream.RunAsync(invoker, address, hello));
+        var hello = new Hello { SourceRegion = source.Name, DestinationRegion = region.Name, ClockMs = clockMs };
+        _ = Task.Run(() => stream.RunAsync(invoker, address, hello, transactions));
         return stream;
     }
 
@@ -62,11 +63,13 @@ internal sealed class LinkStream : IDisposable
         _end.Cancel();
     }
 
-    private async Task RunAsync(CallInvoker invoker, Uri address, Hello hello)
+    private async Task RunAsync(CallInvoker invoker, Uri address, Hello hello, TransactionSupport transactions)
     {
         string reason;
         try
         {
+            var hasTransactions = await transactions.AskAsync(_end.Token).ConfigureAwait(false);
+            hello.Version = hasTransactions ? Source.LinkService.Version : Source.LinkService.VersionWithoutTransactions;
             using var call = invoker.AsyncDuplexStreamingCall(Method, null, new CallOptions(cancellationToken: _end.Token));
             await call.RequestStream.WriteAsync(new() { Hello = hello }, _end.Token).ConfigureAwait(false);
             if (!await call.ResponseStream.MoveNext(_end.Token).ConfigureAwait(false) || call.ResponseStream.Current.Other?.Hello is not { } answer)
@@ -74,12 +77,13 @@ internal sealed class LinkStream : IDisposable
                 throw new InvalidDataException("the source did not greet");
             }
 
-            if (answer.Version is < 1 or > Source.LinkService.Version || answer.SourceRegion != hello.SourceRegion)
+            if (answer.Version < 1 || answer.Version > hello.Version || answer.SourceRegion != hello.SourceRegion)
             {
                 throw new InvalidDataException($"the source is {answer.SourceRegion} and speaks version {answer.Version}");
             }
 
             _post(new MirrorInput.StreamOpened(_number));
+            _ = hasTransactions ? Task.CompletedTask : RenewAsync(transactions);
             var writing = WriteAsync(call.RequestStream);
             await ReadAsync(call.ResponseStream).ConfigureAwait(false);
             reason = "the source ended the stream";
@@ -97,6 +101,20 @@ internal sealed class LinkStream : IDisposable
 
         await _end.CancelAsync().ConfigureAwait(false);
         _post(new MirrorInput.StreamLost(_number, reason));
+    }
+
+    /// <summary>Has the stream replaced as soon as the next one can have a higher version.</summary>
+    private async Task RenewAsync(TransactionSupport transactions)
+    {
+        try
+        {
+            await transactions.WaitAsync(_end.Token).ConfigureAwait(false);
+            _post(new MirrorInput.StreamLost(_number, "the stream is replaced, because this region's cluster now supports transactions"));
+        }
+        catch (Exception) when (_end.IsCancellationRequested)
+        {
+            // The next stream asks again.
+        }
     }
 
     private async Task WriteAsync(IClientStreamWriter<FromDestination> stream)

@@ -25,6 +25,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private readonly MirrorMachine _machine;
     private readonly ReactorLoop<MirrorInput, MirrorEffect> _loop;
     private readonly CopyBroker _copies;
+    private readonly TransactionSupport _transactions;
     private readonly Action<MirrorLoop> _failed;
     private readonly Lock _streamGate = new();
     private bool _isDisposed;
@@ -42,6 +43,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
         _copies = new(options.Bootstrap, $"federation-mirror-{source}", options.Secret, _loop.Post);
+        _transactions = new(options.Bootstrap, $"federation-mirror-{source}", options.Clock);
     }
 
     /// <summary>Whose topics are copied.</summary>
@@ -84,6 +86,8 @@ internal sealed class MirrorLoop : IAsyncDisposable
             _stream?.Dispose();
             _channel?.Dispose();
         }
+
+        await _transactions.DisposeAsync().ConfigureAwait(false);
     }
 
     private void Perform(MirrorEffect effect)
@@ -166,7 +170,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
                 Limits.MaxLinkMessageBytes + MessageOverheadBytes);
         }
 
-        _stream = LinkStream.Start(number, _channel.CreateCallInvoker(), uri, _options.Region, Source, _options.Clock.WallMs, _loop.Post);
+        _stream = LinkStream.Start(number, _channel.CreateCallInvoker(), uri, _options.Region, Source, _options.Clock.WallMs, _transactions, _loop.Post);
     }
 
     private static void Drop(MirrorInput input)

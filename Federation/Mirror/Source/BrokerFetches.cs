@@ -13,12 +13,16 @@ namespace Federation.Mirror.Source;
 /// abandons it, with its connection. The answers' memory is lent to
 /// the payloads and given back when the last of them is.
 /// </summary>
-internal sealed class BrokerFetches(string host, int port, string clientId, TimeSpan maxWait, int maxPartitionBytes) : IAsyncDisposable
+/// <param name="hasTransactions">
+/// Whether the mirror's brokers keep track of transactions. Then they get everything up to the high watermark. Older ones would show the records of open and aborted
+/// transactions to all consumers, so they get only what a consumer with read_committed sees, and the markers.
+/// </param>
+internal sealed class BrokerFetches(string host, int port, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions) : IAsyncDisposable
 {
     // The first by topic id: a topic made again under the name is never taken for the old one.
     private const short MinVersion = 13;
 
-    // The mirror's broker does not know which transactions were aborted, so their records must not be copied.
+    private const sbyte ReadUncommitted = 0;
     private const sbyte ReadCommitted = 1;
 
     private readonly Lock _gate = new();
@@ -83,7 +87,7 @@ internal sealed class BrokerFetches(string host, int port, string clientId, Time
             MaxWaitMs = (int)maxWait.TotalMilliseconds,
             MinBytes = 1,
             MaxBytes = fetch.MaxBytes,
-            IsolationLevel = ReadCommitted,
+            IsolationLevel = hasTransactions ? ReadUncommitted : ReadCommitted,
             SessionId = _sessionId,
             SessionEpoch = _sessionEpoch,
         };

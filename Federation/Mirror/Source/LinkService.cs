@@ -10,7 +10,10 @@ namespace Federation.Mirror.Source;
 internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
 {
     /// <summary>The version of the contract that this side speaks. A side must understand all versions from 1 to its own.</summary>
-    public const uint Version = 1;
+    public const uint Version = 2;
+
+    /// <summary>The version for a destination whose brokers do not keep track of transactions.</summary>
+    public const uint VersionWithoutTransactions = 1;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<RegionId, SourceLoop> _loops = [];
@@ -50,8 +53,8 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         var cancel = context.CancellationToken;
         try
         {
-            var destination = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            await using var loop = new SourceLoop(options, destination);
+            var (destination, version) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
+            await using var loop = new SourceLoop(options, destination, hasTransactions: version > VersionWithoutTransactions);
             try
             {
                 await EnterAsync(loop).ConfigureAwait(false);
@@ -92,7 +95,8 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         }
     }
 
-    private async Task<RegionId> GreetAsync(IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
+    private async Task<(RegionId Destination, uint Version)> GreetAsync(
+        IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         if (!await incoming.MoveNext(cancel).ConfigureAwait(false) || incoming.Current.BodyCase != FromDestination.BodyOneofCase.Hello)
         {
@@ -115,7 +119,7 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
             Version = Math.Min(Version, hello.Version), SourceRegion = options.Region.Name, DestinationRegion = hello.DestinationRegion, ClockMs = options.Clock.WallMs,
         };
         await outgoing.WriteAsync(new() { Hello = answer }, cancel).ConfigureAwait(false);
-        return new(hello.DestinationRegion);
+        return (new(hello.DestinationRegion), answer.Version);
     }
 
     // A destination that comes anew has lost its old stream, whether or not this side has noticed.

@@ -14,7 +14,9 @@ namespace Federation.Mirror.Source;
 /// settings by DescribeConfigs, records by Fetch. Owned by a <see cref="SourceLoop"/>. Fetches have connections of their own, because a broker answers in
 /// order and a long poll would hold up everything behind it.
 /// </summary>
-internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string clientId, TimeSpan maxWait, int maxPartitionBytes) : IAsyncDisposable
+/// <param name="hasTransactions">See <see cref="BrokerFetches"/>.</param>
+internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions = true)
+    : IAsyncDisposable
 {
     // The first with topic ids in answers.
     private const short MinMetadataVersion = 10;
@@ -79,7 +81,7 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
 
                 if (fetches is null)
                 {
-                    _fetches[fetch.Broker] = fetches = new(address.Host, address.Port, clientId, maxWait, maxPartitionBytes);
+                    _fetches[fetch.Broker] = fetches = new(address.Host, address.Port, clientId, maxWait, maxPartitionBytes, hasTransactions);
                 }
             }
         }

@@ -25,12 +25,13 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly Channel<Outgoing> _outgoing = Channel.CreateUnbounded<Outgoing>(new() { SingleReader = true });
     private readonly CancellationTokenSource _end = new();
 
-    public SourceLoop(MirrorOptions options, RegionId destination)
+    /// <param name="hasTransactions">See <see cref="BrokerFetches"/>.</param>
+    public SourceLoop(MirrorOptions options, RegionId destination, bool hasTransactions)
     {
         _options = options;
         Destination = destination;
         _cluster = new(
-            options.Bootstrap, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes);
+            options.Bootstrap, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
         _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image);
         _loop = new(_machine, options.Clock, new SourceInput.DeadlineReached(), Perform, Drop, Fail);
     }

@@ -5,7 +5,8 @@ namespace Protocol.Wire.Messages;
 /// <summary>
 /// Private API of our broker: makes this cluster the home of a federated topic, or a mirror. The home accepts producers' writes; a mirror accepts only the
 /// link's appends. Idempotent. Errors: UNKNOWN_TOPIC_ID for an unknown topic, FENCED_LEADER_EPOCH for a fencing epoch below the stored one. The response comes
-/// once the change is durable and all earlier records are committed.
+/// once the change is durable and all earlier records are committed. A home that hands the topic over answers with CONCURRENT_TRANSACTIONS while transactions are open
+/// in it, because their markers are still to come. A new home first aborts the transactions that were open at a failover.
 /// </summary>
 [KafkaMessage(ApiKey.AlterHome, MessageKind.Request, Versions = "0-1", Flexible = "0+")]
 public sealed partial class AlterHomeRequest
@@ -74,6 +75,10 @@ public sealed partial class AlterHomeResponse
     [Field("0+")]
     public List<PartitionEnds> Partitions { get; set; } = [];
 
+    /// <summary>With CONCURRENT_TRANSACTIONS: the producer ids of open transactions.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+")]
+    public List<long> OpenProducerIds { get; set; } = [];
+
     [KafkaStruct]
     public sealed partial class PartitionEnds
     {
@@ -93,5 +98,13 @@ public sealed partial class AlterHomeResponse
         /// </summary>
         [Field("0+", Tag = 0, Tagged = "0+")]
         public long SkippedRecords { get; set; }
+
+        /// <summary>If this cluster is the home: how many transactions were aborted because they were open at the last failover.</summary>
+        [Field("0+", Tag = 1, Tagged = "0+")]
+        public int AbortedTransactions { get; set; }
+
+        /// <summary>The first offset of the earliest of these transactions.</summary>
+        [Field("0+", Tag = 2, Tagged = "0+")]
+        public long AbortedFrom { get; set; }
     }
 }

@@ -40,6 +40,16 @@ public static class RecordBatch
     /// <summary>Writes the checksum of exactly these bytes, after a change to anything from the attributes on.</summary>
     public static void WriteCrc(Span<byte> batch) => BinaryPrimitives.WriteUInt32BigEndian(batch[RecordBatchHeader.CrcAt..], ComputeCrc(batch));
 
+    /// <summary>Makes a whole batch one of no producer and no transaction, with the checksum for that.</summary>
+    public static void RemoveProducer(Span<byte> batch)
+    {
+        var attributes = (short)(new RecordBatchHeader(batch).Attributes & ~RecordBatchHeader.TransactionalBit);
+        BinaryPrimitives.WriteInt16BigEndian(batch[RecordBatchHeader.AttributesAt..], attributes);
+        BinaryPrimitives.WriteInt16BigEndian(batch[RecordBatchHeader.ProducerEpochAt..], -1);
+        BinaryPrimitives.WriteInt32BigEndian(batch[RecordBatchHeader.BaseSequenceAt..], -1);
+        PatchProducerId(batch, -1);
+    }
+
     /// <summary>Gives a whole batch another producer id, and the checksum for it.</summary>
     public static void PatchProducerId(Span<byte> batch, long producerId)
     {

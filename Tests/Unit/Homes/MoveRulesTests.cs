@@ -148,6 +148,11 @@ public sealed class MoveRulesTests
         Do(new FederationCommand.NoteSkipped("demo", "orders", 1, [new(0, 9)]));
         Assert.Equal([new SkippedRecords(0, 3), new SkippedRecords(1, 7)], Orders.LastMove!.Skipped);
 
+        // Aborted transactions are noted beside these numbers, and stay when they grow.
+        Do(new FederationCommand.NoteSkipped("demo", "orders", 2, [new(1, 0) { Aborted = new(2, 15) }]));
+        Do(new FederationCommand.NoteSkipped("demo", "orders", 2, [new(1, 8)]));
+        Assert.Equal([new SkippedRecords(1, 8) { Aborted = new(2, 15) }], LossReport.Of(Orders).Aborted);
+
         Do(new FederationCommand.NoteRejoined("demo", "orders", Eu, 2));
         Assert.Empty(SkippedRules.Due(_ledger.Image, Us));
     }

@@ -58,7 +58,7 @@ public sealed class KafkaSourceTests(KafkaPeers kafka) : IClassFixture<KafkaPeer
 
     /// <summary>Kafka aborts the transaction when it times out, as after the death of a producer.</summary>
     [Fact]
-    public async Task Records_of_an_aborted_transaction_do_not_come_into_the_mirror()
+    public async Task A_mirror_knows_which_transaction_was_aborted()
     {
         await CreateAsync(1);
         await ProduceAsync(TestRegion.Batch(2, 10, 1));
@@ -74,14 +74,10 @@ public sealed class KafkaSourceTests(KafkaPeers kafka) : IClassFixture<KafkaPeer
         }
 
         await _us.StatusAsync(status => status.Any(s => s.Topic == Topic && s.CopyLogEnd == end), _limit.Token);
-        var mirrored = new RecordBatchReader((await _us.ReadAllAsync(_id, Topic, 0)).Bytes);
-        var records = new List<(long Offset, bool IsControl)>();
-        while (mirrored.MoveNext())
-        {
-            records.Add((mirrored.Header.BaseOffset, mirrored.Header.IsControl));
-        }
-
-        Assert.Equal([(0, false), (5, false), (7, true)], records);
+        Assert.Equal(await ReadSourceAsync(), (await _us.ReadAllAsync(_id, Topic, 0)).Bytes);
+        var mirror = _us.Broker.Partitions.Find(Topic, 0)!;
+        Assert.Equal(8, mirror.LastStableOffset);
+        Assert.Equal([new(producer.ProducerId, 2, 7)], mirror.FindAborted(0, 8));
     }
 
     [Fact]

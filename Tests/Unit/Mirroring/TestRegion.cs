@@ -50,6 +50,7 @@ internal sealed class TestRegion : IAsyncDisposable
     }
 
     public RegionId Id { get; }
+    public DnsEndPoint Address => _cluster;
     public BrokerNode Broker { get; private set; } = null!;
     public MirrorNode Mirror { get; private set; } = null!;
 
@@ -130,7 +131,7 @@ internal sealed class TestRegion : IAsyncDisposable
         });
     }
 
-    public async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request)
+    public async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request, short? version = null)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
@@ -140,7 +141,7 @@ internal sealed class TestRegion : IAsyncDisposable
         }
 
         // The answer's memory is left to the collector: tests keep slices of it.
-        return (await _client.CallAsync<TRequest, TResponse>(request, TRequest.Versions.Max)).Message;
+        return (await _client.CallAsync<TRequest, TResponse>(request, version ?? TRequest.Versions.Max)).Message;
     }
 
     public async Task CreateTopicAsync(string name, int partitions)

@@ -1,0 +1,86 @@
+using Broker.Core.Append;
+using Broker.Core.Metadata;
+using Broker.Node.Storage;
+using Microsoft.Extensions.Logging;
+using Protocol.Wire;
+
+namespace Broker.Node.Partitions;
+
+/// <summary>
+/// What becomes of open transactions when a topic gets another home. Their coordinators stay in the old home's cluster. So before a planned move, the old home waits until
+/// these have ended them. After a failover, the new home ends them itself.
+/// </summary>
+internal sealed class PartitionHome(Partition partition) : PartitionPart(partition)
+{
+    /// <summary>
+    /// Whether a marker from this cluster is appended. A home that hands the topic over takes only those that end a transaction, so its log grows no more once none is open.
+    /// Other mirrors take none, because their home has ended the transaction. The caller holds the lock.
+    /// </summary>
+    public bool NeedsMarker(long producerId) =>
+        Topic.Image is var image && (image.Mirror is null || (image.IsHandingOver && Log.Producers?.HasOpenTransaction(producerId) == true));
+
+    /// <summary>The producers with an open transaction.</summary>
+    public List<ActiveProducer> OpenTransactions() => FindOpen(static _ => true);
+
+    /// <summary>
+    /// If this broker leads at the home: ends the transactions that were open at the last failover, and fences their producers. The caller must wait for the commit of the
+    /// markers if it depends on them. Fast if there are no such transactions.
+    /// </summary>
+    /// <returns>The error if some are left.</returns>
+    public ErrorCode EndInherited()
+    {
+        var image = Topic.Image;
+        if (Log.Producers is null || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || FailoverEpoch(image) is not (> 0 and var failoverEpoch))
+        {
+            return ErrorCode.None;
+        }
+
+        var inherited = FindOpen(offset => log.Epochs.At(Math.Max(offset, Log.StartOffset)) is >= 0 and var epoch && epoch < failoverEpoch);
+        foreach (var producer in inherited)
+        {
+            // The topic's metadata arrives before the partition's leader epoch. A marker must not have the epoch of the old home, whose log differs here.
+            var leaderEpoch = Replication.AssignedEpoch;
+            var fenced = (short)Math.Min(producer.Epoch + 1, short.MaxValue);
+            var marker = new MarkerWrite(producer.ProducerId, fenced, IsCommit: !image.AbortsAfterFailover, producer.CoordinatorEpoch, TransactionVersion: 1);
+            var error = leaderEpoch < failoverEpoch ? ErrorCode.NotLeaderOrFollower : Partition.Appender.StoreMarker(marker, waiter: null, tag: 0, leaderEpoch).Error;
+            if (error != ErrorCode.None)
+            {
+                return error;
+            }
+
+            Services.Options.Logger.LogWarning(
+                "{Partition}: the transaction of producer {ProducerId} from offset {Offset} on was open at a failover, and is {Outcome}",
+                Name,
+                producer.ProducerId,
+                producer.OpenTransactionOffset,
+                marker.IsCommit ? "committed" : "aborted");
+        }
+
+        return ErrorCode.None;
+    }
+
+    /// <summary>The transactions that <see cref="EndInherited"/> has aborted, on any broker. Throws <see cref="IOException"/>.</summary>
+    public List<AbortedTransaction> AbortedAtFailover()
+    {
+        var failoverEpoch = FailoverEpoch(Topic.Image);
+        var start = failoverEpoch == 0 || Topic.Mirror is not null ? 0 : StartOf(Log.Current, failoverEpoch);
+        return start == 0 ? [] : Partition.FindAborted(start - 1, start).FindAll(aborted => aborted.FirstOffset < start && aborted.MarkerOffset >= start);
+    }
+
+    private static int FailoverEpoch(TopicImage image) => image.LastFailover is > 0 and var fencingEpoch ? ClusterLedger.FirstLeaderEpochOf(fencingEpoch) : 0;
+
+    /// <summary>The first offset with this leader epoch or a higher one; 0 if there is none.</summary>
+    private static long StartOf(SegmentedLog? log, int epoch) =>
+        log?.Epochs.Entries.Where(entry => entry.Epoch >= epoch).Select(static entry => entry.StartOffset).FirstOrDefault() ?? 0;
+
+    /// <param name="isWanted">Gets a transaction's first offset. If true for an offset, it must be true for all lower ones.</param>
+    private List<ActiveProducer> FindOpen(Func<long, bool> isWanted)
+    {
+        lock (Log.Gate)
+        {
+            return Log.Producers is { FirstUnstableOffset: < long.MaxValue and var first } producers && isWanted(first)
+                ? producers.Describe().FindAll(producer => producer.OpenTransactionOffset >= 0 && isWanted(producer.OpenTransactionOffset))
+                : [];
+        }
+    }
+}

@@ -84,6 +84,9 @@ public static class Limits
     /// <summary>What a compressed batch may decompress to. zstd packs 32,000:1, so a batch of the default size could otherwise ask for 32 GiB.</summary>
     public const int MaxDecompressedBatchBytes = 128 * 1024 * 1024;
 
+    /// <summary>Aborted and open transactions that one pass of the log cleaner remembers, in 16 to 150 bytes each. If a log has more, it takes several passes.</summary>
+    public const int MaxTransactionsPerCleaning = 500_000;
+
     /// <summary>Bytes that one fetch may return, whatever the client asks (Kafka's fetch.max.bytes: 55 MiB).</summary>
     public const int MaxFetchBytes = 57_671_680;
 

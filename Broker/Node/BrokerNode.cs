@@ -4,6 +4,7 @@ using Broker.Core.Configs;
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Apis;
+using Broker.Node.Cleaning;
 using Broker.Node.Cluster;
 using Broker.Node.Fetching;
 using Broker.Node.Groups;
@@ -63,6 +64,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),
         });
         ProducerIds = new ProducerIds(metadata, options.RegionSlot);
+        Cleaner = new LogCleaner(Partitions, metadata, options);
         Wheel = new TimingWheel(options.Clock);
         FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
         _isrCounts = new IsrCounts(options.NodeId);
@@ -82,6 +84,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>Replicates the partitions that other brokers lead.</summary>
     internal BrokerReplicas Replication { get; }
+
+    /// <summary>Compacts logs.</summary>
+    internal LogCleaner Cleaner { get; }
 
     /// <summary>Where idempotent producers get their ids.</summary>
     public ProducerIds ProducerIds { get; }
@@ -288,6 +293,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_epoch", "gauge", "How often the only broker of a cluster has started, minus one.", image.BrokerEpoch);
         metrics.Write("broker_rpo_waiting_topics", "gauge", "Topics whose producers wait longer than usual for other regions.", RpoTroubles().Count());
         metrics.Write("broker_has_controller", "gauge", "1 while the broker reaches a controller. Otherwise its metrics of replicas are out of date.", HasController ? 1 : 0);
+        Cleaner.Metrics.Write(metrics);
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
         TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
         metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
@@ -361,6 +367,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         }
 
         Partitions.CompleteOpening();
+        Cleaner.Start();
         cancel.ThrowIfCancellationRequested();
 
         Groups.Start();
@@ -428,6 +435,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         await _listeners.CloseAsync(Drain).ConfigureAwait(false);
         Groups.Dispose();
         await Replication.DisposeAsync().ConfigureAwait(false);
+        Cleaner.Dispose();
         await Partitions.CloseAsync().ConfigureAwait(false);
         Wheel.Dispose();
         await (Cluster?.DisposeAsync() ?? default).ConfigureAwait(false);

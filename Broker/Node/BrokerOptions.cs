@@ -85,6 +85,12 @@ public sealed record BrokerOptions
     /// </summary>
     public Func<Guid, int, long>? ExpectedEnd { get; init; }
 
+    /// <summary>
+    /// Returns the offset below which a partition, given by topic id, topic name and index, may be compacted, because all of its regions have these records for good;
+    /// long.MaxValue if no other region has the topic. The cleaner calls this in each round. It must not block.
+    /// </summary>
+    public Func<Guid, string, int, long>? CleanableEnd { get; init; }
+
     /// <summary>The listeners. The line that the broker prints when it is ready has the first one.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }
 

@@ -21,13 +21,13 @@ public static class TopicConfigs
     // After the lists, because static members are initialized in the order of the text.
     private static readonly FrozenDictionary<string, ConfigDefinition> ByName = All.Concat(Own).ToFrozenDictionary(d => d.Name, StringComparer.Ordinal);
 
-    // LogSettings.Of and leader elections read these. The other settings are for compaction, remote storage and compression levels, or `--flush` replaces them.
+    // LogSettings.Of and leader elections read these. The other settings are for remote storage and compression levels, or `--flush` replaces them.
     private static readonly FrozenSet<string> Obeyed = new[]
     {
         "cleanup.policy", "compression.type", "file.delete.delay.ms", "index.interval.bytes", "max.message.bytes", "message.timestamp.after.max.ms",
         "message.timestamp.before.max.ms", "message.timestamp.type", "retention.bytes", "retention.ms", "segment.bytes", "segment.index.bytes", "segment.ms",
         "min.insync.replicas", "unclean.leader.election.enable", "follower.replication.throttled.replicas", "leader.replication.throttled.replicas",
-        Rpo.MaxConfig, Rpo.RegionsConfig,
+        "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", Rpo.MaxConfig, Rpo.RegionsConfig,
     }.ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>Whether the broker behaves differently for it.</summary>

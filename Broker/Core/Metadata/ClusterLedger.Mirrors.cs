@@ -94,8 +94,9 @@ public sealed partial class ClusterLedger
         var (configs, remarks) = ForeignTopicConfigs.Read(open.Configs);
         if (WhyIllegalTogether(configs) is { } problem)
         {
-            // Combined with this cluster's defaults, the source's settings are not legal. The compaction lags have no effect on a mirror.
-            configs = configs.RemoveRange(["max.compaction.lag.ms", "min.compaction.lag.ms", "remote.storage.enable"]);
+            // Combined with this cluster's defaults, the source's settings are not legal. A mirror may be compacted later than its source, but never sooner.
+            configs = configs.Remove("remote.storage.enable");
+            configs = WhyIllegalTogether(configs) is null ? configs : configs.SetItem("max.compaction.lag.ms", $"{long.MaxValue}");
             remarks = remarks.Add(problem);
         }
 

@@ -28,6 +28,10 @@ public sealed partial record LogSettings
             MaxBatchBytes = (int)Number("max.message.bytes"),
             IsDeleted = policies.Contains("delete"),
             IsCompacted = policies.Contains("compact"),
+            DeleteRetention = Span("delete.retention.ms"),
+            MinCompactionLag = Span("min.compaction.lag.ms"),
+            MaxCompactionLag = Number("max.compaction.lag.ms") == long.MaxValue ? null : Span("max.compaction.lag.ms"),
+            MinCleanableDirtyRatio = double.Parse(Text("min.cleanable.dirty.ratio"), CultureInfo.InvariantCulture),
             StoredCompression = Text("compression.type") switch
             {
                 "uncompressed" => CompressionType.None,

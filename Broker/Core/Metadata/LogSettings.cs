@@ -37,8 +37,20 @@ public sealed partial record LogSettings
     /// <summary>cleanup.policy has delete: retention applies.</summary>
     public bool IsDeleted { get; init; } = true;
 
-    /// <summary>cleanup.policy has compact: every record needs a key.</summary>
+    /// <summary>cleanup.policy has compact: every record needs a key, and replaces the older ones with this key.</summary>
     public bool IsCompacted { get; init; }
+
+    /// <summary>delete.retention.ms: how long a tombstone or a marker stays after compaction has removed the records before it.</summary>
+    public TimeSpan DeleteRetention { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>min.compaction.lag.ms: segments with newer records are not compacted.</summary>
+    public TimeSpan MinCompactionLag { get; init; }
+
+    /// <summary>max.compaction.lag.ms: a log with older dirty records is compacted whatever its dirty ratio is; null: no limit.</summary>
+    public TimeSpan? MaxCompactionLag { get; init; }
+
+    /// <summary>min.cleanable.dirty.ratio: a log is compacted when this share of it is dirty.</summary>
+    public double MinCleanableDirtyRatio { get; init; } = 0.5;
 
     /// <summary>compression.type: null for producer.</summary>
     public CompressionType? StoredCompression { get; init; }

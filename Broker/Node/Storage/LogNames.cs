@@ -13,6 +13,8 @@ internal static class LogNames
     public const string AbortedStartSuffix = ".aborted-start";
     public const string DeletedSuffix = ".deleted";
     public const string TemporarySuffix = ".tmp";
+    public const string CleanedSuffix = ".cleaned";
+    public const string SwapSuffix = ".swap";
     public const string DeletedFolderSuffix = "-delete";
     public const string StrayFolderSuffix = "-stray";
     public const string PartitionMetadata = "partition.metadata";
@@ -24,6 +26,9 @@ internal static class LogNames
 
     /// <summary>An empty file in the folder of a log that failed. Kafka has no such file, and ignores it.</summary>
     public const string Failed = "log-failed";
+
+    /// <summary>How far a log is compacted. Kafka has one such file for all logs; this one is in the log's folder, and so is deleted with it.</summary>
+    public const string CleanerCheckpoint = "cleaner-checkpoint";
 
     private const int OffsetDigits = 20;
     private const int MaxFileNameBytes = 255;
@@ -38,6 +43,16 @@ internal static class LogNames
         baseOffset = -1;
         return name.Length == OffsetDigits + suffix.Length && name.EndsWith(suffix, StringComparison.Ordinal) &&
             long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, CultureInfo.InvariantCulture, out baseOffset);
+    }
+
+    /// <summary>The file of a compacted segment that replaces the segments from one offset to before another.</summary>
+    public static string Swap(string folder, long from, long to) => File(folder, from, "-" + to.ToString("D20", CultureInfo.InvariantCulture) + SwapSuffix);
+
+    /// <summary>The offsets in the name of a <see cref="Swap"/> file.</summary>
+    public static bool TryParseSwap(string name, out long from, out long to)
+    {
+        (from, to) = (-1, -1);
+        return name.Length > OffsetDigits && TryParse(name[..(OffsetDigits + 1)], "-", out from) && TryParse(name[(OffsetDigits + 1)..], SwapSuffix, out to);
     }
 
     /// <summary>A partition's folder.</summary>

@@ -23,7 +23,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
     private readonly FailureNote _failure = new(storage, logger);
 
     private static readonly string[] Leftovers =
-        [LogNames.DeletedSuffix, LogNames.TemporarySuffix, ".swap", ".cleaned"];
+        [LogNames.DeletedSuffix, LogNames.TemporarySuffix, LogNames.SwapSuffix, LogNames.CleanedSuffix];
 
     /// <inheritdoc cref="FailureNote.Write"/>
     public void NoteFailure(string folder) => _failure.Write(folder);
@@ -41,6 +41,11 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         var epochsLoaded = storage.TryReadAll(Path.Combine(folder, LogNames.LeaderEpochs)) is { } file && epochs.TryLoad(file);
         var hasFailed = FailureNote.IsAmong(files, topicId);
         var epochsChanged = Recover(log, settings, recoveryPoint, hasFailed, mayLackTimes: !wasCleanlyShutDown);
+        if (files.Any(static stored => stored.Name == LogNames.CleanerCheckpoint))
+        {
+            log.Cleaned.Load(log.NextOffset);
+        }
+
         if (recoveryPoint == 0 || log.Segments is [{ SizeBytes: 0 }])
         {
             // If the last process crashed, it may have created the folder or this segment without a sync. Without the names of the files, a
@@ -84,6 +89,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
     /// </param>
     public static void PrepareTruncation(SegmentedLog log, long end)
     {
+        log.Cleaned.TruncateTo(end);
         log.Segments[FindCut(log.Segments, end)].Index.Store();
         log.TruncateEpochs(end);
     }
@@ -111,6 +117,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         old.File.Close();
         _recovery.Recover(log, cut, settings, offset);
         storage.SyncDirectory(log.Folder);
+        log.Cleaned.TruncateTo(log.NextOffset);
         var epochsChanged = log.TruncateEpochs(log.NextOffset);
         var (producers, snapshot) = RestoreProducers(log, ListFiles(log.Folder), logStart, settings, nowMs);
         return new OpenedLog(log, logStart, producers, snapshot, epochsChanged);
@@ -182,8 +189,8 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
 
     private IReadOnlyList<StoredFile> ListFiles(string folder)
     {
-        var files = new List<StoredFile>();
-        foreach (var file in storage.ListFiles(folder))
+        var (files, found) = (new List<StoredFile>(), storage.ListFiles(folder));
+        foreach (var file in SegmentSwap.Recover(storage, folder, found) ? storage.ListFiles(folder) : found)
         {
             if (Leftovers.Any(suffix => file.Name.EndsWith(suffix, StringComparison.Ordinal)))
             {

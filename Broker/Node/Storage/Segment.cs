@@ -77,6 +77,9 @@ internal sealed class Segment
         set => Volatile.Write(ref _modifiedMs, value);
     }
 
+    /// <summary>Whether the cleaner has put this segment in place of others. A <see cref="LogEnd"/> may still name one of those.</summary>
+    public bool IsCleaned { get; init; }
+
     /// <summary>The positions of the last batches; null if there were no appends recently.</summary>
     public TailPositions? Tail => _tail;
 
@@ -277,14 +280,29 @@ internal sealed class Segment
     }
 
     /// <summary>Deletes the indexes, renames the file for its later deletion, and closes it once no other thread reads it.</summary>
-    public void Retire()
+    public void Retire() => Retire(LogNames.DeletedSuffix);
+
+    /// <summary>
+    /// As <see cref="Retire()"/>, for a segment whose file names go to a compacted one. Readers that have begun continue without an index, so that they neither read nor
+    /// repair that of the new segment. The segment's times must be known.
+    /// </summary>
+    public void RetireReplaced(int number)
+    {
+        lock (this)
+        {
+            _index = NewIndex(0, 0);
+            Retire($".{number}{LogNames.DeletedSuffix}");
+        }
+    }
+
+    private void Retire(string fileSuffix)
     {
         foreach (var suffix in (string[])[LogNames.OffsetIndexSuffix, LogNames.TimeIndexSuffix])
         {
             _storage.DeleteFile(LogNames.File(_folder, BaseOffset, suffix));
         }
 
-        File.Rename(File.Path + LogNames.DeletedSuffix);
+        File.Rename(File.Path + fileSuffix);
         File.Close();
     }
 

@@ -43,6 +43,7 @@ internal sealed class SegmentedLog
         _parent = Path.GetDirectoryName(folder)!;
         _topicId = topicId;
         Folder = folder;
+        Cleaned = new(storage, folder);
         _folderExists = !isNew;
         _segments = segments;
         foreach (var segment in _segments)
@@ -66,6 +67,9 @@ internal sealed class SegmentedLog
     public long SizeBytes => Volatile.Read(ref _sizeBytes);
 
     public LeaderEpochs Epochs { get; } = new();
+
+    /// <summary>How far the log is compacted.</summary>
+    public CleanerCheckpointFile Cleaned { get; }
 
     /// <summary>Whether the log has a folder, which the first append creates.</summary>
     public bool HasFolder => _folderExists;
@@ -238,6 +242,14 @@ internal sealed class SegmentedLog
         return taken;
     }
 
+    /// <summary>Puts a compacted segment in place of successive closed ones. Readers that have started continue in the old segments.</summary>
+    public void Replace(IReadOnlyList<Segment> old, Segment cleaned)
+    {
+        var at = Array.IndexOf(_segments, old[0]);
+        _segments = [.. _segments[..at], cleaned, .. _segments[(at + old.Count)..]];
+        Volatile.Write(ref _sizeBytes, _sizeBytes + cleaned.SizeBytes - old.Sum(static segment => (long)segment.SizeBytes));
+    }
+
     /// <summary>Deletes the segments after one that was truncated. Call this only while the log is being opened.</summary>
     public void DropAfter(int index)
     {
@@ -281,6 +293,7 @@ internal sealed class SegmentedLog
     public Segment[] RestartAt(long offset, long nowMs)
     {
         EnsureFolder();
+        Cleaned.TruncateTo(0);
         var dropped = _segments;
         foreach (var segment in dropped)
         {

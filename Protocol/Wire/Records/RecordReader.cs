@@ -89,6 +89,9 @@ public ref struct RecordReader : IDisposable
     /// <summary>The headers as they stand in the record, without their count.</summary>
     internal readonly ReadOnlySpan<byte> RawHeaders => _records[_current.HeadersAt.._current.End];
 
+    /// <summary>The bytes of the current record, from its length on.</summary>
+    internal readonly ReadOnlySpan<byte> RawRecord => _records.Slice(_current.End - SizeBytes, SizeBytes);
+
     /// <summary>Goes on to the next record; false after the last, or when malformed.</summary>
     public bool MoveNext()
     {

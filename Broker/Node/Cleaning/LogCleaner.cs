@@ -1,0 +1,180 @@
+using System.Globalization;
+using Broker.Core.Cleaning;
+using Broker.Node.Metadata;
+using Broker.Node.Partitions;
+using Hosting;
+using Kernel.Machines;
+using Microsoft.Extensions.Logging;
+
+namespace Broker.Node.Cleaning;
+
+/// <summary>
+/// Compacts the broker's replicas of topics with cleanup.policy=compact, on a thread of its own. Each round cleans the logs that are due, the dirtiest first. If a log
+/// cannot be cleaned, it is left out for some time.
+/// </summary>
+internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStore metadata, BrokerOptions options) : IDisposable
+{
+    private const int MinBufferBytes = 4096;
+    private const int MaxBufferBytes = 64 * 1024 * 1024;
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromHours(1);
+
+    private readonly CancellationTokenSource _stop = new();
+    private readonly Lock _running = new();
+    private Dictionary<Partition, Retry> _uncleanable = [];
+    private Thread? _thread;
+
+    public CleanerMetrics Metrics { get; } = new(options.Clock);
+
+    /// <summary>Starts the thread, unless log.cleaner.enable is false.</summary>
+    public void Start()
+    {
+        if (metadata.Settings.Bool("log.cleaner.enable"))
+        {
+            _thread = new Thread(Run) { IsBackground = true, Name = "log-cleaner" };
+            _thread.Start();
+        }
+    }
+
+    /// <summary>Runs one round on the calling thread. Returns whether a log needs another pass at once.</summary>
+    public bool RunRound()
+    {
+        lock (_running)
+        {
+            // Brokers of an older version cannot follow a compacted log in all cases.
+            if (!metadata.Image.HasCompaction)
+            {
+                return false;
+            }
+
+            var all = partitions.Topics.Where(static topic => topic.Settings.IsCompacted).SelectMany(static topic => topic.Partitions).Where(static log => log.IsOpen).ToList();
+            _uncleanable = all.Where(_uncleanable.ContainsKey).ToDictionary(static partition => partition, partition => _uncleanable[partition]);
+            var plans = new List<(Partition Partition, CleaningPlan Plan)>();
+            var heldBytes = 0L;
+            foreach (var partition in all.Where(partition => !_uncleanable.TryGetValue(partition, out var retry) || retry.At <= options.Clock.Monotonic))
+            {
+                var limit = LimitOf(partition);
+                if (Try(partition, () => partition.Cleaning.Plan(limit)) is { } plan)
+                {
+                    plans.Add((partition, plan));
+                    heldBytes += partition.Log.Current!.Segments.SkipLast(1).Where(segment => segment.NextOffset > limit).Sum(static segment => (long)segment.SizeBytes);
+                    if (!plan.IsDue)
+                    {
+                        _uncleanable.Remove(partition);
+                    }
+                }
+            }
+
+            Metrics.NotePlans(plans.ConvertAll(static found => found.Plan), heldBytes);
+            var hasMore = false;
+            foreach (var (partition, _) in plans.Where(static found => found.Plan.IsDue)
+                .OrderByDescending(static found => found.Plan.Delay).ThenByDescending(static found => found.Plan.DirtyRatio))
+            {
+                hasMore |= Clean(partition);
+            }
+
+            Metrics.NoteRound(_uncleanable.Count, _uncleanable.Keys.Sum(static partition => partition.SizeBytes));
+            return hasMore;
+        }
+    }
+
+    /// <summary>Ends the present pass, and waits for the thread.</summary>
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _thread?.Join();
+    }
+
+    private void Run()
+    {
+        for (var hasMore = false; hasMore || Wait(metadata.Settings.Milliseconds("log.cleaner.backoff.ms"));)
+        {
+            try
+            {
+                hasMore = RunRound();
+            }
+            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception unexpected)
+            {
+                hasMore = false;
+                LogRoundFailed(options.Logger, unexpected);
+            }
+        }
+    }
+
+    /// <summary>Returns false if the broker stops.</summary>
+    private bool Wait(TimeSpan time) => !_stop.Token.WaitHandle.WaitOne(TimeSpan.FromTicks(Math.Clamp(time.Ticks, MinBackoff.Ticks, LongestWait.Ticks)));
+
+    /// <summary>A broker that knows of other regions, but not how far they are, cleans only its internal topics. They are never mirrored.</summary>
+    private long LimitOf(Partition partition)
+    {
+        var topic = partition.Topic;
+        var limit = topic.IsInternal ? long.MaxValue
+            : options.CleanableEnd is { } cleanableEnd ? cleanableEnd(topic.Id, topic.Name, partition.Index)
+            : options.FederationSecret is not null || topic.Image.HomeEpoch > 0 ? 0
+            : long.MaxValue;
+
+        // A mirror of which the federation knows nothing, such as a fork, stays as it is.
+        return limit == long.MaxValue && topic.Mirror is not null ? 0 : limit;
+    }
+
+    /// <summary>Returns whether the log needs another pass at once.</summary>
+    private bool Clean(Partition partition)
+    {
+        var settings = metadata.Settings;
+        double Fraction(string name) => double.Parse(settings.Find(name)!, CultureInfo.InvariantCulture);
+        var throttle = new CleanerThrottle(Fraction("log.cleaner.io.max.bytes.per.second"), options.Clock, _stop.Token);
+        var budget = new CleanerBudget(
+            settings.Long("log.cleaner.dedupe.buffer.size"),
+            Fraction("log.cleaner.io.buffer.load.factor"),
+            Math.Clamp(settings.Int("log.cleaner.io.buffer.size"), MinBufferBytes, MaxBufferBytes),
+            throttle.Spend);
+        var since = options.Clock.Monotonic;
+        if (Try(partition, () => partition.Cleaning.Clean(LimitOf(partition), budget)) is not { } result)
+        {
+            return false;
+        }
+
+        var took = options.Clock.Monotonic - since;
+        _uncleanable.Remove(partition);
+        Metrics.NotePass(result, took, budget.MapBytes);
+        LogCleaned(options.Logger, partition.Name.ToString(), result.Checkpoint.FirstDirtyOffset, result.ReadBytes, result.WrittenBytes, (long)took.TotalMilliseconds);
+        return result.HasMore;
+    }
+
+    private T? Try<T>(Partition partition, Func<T?> work)
+        where T : class
+    {
+        _stop.Token.ThrowIfCancellationRequested();
+        try
+        {
+            return work();
+        }
+        catch (Exception failure) when (failure is not OperationCanceledException)
+        {
+            var pause = _uncleanable.TryGetValue(partition, out var last) ? TimeSpan.FromTicks(Math.Min(2 * last.Pause.Ticks, LongestWait.Ticks)) : FirstRetry;
+            _uncleanable[partition] = new(options.Clock.Monotonic + pause, pause);
+            if (!partition.IsDeleted)
+            {
+                LogUncleanable(options.Logger, failure, partition.Name.ToString(), pause);
+            }
+
+            return null;
+        }
+    }
+
+    [LoggerMessage(LogLevel.Debug, "{Partition} is compacted up to offset {Offset}: from {ReadBytes} to {WrittenBytes} bytes in {Milliseconds} ms")]
+    private static partial void LogCleaned(ILogger logger, string partition, long offset, long readBytes, long writtenBytes, long milliseconds);
+
+    [LoggerMessage(LogLevel.Warning, "{Partition} could not be compacted. It keeps its records, and the cleaner tries again in {Pause}")]
+    private static partial void LogUncleanable(ILogger logger, Exception failure, string partition, TimeSpan pause);
+
+    [LoggerMessage(LogLevel.Error, "A round of the log cleaner failed")]
+    private static partial void LogRoundFailed(ILogger logger, Exception failure);
+
+    private readonly record struct Retry(Instant At, TimeSpan Pause);
+}

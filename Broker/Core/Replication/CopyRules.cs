@@ -72,11 +72,17 @@ public static class CopyRules
         return first.BaseOffset > end && first.BaseOffset <= sourceLogStart ? first.BaseOffset : -1;
     }
 
+    /// <summary>Whether compaction explains why a log does not have the same bytes as its source. Either of them may be more compacted.</summary>
+    /// <param name="stored">The log's first batch that ends after the copied one begins.</param>
+    /// <param name="isCompacted">Whether the topic is compacted, so that the log may lack the whole batch.</param>
+    public static bool DifferByCompaction(RecordBatchHeader copied, RecordBatchHeader stored, bool isCompacted) =>
+        IsCompactionOf(copied, stored) || IsCompactionOf(stored, copied) || (isCompacted && stored.BaseOffset >= copied.NextOffset);
+
     /// <summary>
     /// Whether log compaction turned one batch into the other: both have the same offsets, epoch and producer, and records are missing or a delete horizon is
     /// set, which producers never do.
     /// </summary>
-    public static bool IsCompactionOf(RecordBatchHeader compacted, RecordBatchHeader whole) =>
+    private static bool IsCompactionOf(RecordBatchHeader compacted, RecordBatchHeader whole) =>
         (compacted.RecordCount <= compacted.LastOffsetDelta || compacted.HasDeleteHorizon)
         && compacted.BaseOffset == whole.BaseOffset && compacted.LastOffsetDelta == whole.LastOffsetDelta
         && compacted.PartitionLeaderEpoch == whole.PartitionLeaderEpoch

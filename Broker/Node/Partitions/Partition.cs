@@ -34,6 +34,7 @@ public sealed class Partition : IFlushable
         Retention = new(this);
         Transactions = new(this);
         Home = new(this);
+        Cleaning = new(this);
     }
 
     /// <summary>The topic that the partition belongs to.</summary>
@@ -121,6 +122,8 @@ public sealed class Partition : IFlushable
     internal PartitionTransactions Transactions { get; }
 
     internal PartitionHome Home { get; }
+
+    internal PartitionCleaning Cleaning { get; }
 
     /// <summary>
     /// The leader epoch for metadata responses. Clients send it with their requests, and the broker compares it with <see cref="LeaderEpoch"/>. The two

@@ -162,7 +162,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         return null;
     }
 
-    /// <summary>Whether the log has exactly these bytes at the batch's offset, or the same batch as it was before the source compacted it.</summary>
+    /// <summary>Whether the log has exactly these bytes at the batch's offset, or if the two differ only because one of the logs is more compacted.</summary>
     private static bool HasSameBatch(SegmentedLog log, ReadOnlySpan<byte> batch, LogSettings settings)
     {
         var offset = new RecordBatchHeader(batch).BaseOffset;
@@ -187,7 +187,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         {
             var stored = buffer.AsSpan(0, length);
             return held.File.Read(stored, position) == length && length >= RecordBatchHeader.SizeBytes
-                && (stored.SequenceEqual(batch) || CopyRules.IsCompactionOf(new(batch), new(stored)));
+                && (stored.SequenceEqual(batch) || CopyRules.DifferByCompaction(new(batch), new(stored), settings.IsCompacted));
         }
         finally
         {

@@ -164,6 +164,24 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         Retire(log, taken, nowMs, settings);
     }
 
+    /// <summary>Puts a compacted segment in place of the old ones, whose files are deleted later. The caller holds both locks.</summary>
+    public void ReplaceCleaned(SegmentedLog log, IReadOnlyList<Segment> old, Segment cleaned)
+    {
+        log.Replace(old, cleaned);
+        var snapshots = Snapshots(log);
+        foreach (var segment in old)
+        {
+            segment.ReleaseWriter();
+            services.Directory.Deletions.Add(segment.File.Path, isFolder: false, services.WallMs + (long)topic.Settings.FileDeleteDelay.TotalMilliseconds);
+
+            // The batches after such a snapshot no longer lead to the present state: they may lack the marker of a transaction that is open in it.
+            if (segment.BaseOffset < snapshots.NewestOffset)
+            {
+                snapshots.DeleteAt(segment.BaseOffset);
+            }
+        }
+    }
+
     /// <summary>
     /// Writes everything for <see cref="Truncate"/> that needs space on the disk. Throws <see cref="IOException"/> if the disk refuses it; then the log still has all
     /// records. The caller holds both locks.

@@ -185,7 +185,9 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
 
     /// <summary>How many bytes of a segment are committed.</summary>
     public static int EndIn(Segment segment, LogEnd committed) =>
-        segment == committed.Segment ? committed.Position : segment.BaseOffset < committed.Segment.BaseOffset ? segment.SizeBytes : 0;
+        segment == committed.Segment ? committed.Position
+        : (segment.IsCleaned ? segment.NextOffset <= committed.Offset : segment.BaseOffset < committed.Segment.BaseOffset) ? segment.SizeBytes
+        : 0;
 
     private static long Visit(IExternalBytes external, BatchVisitor visitor)
     {

@@ -64,7 +64,9 @@ public static class TopicChecks
     private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
         $"{topic.ClusterName} lacks {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
-        topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork) : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.")
+        topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork)
+        : RegionControl.ForkSearch.IsCompacted(topic) ? ForkRules.HowToRestoreKeys(topic, fork)
+        : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.")
         with { Partitions = fork.Waiting().Count };
 
     private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");

@@ -119,6 +119,8 @@ public static class ForkRules
 
             // A registry ignores a record that is not at the offset for which it was written.
             (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
+            (ForkState.Kept, false) when RegionControl.ForkSearch.IsCompacted(topic) =>
+                Refuse(FederationError.Invalid, $"topic {topic.Name} is compacted, so the fork's old values would replace newer ones. {HowToRestoreKeys(topic, fork)}"),
             (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
             (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)),
             (ForkState.Discarding or ForkState.Discarded, false) => Refuse(FederationError.Conflict, $"the records of {fork.Topic} are deleted"),
@@ -130,6 +132,11 @@ public static class ForkRules
     internal static string HowToRestoreSchemas(FederatedTopic topic, TopicFork fork) =>
         $"Read {fork.Topic} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
         + $"can be read. Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
+
+    /// <summary>What an operator does with a fork of a compacted topic.</summary>
+    internal static string HowToRestoreKeys(FederatedTopic topic, TopicFork fork) =>
+        $"Read {fork.Topic} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
+        + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
     private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) => topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
 

@@ -3,7 +3,8 @@ namespace Federation.Core.Verification;
 /// <summary>
 /// Compares one partition of a mirror with its home, and finds the first offset that differs. The host sends <see cref="Request"/> to one of the two regions and passes
 /// the answer to <see cref="Take"/>, until there is no request. The search goes from the start to the end, one range at a time, because logs that differ at one offset
-/// can be equal again after it. Only for a range whose digests differ do the regions list their batches.
+/// can be equal again after it. Only for a range whose digests differ do the regions list their batches. In a compacted topic, they
+/// list their records too, for a <see cref="KeyComparison"/>.
 /// </summary>
 /// <param name="topic">The topic's name on the clusters.</param>
 /// <param name="from">The first offset to compare, if both logs still have it.</param>
@@ -11,11 +12,21 @@ namespace Federation.Core.Verification;
 /// <param name="rangeBytes">The size of a range.</param>
 public sealed class LogComparison(string topic, int partition, long from = 0, long to = long.MaxValue, int rangeBytes = DigestRequest.MaxBytesLimit)
 {
+    // A pause would lose the keys whose values differ so far. They are given up after this many ranges, or if there are more of them than this.
+    private const int MaxRangesForKeys = 64;
+    private const int MaxOpenKeys = 500_000;
+
+    private readonly KeyComparison _keys = new();
     private Step _step;
     private LogDigest? _home;
     private LogDigest? _mirrorBounds;
     private long _commonEnd;
     private bool _listsBatches;
+    private bool _listsRecords;
+    private long _laterFrom;
+
+    // Since there are open keys: the number of batches that differ, and the bytes that had been read before.
+    private (long Batches, long ReadBefore) _open;
 
     private enum Step
     {
@@ -24,6 +35,10 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         HomeBounds,
         HomeRange,
         MirrorRange,
+
+        // Records after the compared ones may have replaced those that one log lacks.
+        HomeLater,
+        MirrorLater,
         Done,
     }
 
@@ -31,13 +46,14 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     public DigestRequest? Request => _step switch
     {
         Step.Done => null,
-        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches),
-        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches),
+        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches) { ListsRecords = _listsRecords },
+        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches) { ListsRecords = _listsRecords },
+        Step.HomeLater or Step.MirrorLater => new(topic, partition, _laterFrom, long.MaxValue, rangeBytes) { ListsRecords = true },
         _ => new(topic, partition, 0, 0, rangeBytes),
     };
 
     /// <summary>Whether <see cref="Request"/> is for the home, and not for the mirror.</summary>
-    public bool AsksHome => _step is Step.HomeBounds or Step.HomeRange;
+    public bool AsksHome => _step is Step.HomeBounds or Step.HomeRange or Step.HomeLater;
 
     /// <summary>Whether a host that stops now wastes nothing that was read. Another comparison can then continue from <see cref="Next"/> to <see cref="To"/>.</summary>
     public bool MayPause { get; private set; } = true;
@@ -54,7 +70,7 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     /// <summary>How many offsets the mirror had not copied yet. That is no difference.</summary>
     public long Behind { get; private set; }
 
-    /// <summary>The number of batches that could not be compared, because compaction has removed or rewritten them in one of the logs.</summary>
+    /// <summary>The number of batches that compaction has removed or rewritten in one of the logs, and that could not be compared by their keys either.</summary>
     public long Skipped { get; private set; }
 
     /// <summary>How much both regions have read.</summary>
@@ -82,9 +98,14 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         {
             TakeBounds(answer, _mirrorBounds!);
         }
+        else if (_step is Step.HomeLater or Step.MirrorLater)
+        {
+            TakeLater(answer);
+        }
         else if (answer.Start > Next)
         {
             // Retention has deleted records since the comparison began.
+            GiveUpKeys();
             Advance(answer.Start);
         }
         else if (answer.End < request.To || answer.Next <= request.From || answer.Next > request.To)
@@ -123,10 +144,16 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
             // The mirror covers less than the home if it has reached its limit earlier.
             var isCompacted = home.IsCompacted || mirror.IsCompacted;
             var (difference, skipped) = BatchComparison.Of(home.Batches, mirror.Batches, Next, mirror.Next, isCompacted);
-            Skipped += skipped;
+            if (isCompacted && difference is null && !_listsRecords)
+            {
+                (_listsRecords, _step) = (true, Step.HomeRange);
+                return;
+            }
+
+            difference ??= CompareKeys(home, mirror, skipped);
 
             // The further ranges of a compacted log probably differ too, so they are not read twice.
-            _listsBatches = isCompacted;
+            _listsBatches = _listsRecords = isCompacted;
             if (difference is not null)
             {
                 End(difference);
@@ -146,11 +173,61 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         }
     }
 
+    /// <param name="differing">The number of batches in the range that compaction may have changed.</param>
+    private LogDifference? CompareKeys(LogDigest home, LogDigest mirror, int differing)
+    {
+        _open = _keys.OpenKeys == 0 ? (differing, ReadBytes) : (_open.Batches + differing, _open.ReadBefore);
+        var isComplete = false;
+        var difference = home.Records is { } ours && mirror.Records is { } theirs ? _keys.Add(ours, theirs, mirror.Next, out isComplete) : null;
+        if (!isComplete || AreKeysTooCostly)
+        {
+            Skipped += _open.Batches;
+            _keys.Clear();
+        }
+
+        return difference;
+    }
+
+    private bool AreKeysTooCostly => _keys.OpenKeys > MaxOpenKeys || (_keys.OpenKeys > 0 && ReadBytes - _open.ReadBefore > (long)MaxRangesForKeys * rangeBytes);
+
+    private void GiveUpKeys()
+    {
+        Skipped += _keys.OpenKeys > 0 ? _open.Batches : 0;
+        _keys.Clear();
+    }
+
+    private void TakeLater(LogDigest answer)
+    {
+        _keys.AddLater(answer.Records ?? []);
+        var hasMore = answer.Next < answer.End;
+        if (answer.Records is null || answer.Start > _laterFrom || (hasMore && (answer.Next <= _laterFrom || AreKeysTooCostly)))
+        {
+            GiveUpKeys();
+        }
+
+        if (_keys.OpenKeys == 0)
+        {
+            _step = Step.Done;
+        }
+        else if (hasMore)
+        {
+            _laterFrom = answer.Next;
+        }
+        else if (_step == Step.HomeLater)
+        {
+            (_laterFrom, _step) = (Next, Step.MirrorLater);
+        }
+        else
+        {
+            End(_keys.FirstOpen!);
+        }
+    }
+
     private void Advance(long next)
     {
-        (Next, MayPause) = (Math.Min(next, To), true);
-        _step = Next < _commonEnd ? Step.HomeRange : Step.Done;
-        if (_step == Step.Done && Next < To)
+        (Next, MayPause) = (Math.Min(next, To), _keys.OpenKeys == 0);
+        (_laterFrom, _step) = (Next, Next < _commonEnd ? Step.HomeRange : MayPause ? Step.Done : Step.HomeLater);
+        if (_step != Step.HomeRange && Next < To)
         {
             End(new(DifferenceKind.MissingInHome, Next));
         }

@@ -12,6 +12,12 @@ public sealed record DigestRequest(string Topic, int Partition, long From, long 
     /// <summary>A digest covers at most this many batches, so that their list is small.</summary>
     public const int MaxBatches = 10_000;
 
+    /// <summary>A digest that lists records ends with the batch with which it has this many. If that batch has more than this, it lists none.</summary>
+    public const int MaxRecords = 75_000;
+
+    /// <summary>Also return <see cref="LogDigest.Records"/>.</summary>
+    public bool ListsRecords { get; init; }
+
     public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= MaxBytesLimit;
 }
 
@@ -20,6 +26,15 @@ public sealed record DigestRequest(string Topic, int Partition, long From, long 
 /// <param name="IsDamaged">The bytes do not have the checksum in the header, or are not a batch.</param>
 /// <param name="IsCleaned">Compaction has rewritten the batch.</param>
 public readonly record struct BatchDigest(long BaseOffset, long NextOffset, int Records, uint Crc, bool IsDamaged, bool IsCleaned);
+
+/// <summary>A record of a compacted topic.</summary>
+/// <param name="Key">A hash of the key, or <see cref="NoKey"/>.</param>
+/// <param name="Value">A hash of the value and the timestamp.</param>
+public readonly record struct RecordDigest(long Offset, ulong Key, uint Value, bool IsTombstone)
+{
+    /// <summary>The <see cref="Key"/> of a record without one.</summary>
+    public const ulong NoKey = 0;
+}
 
 /// <summary>A region's answer to a <see cref="DigestRequest"/>. It covers the batches that a consumer with read_committed gets.</summary>
 /// <param name="Start">The log start offset. If it is above the requested offset, the digest covers nothing.</param>
@@ -31,6 +46,9 @@ public sealed record LogDigest(long Start, long End, long Next, ReadOnlyMemory<b
 {
     /// <summary>The batches, if the request asks for them.</summary>
     public IReadOnlyList<BatchDigest> Batches { get; init; } = [];
+
+    /// <summary>The records, without markers. Null if the request does not ask for them, if they cannot be read, or if the region runs an older version.</summary>
+    public IReadOnlyList<RecordDigest>? Records { get; init; }
 
     /// <summary>Whether the topic's cleanup.policy has compact, if the request asks for the batches.</summary>
     public bool IsCompacted { get; init; }

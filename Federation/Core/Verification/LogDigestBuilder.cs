@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using Kernel;
 using Protocol.Wire.Records;
 
 namespace Federation.Core.Verification;
@@ -12,13 +13,15 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
     private const int BatchBytes = 24;
     private readonly List<BatchDigest> _batches = [];
     private readonly long _to = Math.Min(request.To, end);
+    private List<RecordDigest>? _records = request.ListsRecords ? [] : null;
     private long _readBytes;
     private bool _isDamaged;
 
     /// <summary>The first offset that is not covered yet.</summary>
     public long Next { get; private set; } = request.From;
 
-    public bool IsDone => _isDamaged || Next < start || Next >= _to || _readBytes >= request.MaxBytes || _batches.Count >= DigestRequest.MaxBatches;
+    public bool IsDone => _isDamaged || Next < start || Next >= _to || _readBytes >= request.MaxBytes || _batches.Count >= DigestRequest.MaxBatches
+        || _records?.Count >= DigestRequest.MaxRecords;
 
     /// <summary>Adds the answer to a fetch from <see cref="Next"/>.</summary>
     /// <param name="records">May end within a batch. Empty if compaction has removed all further records.</param>
@@ -45,6 +48,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
                 {
                     var isCleaned = header.HasDeleteHorizon || header.RecordCount <= header.LastOffsetDelta;
                     _batches.Add(new(header.BaseOffset, header.NextOffset, header.RecordCount, crc, IsDamaged: false, isCleaned));
+                    AddRecords(walk.Current);
                 }
 
                 Next = Math.Min(header.NextOffset, _to);
@@ -76,7 +80,27 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
 
         // The same damage in both logs must not make their digests equal.
         byte[] hash = _isDamaged ? [] : SHA256.HashData(bytes);
-        return new(start, end, Next, hash, _readBytes) { Batches = request.ListsBatches ? [.. _batches] : [] };
+        return new(start, end, Next, hash, _readBytes) { Batches = request.ListsBatches ? [.. _batches] : [], Records = _isDamaged ? null : _records };
+    }
+
+    private void AddRecords(ReadOnlySpan<byte> batch)
+    {
+        if (_records is null || new RecordBatchHeader(batch).IsControl)
+        {
+            return;
+        }
+
+        using var record = new RecordReader(batch);
+        while (record.RecordCount <= DigestRequest.MaxRecords && record.MoveNext())
+        {
+            if (record.Offset >= request.From)
+            {
+                var key = record.Key.IsNull ? RecordDigest.NoKey : (ulong)SipHash.Of(record.Key.Span, secret: 0) | 1;
+                _records.Add(new(record.Offset, key, Crc32C.Compute(record.Value.Span) ^ unchecked((uint)record.Timestamp), record.Value.IsNull));
+            }
+        }
+
+        _records = record.IsMalformed || record.RecordCount > DigestRequest.MaxRecords ? null : _records;
     }
 
     /// <summary>The header of a damaged batch cannot be trusted, so the digest ends with its first offset.</summary>

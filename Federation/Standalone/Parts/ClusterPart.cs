@@ -6,6 +6,7 @@ using Broker.Node.Cluster;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
 using Federation.Control.Moves;
+using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Standalone.Regions;
 using Hosting.Durability;
@@ -20,8 +21,9 @@ internal sealed class ClusterPart : IRegionPart
     private const string MinInSync = "min.insync.replicas";
     private readonly IReadOnlyList<BrokerNode> _brokers;
     private readonly StartCheck _check;
+    private readonly CleanableEnds _cleanable;
 
-    private ClusterPart(IReadOnlyList<BrokerNode> brokers, StartCheck check) => (_brokers, _check) = (brokers, check);
+    private ClusterPart(IReadOnlyList<BrokerNode> brokers, StartCheck check, CleanableEnds cleanable) => (_brokers, _check, _cleanable) = (brokers, check, cleanable);
 
     /// <summary>The effective properties of the first broker. All brokers have the same, except the node id and addresses.</summary>
     public BrokerConfigView Settings => _brokers[0].Settings;
@@ -37,8 +39,9 @@ internal sealed class ClusterPart : IRegionPart
         var cluster = new KafkaHomeCluster(context.Options.Cluster, context.Clock);
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock, context.Logger("homes"));
+        var cleanable = new CleanableEnds(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
-            .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
+            .Select(options => BrokerNode.StartAsync(options with { CleanableEnd = cleanable.Of }, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
@@ -48,11 +51,12 @@ internal sealed class ClusterPart : IRegionPart
                 context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
             }
 
-            return new ClusterPart(brokers, check);
+            return new ClusterPart(brokers, check, cleanable);
         }
         catch
         {
             await check.DisposeAsync().ConfigureAwait(false);
+            await cleanable.DisposeAsync().ConfigureAwait(false);
             await Task.WhenAll(starting.Where(static s => s.IsCompletedSuccessfully).Select(static s => s.Result.StopAsync())).ConfigureAwait(false);
             throw;
         }
@@ -89,6 +93,7 @@ internal sealed class ClusterPart : IRegionPart
     public async ValueTask DisposeAsync()
     {
         await _check.DisposeAsync().ConfigureAwait(false);
+        await _cleanable.DisposeAsync().ConfigureAwait(false);
         await Task.WhenAll(_brokers.Select(static broker => broker.StopAsync())).ConfigureAwait(false);
     }
 

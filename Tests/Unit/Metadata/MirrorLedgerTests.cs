@@ -57,7 +57,10 @@ public class MirrorLedgerTests
         var reply = Open(ledger, configs: configs);
         Assert.Equal(ErrorCode.None, reply.Error);
         Assert.Equal(
-            [KeyValuePair.Create("min.cleanable.dirty.ratio", "1.0"), KeyValuePair.Create("retention.ms", "5"), KeyValuePair.Create("segment.bytes", "1048576")],
+            [
+                KeyValuePair.Create("max.compaction.lag.ms", $"{long.MaxValue}"), KeyValuePair.Create("min.cleanable.dirty.ratio", "1.0"),
+                KeyValuePair.Create("min.compaction.lag.ms", "9"), KeyValuePair.Create("retention.ms", "5"), KeyValuePair.Create("segment.bytes", "1048576"),
+            ],
             ledger.Image.Find(Id)!.Configs);
         foreach (var name in (string[])["cleanup.policy", "message.downconversion.enable", "message.format.version", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", "segment.bytes"])
         {

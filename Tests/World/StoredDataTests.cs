@@ -32,11 +32,7 @@ public sealed class StoredDataTests
         var expected = await File.ReadAllTextAsync($"{stored}.txt");
         var brokers = expected.StartsWith(Brokers, StringComparison.Ordinal) ? expected[Brokers.Length..expected.IndexOf('\n', StringComparison.Ordinal)] : "1";
         await using var federation = NewFederation(brokers);
-        await using (var archive = new GZipStream(File.OpenRead($"{stored}.tar.gz"), CompressionMode.Decompress))
-        {
-            await TarFile.ExtractToDirectoryAsync(archive, federation.DataFolder, overwriteFiles: true);
-        }
-
+        await ExtractAsync(stored, federation);
         CheckControlCopies(federation.DataFolder, int.Parse(format.Split('-')[1], CultureInfo.InvariantCulture));
         await federation.StartAsync();
         var asked = ContentsAsked.By(expected);
@@ -48,6 +44,29 @@ public sealed class StoredDataTests
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
         Assert.Equal(before, await DescribeAsync(federation, brokers, asked));
+    }
+
+    [Theory]
+    [InlineData("format-3")]
+    public async Task Committed_offsets_and_schemas_survive_the_log_cleaner(string format)
+    {
+        var stored = Path.Combine(AppContext.BaseDirectory, "Stored", format);
+        var expected = await File.ReadAllTextAsync($"{stored}.txt");
+        await using var federation = NewFederation(
+            "1", "--set", "log.cleaner.backoff.ms=100", "--set", "log.cleaner.max.compaction.lag.ms=3600000", "--set", "log.cleaner.delete.retention.ms=0");
+        await ExtractAsync(stored, federation);
+        string[] Folders(string topic) => Directory.GetDirectories(federation.DataFolder, $"{topic}-*", SearchOption.AllDirectories);
+        static bool IsCleaned(string folder) => File.Exists(Path.Combine(folder, "cleaner-checkpoint"));
+        var offsets = Folders("__consumer_offsets");
+        Assert.NotEmpty(offsets);
+
+        // The coordinators and registries read their logs again after the cleaner.
+        await federation.StartAsync();
+        await Wait.UntilAsync(() => Task.FromResult(offsets.All(IsCleaned)), () => $"the offsets are not compacted\n{federation.Output}");
+        Assert.Equal(0, await federation.StopAsync());
+        await federation.StartAsync();
+        Assert.Equal(expected, await DescribeAsync(federation, "1", ContentsAsked.By(expected)));
+        Assert.Equal([false, false], Folders("demo._schemas").Select(IsCleaned));
     }
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
@@ -78,8 +97,14 @@ public sealed class StoredDataTests
     }
 
     /// <summary>Keeps old records and offsets, which would otherwise expire at once.</summary>
-    private static FederationProcess NewFederation(string brokers) =>
-        new(["eu", "us"], "--brokers", brokers, "--set", "offsets.retention.minutes=50000000", "--set", "log.retention.ms=-1");
+    private static FederationProcess NewFederation(string brokers, params string[] more) =>
+        new(["eu", "us"], ["--brokers", brokers, "--set", "offsets.retention.minutes=50000000", "--set", "log.retention.ms=-1", .. more]);
+
+    private static async Task ExtractAsync(string stored, FederationProcess federation)
+    {
+        await using var archive = new GZipStream(File.OpenRead($"{stored}.tar.gz"), CompressionMode.Decompress);
+        await TarFile.ExtractToDirectoryAsync(archive, federation.DataFolder, overwriteFiles: true);
+    }
 
     private static async Task<string> DescribeAsync(FederationProcess federation, string brokers, ContentsAsked asked) =>
         (brokers == "1" ? "" : $"{Brokers}{brokers}\n") + await FederationContents.DescribeAsync(federation, asked);

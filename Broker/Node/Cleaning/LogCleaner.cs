@@ -109,18 +109,10 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
     /// <summary>Returns false if the broker stops.</summary>
     private bool Wait(TimeSpan time) => !_stop.Token.WaitHandle.WaitOne(TimeSpan.FromTicks(Math.Clamp(time.Ticks, MinBackoff.Ticks, LongestWait.Ticks)));
 
-    /// <summary>A broker that knows of other regions, but not how far they are, cleans only its internal topics. They are never mirrored.</summary>
-    private long LimitOf(Partition partition)
-    {
-        var topic = partition.Topic;
-        var limit = topic.IsInternal ? long.MaxValue
-            : options.CleanableEnd is { } cleanableEnd ? cleanableEnd(topic.Id, topic.Name, partition.Index)
-            : options.FederationSecret is not null || topic.Image.HomeEpoch > 0 ? 0
-            : long.MaxValue;
-
-        // A mirror of which the federation knows nothing, such as a fork, stays as it is.
-        return limit == long.MaxValue && topic.Mirror is not null ? 0 : limit;
-    }
+    private long LimitOf(Partition partition) => CleaningLimit.Of(
+        partition.Topic.Image,
+        isFederated: options.FederationSecret is not null,
+        options.CleanableEnd is { } ask ? () => ask(partition.Topic.Id, partition.Topic.Name, partition.Index) : null);
 
     /// <summary>Returns whether the log needs another pass at once.</summary>
     private bool Clean(Partition partition)

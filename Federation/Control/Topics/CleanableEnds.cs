@@ -31,7 +31,7 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
     public long Of(Guid topicId, string name, int partition)
     {
         var topic = ledger.Image.Topics.GetValueOrDefault(name);
-        if (CleaningRules.FixedEnd(topicId, name, topic) is { } end)
+        if (CleaningRules.FixedEnd(topicId, topic) is { } end)
         {
             return end;
         }

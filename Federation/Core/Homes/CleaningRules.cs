@@ -10,21 +10,12 @@ namespace Federation.Core.Homes;
 public static class CleaningRules
 {
     /// <summary>The limit for all partitions, if it follows from the ledger alone: 0 or long.MaxValue. Null if it depends on <see cref="CommonEnds"/>.</summary>
-    /// <param name="name">The topic's name on the clusters.</param>
-    /// <param name="topic">The ledger's topic with this name; null if there is none.</param>
-    public static long? FixedEnd(Guid topicId, string name, FederatedTopic? topic)
-    {
-        // The last record of a key in a schema log may be one that registries ignore. Compaction would keep it, and remove the valid one.
-        if (name.AsSpan(name.IndexOf('.', StringComparison.Ordinal) + 1).SequenceEqual(FederatedTopic.SchemaLogName))
-        {
-            return 0;
-        }
-
-        return topic is null ? long.MaxValue
-            : topic.HomeId != topicId || topic.Move is not null || !topic.Cuts.IsEmpty ? 0
-            : topic.Replicas().IsEmpty ? long.MaxValue
-            : null;
-    }
+    /// <param name="topic">The ledger's topic with the replica's name; null if there is none.</param>
+    public static long? FixedEnd(Guid topicId, FederatedTopic? topic) =>
+        topic is null ? long.MaxValue
+        : topic.HomeId != topicId || topic.Move is not null || !topic.Cuts.IsEmpty ? 0
+        : topic.Replicas().IsEmpty ? long.MaxValue
+        : null;
 
     /// <summary>The regions whose end offsets count. A removed mirror counts until it is deleted, because it can be added again.</summary>
     public static IEnumerable<RegionId> RegionsOf(FederatedTopic topic) => topic.Replicas().Prepend(topic.Home);

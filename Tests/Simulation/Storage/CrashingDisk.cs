@@ -69,6 +69,9 @@ internal sealed class CrashingDisk : IStorage
     /// <summary>The next sync of a file fails. As on Linux, the bytes that it should have written are lost, and later syncs succeed without them.</summary>
     public bool FailsNextSync { get; set; }
 
+    /// <summary>Imitates a broker that does not sync the files with this suffix.</summary>
+    public string? UnsyncedSuffix { get; set; }
+
     public void CreateDirectory(string path) => Make(path, isFolder: true);
 
     public IReadOnlyList<string> ListDirectories(string path) => [.. NamesIn(path).Where(static name => name.Value.Names is not null).Select(static name => name.Key)];
@@ -259,7 +262,7 @@ internal sealed class CrashingDisk : IStorage
 
         public void Sync()
         {
-            if (disk.Bug != StorageBug.LogNotSynced || !path.EndsWith(".log", StringComparison.Ordinal))
+            if ((disk.Bug == StorageBug.LogNotSynced ? ".log" : disk.UnsyncedSuffix) is not { } unsynced || !path.EndsWith(unsynced, StringComparison.Ordinal))
             {
                 disk.SyncFile(node);
             }

@@ -1,0 +1,59 @@
+using Broker.Core.Cleaning;
+using Broker.Node.Storage;
+
+namespace Tests.Simulation.Storage;
+
+/// <summary>The production code of the log cleaner in random histories. SEEDS sets their number, and SEED runs one alone.</summary>
+public class CleaningSimulationTests(ITestOutputHelper output)
+{
+    public static TheoryData<CleaningBug> Bugs => [.. Enum.GetValues<CleaningBug>().Where(static bug => bug != CleaningBug.None)];
+
+    [Theory]
+    [InlineData(false, 400)]
+    [InlineData(true, 40)]
+    public void The_latest_value_of_each_key_survives(bool cutsPower, int seeds)
+    {
+        var (states, removed) = (0L, 0L);
+        var (from, count) = SeedRuns.Wanted(seeds);
+        var result = SeedRuns.FindFailure(from, count, seed =>
+        {
+            var trace = new CleaningTrace(seed);
+            var failure = Run(trace, seed, cutsPower);
+            Interlocked.Add(ref states, trace.States);
+            Interlocked.Add(ref removed, trace.RemovedRecords);
+            return failure;
+        });
+        output.WriteLine($"{states} states and {removed} removed records in {result}");
+        Assert.True(result.Failure is null, result.Failure);
+        Assert.True(count == 1 || removed > count, "the cleaner has removed too little for a test");
+    }
+
+    [Theory]
+    [MemberData(nameof(Bugs))]
+    public void A_planted_bug_is_found(CleaningBug bug) => AssertFound(seed => Run(new(seed, bug), seed, cutsPower: bug == CleaningBug.LastBatchOfSegmentRemoved));
+
+    [Fact]
+    public void A_new_segment_that_is_not_synced_is_found() =>
+        AssertFound(static seed => Run(new(seed, unsyncedSuffix: LogNames.LogSuffix + LogNames.CleanedSuffix), seed, cutsPower: true));
+
+    private static string? Run(CleaningTrace trace, ulong seed, bool cutsPower)
+    {
+        try
+        {
+            trace.Run(cutsPower);
+            return null;
+        }
+        catch (Exception e)
+        {
+            return $"{(e is InvariantViolatedException ? e.Message : e.ToString())}\nreplay: SEED={seed} "
+                + "dotnet test --project Tests/Simulation -- --filter-method \"*The_latest_value_of_each_key_survives\"";
+        }
+    }
+
+    private void AssertFound(Func<ulong, string?> run)
+    {
+        var result = SeedRuns.FindFailure(1, 3000, run);
+        Assert.NotNull(result.Failure);
+        output.WriteLine($"{result}: {result.Failure}");
+    }
+}

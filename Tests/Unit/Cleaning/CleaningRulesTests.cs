@@ -5,6 +5,7 @@ using Federation.Core.Homes;
 using Federation.Core.Verification;
 using Kernel;
 using Kernel.Ids;
+using Tests.Unit.Homes;
 using Tests.Unit.Verification;
 using static Tests.Unit.Cleaning.CompactedLog;
 
@@ -65,6 +66,16 @@ public class CleaningRulesTests
         Assert.Empty(Common((Eu, home), (Us, null)));
         Assert.Empty(Common((Eu, home), (Us, mirror with { TopicId = Guid.Empty })));
         Assert.Empty(Common((Eu, home), (Us, mirror with { FencingEpoch = 4 })));
+    }
+
+    [Fact]
+    public void A_fork_of_a_compacted_topic_is_not_appended()
+    {
+        var ledger = new OrdersLedger(new() { ["cleanup.policy"] = "compact" });
+        ledger.FailOver(Us, [20, 20]);
+        var fork = ledger.Return(Eu, new(0, 20, 30));
+        Assert.Contains("would replace newer ones", ledger.Do(new FederationCommand.SettleFork("demo", "orders", fork, Discard: false)).Message, StringComparison.Ordinal);
+        Assert.Equal(FederationError.None, ledger.Do(new FederationCommand.SettleFork("demo", "orders", fork, Discard: true)).Error);
     }
 
     // Each word is a batch with one record, and "-" an offset without one.

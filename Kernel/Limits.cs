@@ -164,11 +164,10 @@ public static class Limits
     /// <summary>A batch of group records is closed at this size; a single larger record has a batch of its own.</summary>
     public const int GroupBatchBytes = 512 * 1024;
 
-    /// <summary>A coordinator's partition is not rewritten below this size: replaying it takes milliseconds.</summary>
-    public const long MinGroupLogRewriteBytes = 4 * 1024 * 1024;
-
-    /// <summary>How many times its live state a coordinator's partition may grow before it is rewritten.</summary>
-    public const int GroupLogGrowth = 4;
+    /// <summary>
+    /// The largest segment of a coordinator's topic, whatever its segment.bytes. The last segment is never compacted, and a new coordinator reads it before it serves.
+    /// </summary>
+    public const int MaxCoordinatorSegmentBytes = 8 * 1024 * 1024;
 
     /// <summary>
     /// A wall clock that jumps forward by more than this may be wrong, in milliseconds. After a smaller jump, data is deleted at most this much too early. That is no

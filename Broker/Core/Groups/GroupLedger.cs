@@ -51,7 +51,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
         return topics;
     }
 
-    /// <summary>The records that rebuild the current state. A rewritten log begins with them.</summary>
+    /// <summary>The records that rebuild the groups and their committed offsets.</summary>
     public IEnumerable<GroupRecord> Snapshot()
     {
         foreach (var (groupId, group) in _groups)

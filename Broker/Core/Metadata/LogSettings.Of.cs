@@ -1,5 +1,6 @@
 using System.Globalization;
 using Broker.Core.Configs;
+using Kernel;
 using Protocol.Wire.Records;
 
 namespace Broker.Core.Metadata;
@@ -18,7 +19,7 @@ public sealed partial record LogSettings
         var retentionBytes = Number("retention.bytes");
         return new LogSettings
         {
-            SegmentBytes = (int)Number("segment.bytes"),
+            SegmentBytes = Math.Min((int)Number("segment.bytes"), TopicNames.IsInternal(topic.Name) ? Limits.MaxCoordinatorSegmentBytes : int.MaxValue),
             SegmentAge = Span("segment.ms"),
             SegmentIndexBytes = (int)Number("segment.index.bytes"),
             IndexIntervalBytes = (int)Number("index.interval.bytes"),

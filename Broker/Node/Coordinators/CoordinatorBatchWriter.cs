@@ -35,35 +35,30 @@ internal sealed class CoordinatorBatchWriter<TRecord>(ICoordinatorLog log, ICoor
     {
         foreach (var record in records)
         {
-            Add(record, nowMs, announce: true);
+            Add(record, nowMs);
         }
 
         _complete = sequence;
     }
 
     /// <summary>Writes the current batch. Once it is committed, the waiter gets the number of the last append whose records are all written.</summary>
-    public void Flush() => Flush(announce: true, waiter, 0);
-
-    /// <summary>
-    /// Writes a snapshot, which replaces all earlier records, in its own batches. Returns false if it has no records or cannot be written.
-    /// <paramref name="whenCommitted"/> is called when the last batch is committed, which may be before this returns.
-    /// </summary>
-    public bool AppendSnapshot(IEnumerable<TRecord> records, long nowMs, ICommitWaiter whenCommitted)
+    public void Flush()
     {
-        Flush();
-        foreach (var record in records)
-        {
-            Add(record, nowMs, announce: false);
-        }
-
         if (_builder.RecordCount == 0)
         {
-            // There were no records. Otherwise the current batch would have at least the last one.
-            return false;
+            return;
         }
 
-        Flush(announce: false, whenCommitted, 0);
-        return Error == ErrorCode.None;
+        // If this batch only has a part of an append's records, the commit of a later batch completes the append.
+        var listener = _complete > _announced ? waiter : null;
+        _announced = _complete;
+        var batch = _builder.Build();
+        _builder.Reset();
+        if (Error == ErrorCode.None)
+        {
+            AppendedBytes += batch.Length;
+            Error = log.Append(batch, listener, unchecked((int)_complete)).Error;
+        }
     }
 
     public void Dispose()
@@ -72,7 +67,7 @@ internal sealed class CoordinatorBatchWriter<TRecord>(ICoordinatorLog log, ICoor
         _value.Dispose();
     }
 
-    private void Add(TRecord record, long nowMs, bool announce)
+    private void Add(TRecord record, long nowMs)
     {
         // A frame begins with its length, which does not belong to the record.
         _key.BeginFrame();
@@ -84,38 +79,12 @@ internal sealed class CoordinatorBatchWriter<TRecord>(ICoordinatorLog log, ICoor
         var producer = codec.TransactionOf(record);
         if (_builder.RecordCount > 0 && (producer != _producer || _builder.UncompressedSizeBytes + size > Limits.GroupBatchBytes))
         {
-            Flush(announce, announce ? waiter : null, 0);
+            Flush();
         }
 
         // A batch belongs to one transaction, or to none.
         _producer = producer;
         (_builder.IsTransactional, _builder.ProducerId, _builder.ProducerEpoch) = (producer is not null, producer?.Id ?? -1, producer?.Epoch ?? -1);
         _builder.Append(nowMs, key, value);
-    }
-
-    private void Flush(bool announce, ICommitWaiter? listener, int tag)
-    {
-        if (_builder.RecordCount == 0)
-        {
-            return;
-        }
-
-        if (announce)
-        {
-            // If this batch only has a part of an append's records, the commit of a later batch completes the append.
-            listener = _complete > _announced ? listener : null;
-            tag = unchecked((int)_complete);
-            _announced = _complete;
-        }
-
-        var batch = _builder.Build();
-        _builder.Reset();
-        if (Error != ErrorCode.None)
-        {
-            return;
-        }
-
-        AppendedBytes += batch.Length;
-        Error = log.Append(batch, listener, tag).Error;
     }
 }

@@ -138,11 +138,6 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
     /// <summary>Gives a reply to the request that waits for it.</summary>
     protected virtual void Send(ReplyWaiter<TReply> waiter, TReply reply) => waiter.Complete(reply);
 
-    /// <summary>The records of the last steps were appended to the log.</summary>
-    protected virtual void OnFlushed()
-    {
-    }
-
     /// <summary>The shard has stopped: drops the machine. This is the last call.</summary>
     protected virtual void Unload()
     {
@@ -253,7 +248,6 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
                 if (_isServing && (_work.IsEmpty || ++taken % MaxRequestsPerBatch == 0))
                 {
                     Writer.Flush();
-                    OnFlushed();
                 }
 
                 if (_isServing && Writer.Error != ErrorCode.None)

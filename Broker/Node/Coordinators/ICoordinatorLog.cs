@@ -37,9 +37,6 @@ internal interface ICoordinatorLog
 
     /// <inheritdoc cref="Partition.ReadCommitted"/>
     void ReadCommitted(long fromOffset, BatchVisitor visitor);
-
-    /// <inheritdoc cref="Partition.DeleteRecordsBefore"/>
-    ErrorCode DeleteRecordsBefore(long offset);
 }
 
 /// <summary>A partition used as a shard's log, while this broker leads the partition.</summary>
@@ -72,6 +69,4 @@ internal sealed class PartitionCoordinatorLog(Partition partition) : ICoordinato
         => partition.Transactions.CheckVerified(new ProducerBatch(producer.Id, producer.Epoch, -1, 0, -1, true, false), guard).Error;
 
     public void ReadCommitted(long fromOffset, BatchVisitor visitor) => partition.ReadCommitted(fromOffset, visitor);
-
-    public ErrorCode DeleteRecordsBefore(long offset) => partition.DeleteRecordsBefore(offset).Error;
 }

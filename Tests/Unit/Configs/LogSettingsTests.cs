@@ -9,6 +9,13 @@ namespace Tests.Unit.Configs;
 
 public partial class LogSettingsTests
 {
+    [Fact]
+    public void A_coordinators_topic_has_small_segments_so_that_it_loads_quickly()
+    {
+        var topic = new TopicImage(Guid.NewGuid(), TopicNames.ConsumerOffsets, 1, ImmutableSortedDictionary<string, string>.Empty);
+        Assert.Equal(Kernel.Limits.MaxCoordinatorSegmentBytes, LogSettings.Of(topic, new BrokerConfigView(Ledgers.Configs(), ClusterImage.Empty)).SegmentBytes);
+    }
+
     private static LogSettings Of((string Name, string Value)[] properties, params (string Name, string? Value)[] own)
     {
         var configs = Ledgers.Configs(properties);

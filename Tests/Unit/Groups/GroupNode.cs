@@ -20,6 +20,8 @@ internal sealed class GroupNode : IAsyncDisposable
 
     private GroupNode(int offsetsPartitions) => _offsetsPartitions = offsetsPartitions;
 
+    public BrokerNode Node => _node;
+
     public ClusterImage Image => _node.Metadata.Image;
 
     public static async Task<GroupNode> StartAsync(int offsetsPartitions = 3)
@@ -82,6 +84,10 @@ internal sealed class GroupNode : IAsyncDisposable
         {
             ["group.initial.rebalance.delay.ms"] = "0",
             ["offsets.topic.num.partitions"] = $"{_offsetsPartitions}",
+            ["offsets.topic.segment.bytes"] = "1048576",
+
+            // Tests run the cleaner themselves.
+            ["log.cleaner.backoff.ms"] = "3600000",
         },
     });
 

@@ -4,7 +4,6 @@ using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Broker.Node.Waiting;
 using Hosting;
-using Kernel;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Wire;
 using Tests.Unit.Partitions;
@@ -98,66 +97,6 @@ public sealed class GroupShardTests : IDisposable
         shard.Open();
         _log.HasEnded = true;
         await Wait.UntilAsync(async () => (await Commit(shard, "g", 1)).Error == ErrorCode.NotCoordinator, "clients still wait for the load");
-    }
-
-    [Fact]
-    public async Task A_log_that_grew_far_beyond_what_it_says_is_rewritten_and_cut()
-    {
-        var shard = OpenNew();
-        await Commit(shard, "other", 11);
-        var cut = _log.Cut.Task;
-        var offset = 0L;
-        while (!cut.IsCompleted && offset < 2 * Limits.MinGroupLogRewriteBytes / 4000)
-        {
-            await Commit(shard, "g", ++offset, new string('m', 4000));
-        }
-
-        await cut.WaitAsync(TimeSpan.FromSeconds(60));
-        Assert.True(_log.LogStartOffset > 0);
-        await Commit(shard, "g", ++offset);
-        var again = await Reopen();
-        Assert.Equal((offset, 11L), (await Fetch(again, "g"), await Fetch(again, "other")));
-    }
-
-    /// <summary>Durable before the append has returned: where to cut must be known by then, or the place of the time before is cut at.</summary>
-    [Fact]
-    public async Task A_rewritten_log_may_be_cut_while_its_append_is_on_the_way_back()
-    {
-        var shard = OpenNew();
-        _log.ReturnsAfterCut = true;
-        var offset = 0L;
-        for (var cuts = 0; cuts < 2; cuts++)
-        {
-            var (cut, before) = (_log.Cut.Task, _log.LogStartOffset);
-            for (var end = offset + (4 * Limits.MinGroupLogRewriteBytes / 4000); !cut.IsCompleted && offset < end;)
-            {
-                await Commit(shard, "g", ++offset, new string('m', 4000));
-            }
-
-            await cut.WaitAsync(TimeSpan.FromSeconds(60));
-            Assert.True(_log.LogStartOffset > before + (Limits.MinGroupLogRewriteBytes / 5000), $"cut at {_log.LogStartOffset} after {before}");
-        }
-
-        Assert.Equal(offset, await Fetch(await Reopen(), "g"));
-    }
-
-    [Fact]
-    public async Task A_rewritten_log_is_not_cut_before_it_is_durable()
-    {
-        var shard = OpenNew();
-        _log.Hold();
-        var pending = new List<Task<GroupReply>>();
-        for (var i = 0; i < 2 * Limits.MinGroupLogRewriteBytes / 4000; i++)
-        {
-            pending.Add(Commit(shard, "g", i, new string('m', 4000)).AsTask());
-        }
-
-        Assert.Equal(0, _log.LogStartOffset);
-        var cut = _log.Cut.Task;
-        _log.Release();
-        await cut;
-        await Task.WhenAll(pending);
-        Assert.Equal(pending.Count - 1, await Fetch(await Reopen(), "g"));
     }
 
     [Fact]

@@ -1,7 +1,6 @@
 using Broker.Core.Append;
 using Broker.Core.Coordinators;
 using Broker.Node.Coordinators;
-using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Protocol.Wire;
 using Protocol.Wire.Records;
@@ -20,7 +19,7 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
 
     public int LeaderEpoch => 0;
 
-    public long LogStartOffset { get; private set; }
+    public long LogStartOffset => 0;
 
     public long LogEndOffset { get; private set; }
 
@@ -32,9 +31,6 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
     /// <summary>What appends answer.</summary>
     public ErrorCode AppendError { get; set; }
 
-    /// <summary>The append of what others than the shard wait for returns only when the log has been cut: its thread is slow, everyone else is not.</summary>
-    public bool ReturnsAfterCut { get; set; }
-
     public int BatchCount
     {
         get
@@ -45,9 +41,6 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
             }
         }
     }
-
-    /// <summary>Completed by the next cut.</summary>
-    public TaskCompletionSource Cut { get; private set; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public AppendOutcome Append(Span<byte> batch, ICommitWaiter? waiter, int tag)
     {
@@ -73,13 +66,7 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
             }
         }
 
-        var cut = Cut.Task;
         waiter.OnCommitted(tag, ErrorCode.None);
-        if (ReturnsAfterCut && waiter is not GroupShard)
-        {
-            cut.Wait(TimeSpan.FromSeconds(60));
-        }
-
         return new AppendOutcome(ErrorCode.None);
     }
 
@@ -96,19 +83,6 @@ internal sealed class MemoryGroupLog : ICoordinatorLog
             {
                 visitor(bytes);
             }
-        }
-    }
-
-    public ErrorCode DeleteRecordsBefore(long offset)
-    {
-        lock (_lock)
-        {
-            LogStartOffset = offset;
-            _batches.RemoveAll(b => b.Offset < offset);
-            var cut = Cut;
-            Cut = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            cut.SetResult();
-            return ErrorCode.None;
         }
     }
 

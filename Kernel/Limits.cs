@@ -285,6 +285,12 @@ public static class Limits
     /// <summary>Groups and transactions whose coordinator a gateway remembers. A tenant may ask for any number of names; forgetting costs a client one more look-up.</summary>
     public const int MaxRememberedCoordinators = 100_000;
 
+    /// <summary>Partitions in which one request of a tenant may abort a transaction. Kafka's tools name one.</summary>
+    public const int MaxAbortedPartitions = 100;
+
+    /// <summary>Characters of the pattern with which a tenant lists its transactions.</summary>
+    public const int MaxListPatternChars = 1_000;
+
     /// <summary>Topics whose leaders a gateway remembers. Kafka clusters are run up to about this many; forgetting costs a client one more Metadata request.</summary>
     public const int MaxRoutedTopics = 200_000;
 

@@ -13,6 +13,12 @@ public sealed class ApiVersionTable
     private const short ProduceShownFrom = 0;
     private const short ProduceServedFrom = 3;
 
+    /// <summary>The feature with which clients learn that they may use the second version of transactions (KIP-890).</summary>
+    public const string TransactionFeature = "transaction.version";
+
+    /// <summary>The highest level of <see cref="TransactionFeature"/> whose requests the gateway serves.</summary>
+    public const short MaxTransactionVersion = 2;
+
     private readonly VersionRange[] _served = new VersionRange[128];
 
     private ApiVersionTable()
@@ -22,7 +28,19 @@ public sealed class ApiVersionTable
     /// <summary>What the gateway could serve in front of a broker that serves everything.</summary>
     public static ApiVersionTable Known { get; } = OfKnown();
 
-    /// <summary>The part of this table that a broker with these ranges serves too.</summary>
+    /// <summary>The lowest level of <see cref="TransactionFeature"/> that the brokers report; 0 if one reports none.</summary>
+    public short TransactionVersion { get; private set; }
+
+    /// <summary>The part of this table that a broker with this answer to ApiVersions serves too.</summary>
+    public ApiVersionTable Intersect(ApiVersionsResponse broker)
+    {
+        var table = Intersect(broker.ApiKeys);
+        var level = broker.FinalizedFeatures.Find(static feature => feature.Name == TransactionFeature)?.MaxVersionLevel ?? 0;
+        table.TransactionVersion = broker.FinalizedFeaturesEpoch < 0 ? (short)0 : Math.Clamp(level, (short)0, TransactionVersion);
+        return table;
+    }
+
+    /// <summary>The part of this table that a broker with these ranges and without features serves too.</summary>
     public ApiVersionTable Intersect(IReadOnlyList<ApiVersionsResponse.ApiVersion> broker)
     {
         var table = new ApiVersionTable();
@@ -75,13 +93,13 @@ public sealed class ApiVersionTable
 
     private static ApiVersionTable OfKnown()
     {
-        var table = new ApiVersionTable();
+        var table = new ApiVersionTable { TransactionVersion = MaxTransactionVersion };
         Array.Fill(table._served, VersionRange.None);
-        foreach (var (key, _) in ServedApis.All)
+        foreach (var api in ServedApis.All)
         {
-            if (MessageCatalog.TryFind((short)key, out var info))
+            if (MessageCatalog.TryFind((short)api.Key, out var info))
             {
-                table._served[(int)key] = key == ApiKey.Produce ? info.Versions.Intersect(new(ProduceServedFrom, short.MaxValue)) : info.Versions;
+                table._served[(int)api.Key] = info.Versions.Intersect(new(api.Key == ApiKey.Produce ? ProduceServedFrom : (short)0, api.MaxVersion ?? short.MaxValue));
             }
         }
 

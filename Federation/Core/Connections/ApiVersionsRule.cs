@@ -30,8 +30,20 @@ public static class ApiVersionsRule
             return new() { ErrorCode = (short)error };
         }
 
-        // No features: what they switch on (KIP-848 groups, transactions in their second version) is not let through.
-        return new() { ApiKeys = table.Shown(signsIn) };
+        // This is the only feature whose requests the gateway serves.
+        var answer = new ApiVersionsResponse { ApiKeys = table.Shown(signsIn) };
+        if (table.TransactionVersion is > 0 and var level)
+        {
+            // Before version 4, clients reject a lowest version of 0.
+            answer.SupportedFeatures.Add(
+                new() { Name = ApiVersionTable.TransactionFeature, MinVersion = (short)(version < 4 ? 1 : 0), MaxVersion = ApiVersionTable.MaxTransactionVersion });
+            answer.FinalizedFeatures.Add(new() { Name = ApiVersionTable.TransactionFeature, MinVersionLevel = level, MaxVersionLevel = level });
+
+            // Clients keep the features with the highest epoch. The cluster's epoch differs between regions, and shows how often other tenants change its metadata.
+            answer.FinalizedFeaturesEpoch = level;
+        }
+
+        return answer;
     }
 
     // KIP-1242: both or neither; a client that means another cluster or node must find out again where its cluster is.

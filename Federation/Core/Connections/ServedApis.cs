@@ -10,6 +10,9 @@ public readonly record struct ServedApi(ApiKey Key, string Reason)
 {
     /// <summary>Whether the gateway answers it itself, regardless of which APIs the brokers support.</summary>
     public bool IsOwn { get; init; }
+
+    /// <summary>The highest version that tenants may use; null: every known one.</summary>
+    public short? MaxVersion { get; init; }
 }
 
 /// <summary>
@@ -21,7 +24,7 @@ public static class ServedApis
     /// <summary>All of them, by rising key.</summary>
     public static ImmutableArray<ServedApi> All { get; } =
     [
-        new(ApiKey.Produce, "topics mapped by name or id; batches pass unchanged; those with a producer id of another tenant are refused"),
+        new(ApiKey.Produce, "topics mapped by name or id; batches pass unchanged; those with another tenant's producer id, and transactional ones for another home, are refused"),
         new(ApiKey.Fetch, "topics mapped by name or id; replica ids refused; sessions bound to the tenant that opened them"),
         new(ApiKey.ListOffsets, "topics mapped by name"),
         new(ApiKey.Metadata, "topics mapped; all-topics lists filtered; brokers replaced by the virtual one"),
@@ -40,6 +43,11 @@ public static class ServedApis
         new(ApiKey.DeleteRecords, "topics mapped by name"),
         new(ApiKey.InitProducerId, "transactional id mapped; ids of producers without one are marked as the tenant's"),
         new(ApiKey.OffsetForLeaderEpoch, "topics mapped by name"),
+        new(ApiKey.AddPartitionsToTxn, "transactional id and topics mapped; topics with another home refused; later versions are for brokers") { MaxVersion = 3 },
+        new(ApiKey.AddOffsetsToTxn, "transactional id and group mapped"),
+        new(ApiKey.EndTxn, "transactional id mapped"),
+        new(ApiKey.WriteTxnMarkers, "topics mapped by name; only aborts"),
+        new(ApiKey.TxnOffsetCommit, "transactional id, group and topics mapped; the producer id must be that of the transactional id"),
         new(ApiKey.DescribeAcls, "the tenant's own ACLs, from the control ledger") { IsOwn = true },
         new(ApiKey.CreateAcls, "the tenant's own ACLs, in the control ledger") { IsOwn = true },
         new(ApiKey.DeleteAcls, "the tenant's own ACLs, in the control ledger") { IsOwn = true },
@@ -55,6 +63,9 @@ public static class ServedApis
         new(ApiKey.DescribeUserScramCredentials, "the tenant's own credentials, from the control ledger") { IsOwn = true },
         new(ApiKey.AlterUserScramCredentials, "the tenant's own credentials, in the control ledger") { IsOwn = true },
         new(ApiKey.DescribeCluster, "brokers replaced by the virtual one"),
+        new(ApiKey.DescribeProducers, "topics mapped by name"),
+        new(ApiKey.DescribeTransactions, "transactional ids and topics mapped; internal topics left out"),
+        new(ApiKey.ListTransactions, "filtered to the tenant's transactional ids; the pattern is matched by the gateway"),
         new(ApiKey.ListConfigResources, "filtered to the tenant's topics and groups, and the virtual broker"),
         new(ApiKey.DescribeTopicPartitions, "topics mapped, in the cursor too; pages of all topics begin and end with the tenant's"),
     ];

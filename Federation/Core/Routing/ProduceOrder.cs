@@ -135,7 +135,10 @@ public sealed class ProduceOrder
     private static bool IsRetried(ErrorCode error) => error
         is ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId
         or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend or ErrorCode.RequestTimedOut or ErrorCode.KafkaStorageError
-        or ErrorCode.ThrottlingQuotaExceeded;
+        or ErrorCode.ThrottlingQuotaExceeded
+
+        // The leader could not add the partition to the batch's transaction yet.
+        or ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator or ErrorCode.NetworkException;
 
     private PartitionKey KeyOf(string log, Guid topicId, int partition) =>
         PlainNameOf(log) is { } plain ? new(plain, topicId, partition, IsPlainName: true) : new(log, topicId, partition, IsPlainName: false);

@@ -95,6 +95,13 @@ public sealed class AnswerFilter(TenantView view)
     /// <summary>Leaves the tenant's groups.</summary>
     public void Groups(ListGroupsResponse answer) => answer.Groups.RemoveAll(group => !view.Names.Owns(group.GroupId));
 
+    /// <summary>Leaves the tenant's transactional ids.</summary>
+    public void Transactions(ListTransactionsResponse answer) => answer.TransactionStates.RemoveAll(transaction => !view.Names.Owns(transaction.TransactionalId));
+
+    /// <summary>Leaves the partitions of the tenant's topics. A transaction with offsets also has a partition of an internal topic.</summary>
+    public void Transactions(DescribeTransactionsResponse answer) => answer.TransactionStates.ForEach(
+        transaction => transaction.Topics.RemoveAll(topic => !view.Names.Owns(topic.Topic) || TenantNames.IsInternalTopic(view.Names.ToTenant(topic.Topic))));
+
     /// <summary>Leaves the positions in the tenant's topics, by name; ids that mean nothing to the tenant are harmless.</summary>
     public void Offsets(OffsetFetchResponse answer)
     {

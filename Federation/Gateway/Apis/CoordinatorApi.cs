@@ -17,6 +17,9 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
 {
     protected virtual bool IsTransaction => false;
 
+    /// <summary>Whether the gateway itself repeats the request at a new coordinator, see <see cref="CoordinatorCalls.AskAsync"/>.</summary>
+    protected virtual bool FollowsCoordinator => IsTransaction;
+
     /// <summary>The group or transactional id of a request, by the cluster's name; null when any broker can answer.</summary>
     protected abstract string? CoordinatorKey(TRequest request);
 
@@ -52,11 +55,9 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         var protocolType = ProtocolType(r, request);
         r.ToCluster(request, protocolType: protocolType);
         var key = CoordinatorKey(request);
-        var broker = key is null ? r.Connection.AnyBroker() : Coordinator(r, IsTransaction, key);
-        var asked = broker is null ? default : r.AskAsync<TResponse>(broker, request);
-
-        // Thousands of members may wait for the end of a rebalance. Their requests are in the queue to the broker, so their frames can be used again.
-        r.ReleaseFrame();
+        var asked = key is not null && FollowsCoordinator
+            ? CoordinatorCalls.AskAsync(r, IsTransaction, key, broker => r.AskAsync<TResponse>(broker, request), ErrorOf)
+            : AskOnceAsync(r, key, request);
         using var reply = await asked.ConfigureAwait(false);
         if (reply is null && key is null)
         {
@@ -74,11 +75,15 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         return r.Write(response);
     }
 
-    /// <summary>The coordinator, or null if it is unknown. In a cluster with one broker, that broker. Any broker refuses the empty key.</summary>
-    internal static UpstreamBroker? Coordinator(GatewayRequest r, bool isTransaction, string key) =>
-        r.Cluster.Routes.IsSingle || key.Length == 0 ? r.Connection.AnyBroker()
-        : r.Cluster.Coordinators.TryFind(isTransaction, key, out var node) ? r.Cluster.Broker(node)
-        : null;
+    private ValueTask<UpstreamReply<TResponse>?> AskOnceAsync(GatewayRequest r, string? key, TRequest request)
+    {
+        var broker = key is null ? r.Connection.AnyBroker() : CoordinatorCalls.Find(r, IsTransaction, key);
+        var asked = broker is null ? default : r.AskAsync<TResponse>(broker, request);
+
+        // Thousands of members may wait for the end of a rebalance. Their requests are in the queue to the broker, so their frames can be used again.
+        r.ReleaseFrame();
+        return asked;
+    }
 
     /// <summary>The cluster's name of the group or transaction in a request that has the tenant's names; null if there is none.</summary>
     private string? ClusterKey(GatewayRequest r, TRequest request) =>

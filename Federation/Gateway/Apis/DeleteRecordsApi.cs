@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Federation.Gateway.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -7,12 +8,39 @@ using TopicAnswer = Protocol.Wire.Messages.DeleteRecordsResponse.DeleteRecordsTo
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// DeleteRecords: each partition's leader deletes its records. Kafka's internal topics are refused with Kafka's own error. The schema registry's log is refused
-/// too: its records are the tenant's schemas.
+/// DeleteRecords: each partition's leader in the topic's home deletes its records, and mirrors follow. Kafka's internal topics are refused with Kafka's own error. The
+/// schema registry's log is refused too: its records are the tenant's schemas.
 /// </summary>
 internal sealed class DeleteRecordsApi : LeaderApi<DeleteRecordsRequest, DeleteRecordsResponse, Topic, Topic.DeleteRecordsPartition, TopicAnswer>
 {
     protected override ErrorCode InternalTopicError => ErrorCode.InvalidTopicException;
+
+    protected override bool GoesToHome => true;
+
+    protected override bool Knows(GatewayRequest r, DeleteRecordsRequest request) => base.Knows(r, request) && !RemoteTopics(r, request).Any();
+
+    /// <summary>Producers repeat a write until the gateway knows the leaders in the home. Not all admin clients repeat this request, so it waits for them.</summary>
+    protected override async ValueTask LookUpAsync(GatewayRequest r, DeleteRecordsRequest request)
+    {
+        await base.LookUpAsync(r, request).ConfigureAwait(false);
+        foreach (var topics in RemoteTopics(r, request).GroupBy(static topic => topic.Home, static topic => topic.ClusterName).ToList())
+        {
+            if (r.Connection.Homes.Find(topics.Key) is { } home)
+            {
+                await r.LookUpLeadersAsync(home, topics.Distinct()).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>While a topic moves, neither home deletes records. With this error, the client tries again.</summary>
+    protected override void Clean(GatewayRequest r, DeleteRecordsResponse response)
+    {
+        var moving = response.Topics.Where(topic => r.Connection.Image?.Topics.GetValueOrDefault(topic.Name) is { Move: not null });
+        foreach (var partition in moving.SelectMany(static topic => topic.Partitions).Where(static p => p.ErrorCode == (short)ErrorCode.PolicyViolation))
+        {
+            partition.ErrorCode = (short)ErrorCode.NotLeaderOrFollower;
+        }
+    }
 
     protected override ErrorCode Refusal(GatewayRequest r, string name) =>
         r.Tenant.IsSchemaLog(name) ? ErrorCode.PolicyViolation : base.Refusal(r, name);
@@ -46,4 +74,8 @@ internal sealed class DeleteRecordsApi : LeaderApi<DeleteRecordsRequest, DeleteR
 
     protected override void Merge(DeleteRecordsResponse into, DeleteRecordsResponse part) =>
         into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
+
+    /// <summary>The topics whose home is another region. The request has the tenant's names.</summary>
+    private static IEnumerable<FederatedTopic> RemoteTopics(GatewayRequest r, DeleteRecordsRequest request) =>
+        request.Topics.Select(topic => r.Connection.Homes.Topics.Find(r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty)).OfType<FederatedTopic>();
 }

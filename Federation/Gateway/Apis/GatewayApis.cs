@@ -10,6 +10,8 @@ internal static class GatewayApis
         new MetadataApi(), new DescribeClusterApi(), new FindCoordinatorApi(),
         new JoinGroupApi(), new SyncGroupApi(), new HeartbeatApi(), new LeaveGroupApi(),
         new OffsetCommitApi(), new OffsetFetchApi(), new OffsetDeleteApi(), new InitProducerIdApi(),
+        new AddPartitionsToTxnApi(), new AddOffsetsToTxnApi(), new TxnOffsetCommitApi(), new EndTxnApi(),
+        new DescribeTransactionsApi(), new ListTransactionsApi(), new DescribeProducersApi(), new WriteTxnMarkersApi(),
         new DescribeGroupsApi(), new ListGroupsApi(), new DeleteGroupsApi(),
         new CreateTopicsApi(), new DeleteTopicsApi(), new CreatePartitionsApi(),
         new DescribeConfigsApi(), new IncrementalAlterConfigsApi(), new AlterConfigsApi(), new ListConfigResourcesApi(),

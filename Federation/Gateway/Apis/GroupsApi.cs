@@ -7,13 +7,16 @@ using Protocol.Wire.Codec;
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// An API of several groups. With one broker, the request is forwarded whole. With several, it is split by coordinator. A group gets NOT_COORDINATOR if its
+/// An API of several groups or transactions. With one broker, the request is forwarded whole. With several, it is split by coordinator. A group gets NOT_COORDINATOR if its
 /// coordinator is unknown or unreachable, unless <see cref="OnCoordinatorLost"/> changes that.
 /// </summary>
 internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : GatewayApi<TRequest, TResponse>
     where TRequest : class, IWireMessage<TRequest>, new()
     where TResponse : class, IWireMessage<TResponse>, new()
 {
+    /// <summary>Whether the "groups" are transactional ids.</summary>
+    protected virtual bool IsTransaction => false;
+
     protected abstract List<TGroup> Groups(GatewayRequest r, TRequest request);
 
     protected abstract string GroupId(TGroup group);
@@ -56,7 +59,7 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
     protected sealed override async ValueTask LookUpAsync(GatewayRequest r, TRequest request)
     {
         await base.LookUpAsync(r, request).ConfigureAwait(false);
-        await r.LookUpCoordinatorsAsync(isTransaction: false, UnknownGroups(r, request)).ConfigureAwait(false);
+        await r.LookUpCoordinatorsAsync(IsTransaction, UnknownGroups(r, request)).ConfigureAwait(false);
     }
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
@@ -75,7 +78,7 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
             var response = replies[i]?.Message ?? Refused(r, parts[i].Request, ErrorCode.NotCoordinator, reason: null);
             if ((replies[i] is null || !r.Cluster.Routes.IsSingle) && IsElsewhere(response))
             {
-                Groups(r, parts[i].Request).ForEach(group => r.Cluster.Coordinators.Forget(transaction: false, GroupId(group)));
+                Groups(r, parts[i].Request).ForEach(group => r.Cluster.Coordinators.Forget(IsTransaction, GroupId(group)));
                 OnCoordinatorLost(response);
             }
 
@@ -103,7 +106,8 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
 
     /// <summary>The groups without a known coordinator, by the cluster's names. The request has the tenant's.</summary>
     private List<string> UnknownGroups(GatewayRequest r, TRequest request) =>
-        [.. Groups(r, request).Select(GroupId).Distinct().Select(r.Tenant.Names.GroupToCluster).Where(key => !r.KnowsCoordinator(isTransaction: false, key))];
+        [.. Groups(r, request).Select(GroupId).Distinct().Select(id => IsTransaction ? r.Tenant.Names.TransactionalIdToCluster(id) : r.Tenant.Names.GroupToCluster(id))
+            .Where(key => !r.KnowsCoordinator(IsTransaction, key))];
 
     private List<(UpstreamBroker? Broker, TRequest Request)> Split(GatewayRequest r, TRequest request)
     {
@@ -115,11 +119,11 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
 
         if (groups.Count == 1)
         {
-            return [(CoordinatorApi<TRequest, TResponse>.Coordinator(r, isTransaction: false, GroupId(groups[0])), request)];
+            return [(CoordinatorCalls.Find(r, IsTransaction, GroupId(groups[0])), request)];
         }
 
         return [.. groups
-            .GroupBy(group => CoordinatorApi<TRequest, TResponse>.Coordinator(r, isTransaction: false, GroupId(group)))
+            .GroupBy(group => CoordinatorCalls.Find(r, IsTransaction, GroupId(group)))
             .Select(part => (part.Key, With(request, [.. part])))];
     }
 

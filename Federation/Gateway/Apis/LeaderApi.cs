@@ -51,6 +51,9 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <summary>Kafka's error for the cluster's internal topics; None forwards the request.</summary>
     protected virtual ErrorCode InternalTopicError => ErrorCode.None;
 
+    /// <summary>Whether the request changes its topics' records. Then topics whose home is another region are handled by that region's cluster.</summary>
+    protected virtual bool GoesToHome => false;
+
     /// <summary>Called for each part just before it is sent; it has the cluster's names. False: nothing of the part is left to send.</summary>
     /// <param name="broker">Null if no broker can be reached.</param>
     protected virtual bool Sends(GatewayRequest r, UpstreamBroker? broker, TRequest part) => true;
@@ -64,7 +67,26 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// Removes the topics that another region's cluster has to handle. The request has the cluster's names. Returns the removed topics as parts by broker; the
     /// broker is null if none can be reached now. Null: there are no such topics.
     /// </summary>
-    protected virtual List<(UpstreamBroker? Broker, TRequest Request)>? TakeElsewhere(GatewayRequest r, TRequest request) => null;
+    protected List<(UpstreamBroker? Broker, TRequest Request)>? TakeElsewhere(GatewayRequest r, TRequest request)
+    {
+        var homes = r.Connection.Homes;
+        if (!GoesToHome || homes.Topics is not { IsEmpty: false } remote)
+        {
+            return null;
+        }
+
+        List<(UpstreamBroker? Broker, TRequest Request)>? parts = null;
+        foreach (var topics in Topics(request).GroupBy(topic => remote.HomeOf(Name(topic), Id(topic))).Where(topics => topics.Key is not null).ToList())
+        {
+            var part = With(request, [.. topics]);
+            Topics(request).RemoveAll(Topics(part).Contains);
+            parts ??= [];
+            r.ForwardedTo = remote;
+            parts.AddRange(SplitForHome(homes.Find(topics.Key!.Value), part, r.Version));
+        }
+
+        return parts;
+    }
 
     protected override bool Knows(GatewayRequest r, TRequest request) =>
         (r.Access is null && r.Cluster.Routes.IsSingle) || Topics(request).TrueForAll(topic => Knows(r, topic));
@@ -180,6 +202,18 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     protected TResponse Unreached(TRequest request) => Refused(request, ErrorCode.NotLeaderOrFollower);
 
     private bool Knows(GatewayRequest r, TTopic topic) => (r.Access is null || r.KnowsName(Id(topic))) && r.KnowsLeaders(Name(topic), Id(topic));
+
+    /// <summary>Splits a request by the brokers of another region. If no broker can be reached, clients get NOT_LEADER_OR_FOLLOWER and try again.</summary>
+    private List<(UpstreamBroker? Broker, TRequest Request)> SplitForHome(UpstreamCluster? cluster, TRequest request, short version)
+    {
+        if (cluster?.Apis?.Serves((short)Key, version) != true || cluster.AnyBroker(null) is not { } any)
+        {
+            return [(null, request)];
+        }
+
+        Topics(request).ForEach(topic => cluster.Follow(Name(topic), Id(topic)));
+        return Split(cluster, any, request);
+    }
 
     private TResponse Refused(TRequest request, ErrorCode error)
     {

@@ -19,6 +19,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
 {
     protected override ErrorCode InternalTopicError => ErrorCode.InvalidTopicException;
 
+    protected override bool GoesToHome => true;
+
     public override Answer Refuse(GatewayRequest r, ErrorCode error, string? reason) => Refuse(r, r.Read<ProduceRequest>(), error, reason);
 
     protected override ProduceResponse Refused(GatewayRequest r, ProduceRequest request, ErrorCode error, string? reason)
@@ -72,7 +74,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     protected override List<TopicAnswer>? TakeRefused(GatewayRequest r, ProduceRequest request)
     {
         var refused = base.TakeRefused(r, request);
-        return (TopicPolicies.Exist(r) || HasForeignProducer(r, request)) && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
+        return (TopicPolicies.Exist(r) || HasRefusedProducer(r, request)) && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
     }
 
     protected override List<Topic> Topics(ProduceRequest request) => request.TopicData;
@@ -163,28 +165,6 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         }
     }
 
-    protected override List<(UpstreamBroker? Broker, ProduceRequest Request)>? TakeElsewhere(GatewayRequest r, ProduceRequest request)
-    {
-        var homes = r.Connection.Homes;
-        var remote = homes.Topics;
-        if (remote.IsEmpty)
-        {
-            return null;
-        }
-
-        List<(UpstreamBroker? Broker, ProduceRequest Request)>? parts = null;
-        foreach (var topics in request.TopicData.GroupBy(topic => remote.HomeOf(topic.Name, topic.TopicId)).Where(topics => topics.Key is not null).ToList())
-        {
-            var part = With(request, [.. topics]);
-            request.TopicData.RemoveAll(part.TopicData.Contains);
-            parts ??= [];
-            r.ForwardedTo = remote;
-            parts.AddRange(SplitForHome(homes.Find(topics.Key!.Value), part, r.Version));
-        }
-
-        return parts;
-    }
-
     private Answer Refuse(GatewayRequest r, ProduceRequest request, ErrorCode error, string? reason)
     {
         if (request.Acks == 0)
@@ -201,14 +181,14 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         return r.Write(Refused(r, request, error, reason));
     }
 
-    /// <summary>Whether a batch has another tenant's producer id. Every request is checked, so this allocates nothing.</summary>
-    private static bool HasForeignProducer(GatewayRequest r, ProduceRequest request)
+    /// <summary>Whether a batch is refused because of its producer. Every request is checked, so this allocates nothing.</summary>
+    private static bool HasRefusedProducer(GatewayRequest r, ProduceRequest request)
     {
         foreach (var topic in request.TopicData)
         {
             foreach (var partition in topic.PartitionData)
             {
-                if (r.Tenant.ProducerIds.WhyRefused(partition.Records.Memory.Span) is not null)
+                if (TopicPolicies.WhyProducerRefused(r, topic, partition.Records.Memory.Span) is not null)
                 {
                     return true;
                 }
@@ -239,18 +219,6 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         }
 
         return null;
-    }
-
-    /// <summary>Splits a request by the brokers of another region. If no broker can be reached, clients get NOT_LEADER_OR_FOLLOWER and try again.</summary>
-    private List<(UpstreamBroker? Broker, ProduceRequest Request)> SplitForHome(UpstreamCluster? cluster, ProduceRequest request, short version)
-    {
-        if (cluster?.Apis?.Serves((short)ApiKey.Produce, version) != true || cluster.AnyBroker(null) is not { } any)
-        {
-            return [(null, request)];
-        }
-
-        request.TopicData.ForEach(topic => cluster.Follow(topic.Name, topic.TopicId));
-        return Split(cluster, any, request);
     }
 
     // With acks=0, Kafka sends no answer and closes the connection on an error. To notice that upstream, the gateway sends an empty request after this one and

@@ -3,6 +3,7 @@ using Federation.Core.Tenancy.Policies;
 using Federation.Gateway.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Created = Protocol.Wire.Messages.CreateTopicsResponse.CreatableTopicResult;
 using Topic = Protocol.Wire.Messages.ProduceRequest.TopicProduceData;
 using Written = Protocol.Wire.Messages.ProduceResponse.TopicProduceResponse;
@@ -36,7 +37,7 @@ internal static class TopicPolicies
     public static string? NameOf(GatewayRequest r, Topic topic) => topic.TopicId == Guid.Empty ? topic.Name : r.Tenant.TopicIds.NameOf(topic.TopicId);
 
     /// <summary>
-    /// Removes the record batches that clients may not write, also those with another tenant's producer id. Returns the answers for them; null if there are none.
+    /// Removes the record batches that clients may not write, also because of their producer. Returns the answers for them; null if there are none.
     /// <see cref="ProducedRecords"/> has checked the records before.
     /// </summary>
     public static List<Written>? TakeRefused(GatewayRequest r, ProduceRequest request)
@@ -49,7 +50,7 @@ internal static class TopicPolicies
             var answer = new Written { Name = topic.Name, TopicId = topic.TopicId };
             topic.PartitionData.RemoveAll(partition =>
             {
-                var refusal = r.Tenant.ProducerIds.WhyRefused(partition.Records.Memory.Span) is { } foreign ? Refuse(partition, ErrorCode.InvalidProducerIdMapping, foreign)
+                var refusal = WhyProducerRefused(r, topic, partition.Records.Memory.Span) is var (code, why) ? Refuse(partition, code, why)
                     : policy?.WhyRefused(r.Tenant.Names.Tenant.Name, name, request.Acks, partition.Records.Memory.Span) is var (error, reason) ? Refuse(partition, error, reason)
                     : r.RecordRefusals?.GetValueOrDefault(partition);
                 if (refusal is null)
@@ -71,6 +72,18 @@ internal static class TopicPolicies
             return topic.PartitionData.Count == 0;
         });
         return refused.Count > 0 ? refused : null;
+    }
+
+    /// <summary>Refuses a batch with another tenant's producer id, and a transactional batch for a topic whose home is elsewhere. Null for any other batch.</summary>
+    public static (ErrorCode Error, string Reason)? WhyProducerRefused(GatewayRequest r, Topic topic, ReadOnlySpan<byte> batch)
+    {
+        if (r.Tenant.ProducerIds.WhyRefused(batch) is { } foreign)
+        {
+            return (ErrorCode.InvalidProducerIdMapping, foreign);
+        }
+
+        var isTransactional = batch.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(batch) is { Magic: RecordBatchHeader.CurrentMagic, IsTransactional: true };
+        return isTransactional && TransactionHomes.WhyRefused(r, topic.Name, topic.TopicId) is { } elsewhere ? (ErrorCode.PolicyViolation, elsewhere) : null;
     }
 
     /// <summary>The answer for a record batch that is not written.</summary>

@@ -30,6 +30,8 @@ internal sealed class AccessLog(ILogger log, Clock clock, RecentRefusals refusal
         AlterClientQuotasResponse altered => altered.Entries.Select(static entry => (string.Join('/', entry.Entity.Select(static part => part.EntityName ?? "default")), entry.ErrorCode)),
         DeleteGroupsResponse deleted => deleted.Results.Select(static group => (group.GroupId, group.ErrorCode)),
         OffsetDeleteResponse deleted => deleted.Topics.Select(static topic => (topic.Name, topic.Partitions.Find(static p => p.ErrorCode != 0)?.ErrorCode ?? 0)),
+        WriteTxnMarkersResponse aborted => aborted.Markers.SelectMany(static marker => marker.Topics)
+            .Select(static topic => (topic.Name, topic.Partitions.Find(static p => p.ErrorCode != 0)?.ErrorCode ?? 0)),
         _ => null,
     };
 

@@ -240,6 +240,32 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
         }
     }
 
+    /// <summary>Asks another region's cluster for the leaders of topics, by the cluster's names. Waits for the first connection to it, with a limit.</summary>
+    public async ValueTask LookUpLeadersAsync(UpstreamCluster home, IEnumerable<string> topics)
+    {
+        await home.ReachAsync(Closed).ConfigureAwait(false);
+        if (home.Routes.IsSingle || home.AnyBroker(null) is not { } broker)
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var question in TopicLookUp.Requests(topics.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })))
+            {
+                using var reply = await AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
+                if (reply is not null)
+                {
+                    home.Learn(reply.Message);
+                }
+            }
+        }
+        catch (IOException)
+        {
+            // The broker is gone. The request finds another one, or reports it.
+        }
+    }
+
     /// <summary>Whether the gateway knows which broker coordinates a group or a transaction, by the cluster's name. With one broker, it need not.</summary>
     public bool KnowsCoordinator(bool isTransaction, string? key) =>
         string.IsNullOrEmpty(key) || Cluster.Routes.IsSingle || Cluster.Coordinators.TryFind(isTransaction, key, out _);

@@ -114,6 +114,9 @@ internal sealed class TenantConnection(
     /// <summary>The consumer groups that the client joined on this connection.</summary>
     public JoinedGroups Groups { get; } = new();
 
+    /// <summary>The last producer id that was found to belong to its transactional id (<see cref="TxnOffsetCommitApi"/>).</summary>
+    public (string? TransactionalId, long ProducerId) CheckedProducer { get; set; }
+
     /// <summary>The order of requests that wait for a look-up.</summary>
     public LookUps LookUps { get; } = new();
 

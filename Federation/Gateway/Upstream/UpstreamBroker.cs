@@ -59,22 +59,14 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         }
     }
 
-    /// <summary>The API versions in its last answer; null before the first one. They stay known while the broker is down.</summary>
-    public IReadOnlyList<ApiVersionsResponse.ApiVersion>? Versions { get; private set; }
+    /// <summary>The API versions and features in its last answer; null before the first one. They stay known while the broker is down.</summary>
+    public ApiVersionsResponse? Versions { get; private set; }
 
     /// <summary>
     /// Whether the broker forwards changes of topics to the controller. Brokers that serve DescribeQuorum do. Other brokers refuse changes unless they are the
     /// controller.
     /// </summary>
-    public bool TakesChanges => Versions?.Any(static version => version.ApiKey == (short)ApiKey.DescribeQuorum) == true;
-
-    /// <summary>Asks a broker for its API versions. Every broker answers that from memory.</summary>
-    public static async Task<List<ApiVersionsResponse.ApiVersion>> AskVersionsAsync(FrameClient client, CancellationToken cancel)
-    {
-        // Every broker supports version 0, and it has the version ranges, which are all we need.
-        using var reply = await client.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), 0, cancel).ConfigureAwait(false);
-        return reply.Message.ErrorCode == 0 ? reply.Message.ApiKeys : throw new IOException($"the broker answered ApiVersions with error {reply.Message.ErrorCode}");
-    }
+    public bool TakesChanges => Versions?.ApiKeys.Exists(static version => version.ApiKey == (short)ApiKey.DescribeQuorum) == true;
 
     /// <summary>Opens a connection. Null: the broker cannot be reached now, and nothing was sent.</summary>
     public async Task<FrameClient?> ConnectAsync(string clientId, CancellationToken cancel)
@@ -202,7 +194,17 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
 
     private static void Drop(FrameClient? client) => _ = client?.DisposeAsync().AsTask();
 
-    private async Task<List<ApiVersionsResponse.ApiVersion>> AskOwnAsync(string clientId, CancellationToken cancel)
+    /// <summary>Asks a broker for its API versions and features. Every broker answers that from memory.</summary>
+    private static async Task<ApiVersionsResponse> AskVersionsAsync(FrameClient client, CancellationToken cancel)
+    {
+        // This is the first version with features. Every cluster that a region may use serves it.
+        const short version = 3;
+        var request = new ApiVersionsRequest { ClientSoftwareName = "federation-gateway", ClientSoftwareVersion = "unknown" };
+        using var reply = await client.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(request, version, cancel).ConfigureAwait(false);
+        return reply.Message.ErrorCode == 0 ? reply.Message : throw new IOException($"the broker answered ApiVersions with error {reply.Message.ErrorCode}");
+    }
+
+    private async Task<ApiVersionsResponse> AskOwnAsync(string clientId, CancellationToken cancel)
     {
         if (_own is { IsOpen: true } own)
         {
@@ -225,7 +227,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         return await AskVersionsAsync(_own, cancel).ConfigureAwait(false);
     }
 
-    private void Up(List<ApiVersionsResponse.ApiVersion> versions)
+    private void Up(ApiVersionsResponse versions)
     {
         Versions = versions;
         lock (_gate)

@@ -247,7 +247,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     private async Task<MetadataResponse> AskMetadataAsync(FrameClient client, CancellationToken cancel)
     {
         // This refuses a cluster that is too old for the gateway's look-ups.
-        var version = BrokerVersions.Choose<MetadataRequest>(await UpstreamBroker.AskVersionsAsync(client, cancel).ConfigureAwait(false));
+        var version = BrokerVersions.Choose<MetadataRequest>(await BrokerVersions.AskAsync(client, cancel).ConfigureAwait(false));
         _refresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
         var topics = _followed.Keys.Select(static topic => new MetadataRequest.MetadataRequestTopic { Name = topic.Name.Length > 0 ? topic.Name : null, TopicId = topic.Id });
         MetadataResponse? answer = null;
@@ -346,7 +346,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     {
         lock (_gate)
         {
-            var known = _routes.Brokers.Values.Select(address => BrokerAt(address).Versions).OfType<IReadOnlyList<ApiVersionsResponse.ApiVersion>>().ToList();
+            var known = _routes.Brokers.Values.Select(address => BrokerAt(address).Versions).OfType<ApiVersionsResponse>().ToList();
             if (known.Count == 0)
             {
                 return false;

@@ -1,6 +1,7 @@
 using Federation.Control.Tenants.Removal;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
+using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Tests.Unit.Gateway;
 
@@ -13,7 +14,7 @@ public sealed class ClusterSweepTests
     {
         await using var silent = new FakeBroker { Awake = new TaskCompletionSource().Task };
         await using var broker = new FakeBroker();
-        broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse());
+        broker.Answer = received => new(Empty(broker, received));
         var sweep = new ClusterSweep([new("127.0.0.1", silent.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
         using var attempt = new CancellationTokenSource();
         var first = sweep.RunAsync(attempt.Token);
@@ -30,7 +31,7 @@ public sealed class ClusterSweepTests
     public async Task A_process_whose_lease_has_ended_removes_nothing()
     {
         await using var broker = new FakeBroker();
-        broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse());
+        broker.Answer = received => new(Empty(broker, received));
         var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>(), new(new LeasedTime(TimeProvider.System, static () => false)));
         await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
         Assert.Empty(broker.RequestsOf(ApiKey.Metadata));
@@ -42,8 +43,42 @@ public sealed class ClusterSweepTests
     {
         await using var broker = new FakeBroker();
         broker.Answer = received => new(
-            received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress });
+            received.Message is ListGroupsRequest ? new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress } : Empty(broker, received));
         var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
         await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
     }
+
+    [Fact]
+    public async Task The_tenants_transactions_are_aborted_and_have_ended_before_its_groups_are_removed()
+    {
+        List<string> open = ["acme.t", "acme2.t"];
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(received.Message is ListTransactionsRequest
+            ? new ListTransactionsResponse { TransactionStates = [.. open.Select(id => new ListTransactionsResponse.ListedTransaction { TransactionalId = id })] }
+            : Empty(broker, received));
+        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
+        await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
+        Assert.Equal("acme.t", ((InitProducerIdRequest)Assert.Single(broker.RequestsOf(ApiKey.InitProducerId)).Message).TransactionalId);
+        Assert.Empty(broker.RequestsOf(ApiKey.ListGroups));
+
+        open.Remove("acme.t");
+        await sweep.RunAsync(default);
+        Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
+    }
+
+    [Fact]
+    public async Task A_broker_without_transactions_is_swept()
+    {
+        await using var broker = new FakeBroker
+        {
+            Versions = [.. new[] { ApiKey.Metadata, ApiKey.ListGroups }.Select(key => new ApiVersionsResponse.ApiVersion { ApiKey = (short)key, MaxVersion = 12 })],
+        };
+        broker.Answer = received => new(Empty(broker, received));
+        await new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>()).RunAsync(default);
+        Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
+    }
+
+    /// <summary>The answer of a cluster that has nothing.</summary>
+    private static IWireMessage Empty(FakeBroker broker, FakeBroker.Received received) =>
+        received.Message is MetadataRequest ? broker.DefaultMetadata() : WireTypes.NewResponse(received.Key);
 }

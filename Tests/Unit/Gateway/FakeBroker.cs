@@ -50,6 +50,9 @@ internal sealed class FakeBroker : IAsyncDisposable
     /// <summary>What ApiVersions is answered with; null: everything that the wire protocol knows.</summary>
     public List<ApiVersionsResponse.ApiVersion>? Versions { get; set; }
 
+    /// <summary>The finalized level of transaction.version in the answer to ApiVersions; null: none.</summary>
+    public short? TransactionVersion { get; set; }
+
     /// <summary>The controller in the default Metadata response. Null means the first broker.</summary>
     public int? ControllerId { get; set; }
 
@@ -200,6 +203,8 @@ internal sealed class FakeBroker : IAsyncDisposable
                 return new ApiVersionsResponse
                 {
                     ApiKeys = broker.Versions ?? [.. MessageCatalog.All.Select(a => new ApiVersionsResponse.ApiVersion { ApiKey = (short)a.Key, MinVersion = a.Versions.Min, MaxVersion = a.Versions.Max })],
+                    FinalizedFeaturesEpoch = broker.TransactionVersion is null ? -1 : 1234,
+                    FinalizedFeatures = broker.TransactionVersion is { } level ? [new() { Name = "transaction.version", MinVersionLevel = level, MaxVersionLevel = level }] : [],
                 };
             }
 

@@ -26,6 +26,12 @@ public class LeakTests
         var versions = ApiVersionTable.Known;
         broker.Answer = received =>
         {
+            if (key == ApiKey.TxnOffsetCommit && received.Key == ApiKey.DescribeTransactions)
+            {
+                // The gateway checks the producer's id first.
+                return new(new DescribeTransactionsResponse { TransactionStates = [new()] });
+            }
+
             var response = WireTypes.NewResponse(key);
             new ForeignFill(chance, "demo").Fill(response, received.Version);
             return new(response);
@@ -116,6 +122,7 @@ public class LeakTests
         ApiKey.IncrementalAlterConfigs => new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = "t1" }] },
         ApiKey.CreateTopics => new CreateTopicsRequest { Topics = [new() { Name = "t1", NumPartitions = 1, ReplicationFactor = 1 }] },
         ApiKey.JoinGroup => new JoinGroupRequest { GroupId = "g", ProtocolType = "consumer" },
+        ApiKey.WriteTxnMarkers => new WriteTxnMarkersRequest { Markers = [new() { Topics = [new() { Name = "t1", PartitionIndexes = [0] }] }] },
         _ => WireTypes.NewRequest(key),
     };
 }

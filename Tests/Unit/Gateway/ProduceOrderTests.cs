@@ -74,6 +74,30 @@ public sealed class ProduceOrderTests
         Assert.NotNull(Forward(3, New, epoch: 1));
     }
 
+    [Theory]
+    [InlineData(ErrorCode.ConcurrentTransactions)]
+    [InlineData(ErrorCode.CoordinatorLoadInProgress)]
+    [InlineData(ErrorCode.NotCoordinator)]
+    public void A_batch_that_could_not_join_its_transaction_yet_is_not_overtaken(ErrorCode error)
+    {
+        Answer(Forward(0, Old)!, error);
+        Assert.Null(Forward(1, Old));
+        Assert.NotNull(Forward(0, Old));
+    }
+
+    /// <summary>After an abort, a producer begins at 0 with a new epoch, or uses the sequence number of the refused batch again.</summary>
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(5, 0)]
+    public void The_refused_batches_of_an_aborted_transaction_do_not_hold_up_the_next(int sequence, short epoch)
+    {
+        Answer(Forward(5, Old)!, ErrorCode.NotEnoughReplicas);
+        Assert.Null(Forward(6, Old));
+        Answer(Forward(sequence, Old, epoch: epoch)!, ErrorCode.None);
+        Answer(Forward(sequence + 1, Old, epoch: epoch)!, ErrorCode.None);
+        Assert.Equal(0, _order.Count);
+    }
+
     [Fact]
     public void A_client_that_never_retries_is_not_refused_for_ever()
     {

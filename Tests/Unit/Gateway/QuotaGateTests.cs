@@ -104,7 +104,7 @@ public class QuotaGateTests
         foreach (var (key, _) in ServedApis.All.Where(api => api.Key != ApiKey.ApiVersions))
         {
             Assert.True(MessageCatalog.TryFind((short)key, out var info));
-            for (var version = key == ApiKey.Produce ? (short)3 : info.Versions.Min; version <= info.Versions.Max; version++)
+            for (var version = key == ApiKey.Produce ? (short)3 : info.Versions.Min; ApiVersionTable.Known.Serves((short)key, version); version++)
             {
                 await using var client = await door.ConnectAsync();
                 var request = key == ApiKey.Produce ? new ProduceRequest { Acks = -1 } : WireTypes.NewRequest(key);

@@ -132,7 +132,7 @@ public class RoutingTests
         foreach (var shown in ApiVersionTable.Known.Shown())
         {
             Assert.True(MessageCatalog.TryFind(shown.ApiKey, out var info));
-            Assert.Equal((info.Versions.Min, info.Versions.Max), (shown.MinVersion, shown.MaxVersion));
+            Assert.Equal((info.Versions.Min, info.Key == ApiKey.AddPartitionsToTxn ? (short)3 : info.Versions.Max), (shown.MinVersion, shown.MaxVersion));
             Assert.True(shown.ApiKey < 20_000);
         }
 

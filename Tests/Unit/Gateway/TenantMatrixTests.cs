@@ -98,6 +98,8 @@ public class TenantMatrixTests
     private static readonly Cell[] AllSame = [Sees.Same, Sees.Same, Sees.Same, Sees.Same, Sees.Same];
     private static readonly Cell[] NoReplica = [Sees.NoBroker, Sees.NoBroker, Sees.NoBroker, Sees.NoBroker, Sees.Same];
 
+    private static readonly Cell NotItsProducer = Gets(ErrorCode.InvalidProducerIdMapping);
+
     /// <summary>The gateway closes the connection, because it does not serve the API or the version.</summary>
     private static readonly Cell[] NotServed = [Gets(Closed), Gets(Closed), Gets(Closed), Gets(Closed), Gets(Closed)];
 
@@ -139,6 +141,15 @@ public class TenantMatrixTests
         [(ApiKey.DeleteRecords, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.InvalidTopicException),
         [(ApiKey.CreateTopics, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.TopicAlreadyExists),
         [(ApiKey.Metadata, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.UnknownTopicOrPartition),
+        [(ApiKey.AddPartitionsToTxn, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.InvalidTopicException),
+        [(ApiKey.WriteTxnMarkers, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.UnknownTopicOrPartition),
+        [(ApiKey.DescribeProducers, new(Meaning.TopicName))] = NoInternalTopic(ErrorCode.UnknownTopicOrPartition),
+
+        // Tenants share the partitions of committed offsets, so only the producer id of the request's transactional id may write to them.
+        [(ApiKey.TxnOffsetCommit, new(Meaning.ProducerId))] = [Sees.Same, NotItsProducer, NotItsProducer, NotItsProducer, NotItsProducer],
+
+        // A marker is a record batch in one of the tenant's partitions.
+        [(ApiKey.WriteTxnMarkers, new(Meaning.ProducerId))] = [Sees.Same, NotItsProducer, Sees.Same, Sees.Same, NotItsProducer],
 
         // A client that claims to be a replica would read uncommitted records.
         [(ApiKey.Fetch, new(Meaning.BrokerId))] = NoReplica,
@@ -177,7 +188,13 @@ public class TenantMatrixTests
     public async Task The_cluster_sees_and_the_tenant_gets_for_each_identifier_what_the_table_says()
     {
         await using var broker = new FakeBroker();
-        broker.Answer = received => new(received.Message is MetadataRequest ? broker.DefaultMetadata() : WireTypes.NewResponse(received.Key));
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => broker.DefaultMetadata(),
+            DescribeTransactionsRequest { TransactionalIds: [var id] } =>
+                new DescribeTransactionsResponse { TransactionStates = [new() { TransactionalId = id, ProducerId = OwnProducers.ToTenant(7) }] },
+            _ => WireTypes.NewResponse(received.Key),
+        });
         await using var door = await Door.OpenAsync(broker, brokers: 1);
         var ledger = new LedgerRequests(Names[Whose.Own], Names[Whose.Foreign]);
         await using var doorWithLedger = await ledger.OpenAsync(broker);
@@ -381,7 +398,7 @@ public class TenantMatrixTests
         var answer = WireTypes.NewResponse(key);
         var reader = new WireReader(body);
         answer.Read(ref reader, version);
-        var errors = WireTypes.Fields(answer, version).Where(field => field.Field == "ErrorCode").Select(field => (ErrorCode)(short)field.Value!)
+        var errors = WireTypes.Fields(answer, version).Where(field => field.Field is "ErrorCode" or "PartitionErrorCode").Select(field => (ErrorCode)(short)field.Value!)
             .Where(error => error != ErrorCode.None).Distinct().ToList();
         return errors.Count > 0 ? string.Join(", ", errors)
             : answer is DescribeAclsResponse { Resources: [] } or DeleteAclsResponse { FilterResults: [{ MatchingAcls: [] }] } or DescribeClientQuotasResponse { Entries: [] } ? Empty
@@ -436,6 +453,7 @@ public class TenantMatrixTests
             : type == typeof(short) && name == "Acks" ? (short)1
             : type == typeof(sbyte) && name == "ResourceType" ? wanted.Type == 0 ? ResourceTypes.Topic : wanted.Type
             : type == typeof(sbyte) && name == "KeyType" ? wanted.Type
+            : own == Meaning.ProducerId ? OwnProducers.ToTenant(7)
             : type == typeof(int) && own == Meaning.BrokerId ? -1
             : null;
     }

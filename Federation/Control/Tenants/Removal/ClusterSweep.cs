@@ -6,7 +6,7 @@ using Protocol.Wire.Messages;
 
 namespace Federation.Control.Tenants.Removal;
 
-/// <summary>Removes all topics and consumer groups from a cluster whose names begin with a tenant's prefix.</summary>
+/// <summary>Removes all topics and consumer groups from a cluster whose names begin with a tenant's prefix, and aborts its transactions.</summary>
 /// <param name="brokers">Brokers of the cluster. Each attempt uses the next one, which names the others.</param>
 /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
 /// <param name="federated">Topics that the reconciler removes at the same time. They are not counted.</param>
@@ -49,6 +49,12 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
             }
 
             Topics += topics.Count(topic => !federated.Contains(topic.Name!));
+        }
+
+        // A transaction that commits later would bring back the offsets of a removed group.
+        foreach (var broker in metadata.Brokers)
+        {
+            await TransactionSweep.RunAsync(calls, new(broker.Host, broker.Port), prefix, cancel).ConfigureAwait(false);
         }
 
         // Each broker lists and removes only the groups that it coordinates.

@@ -49,6 +49,12 @@ public sealed partial class RequestAccess
                 }
 
                 break;
+            case ListTransactionsResponse transactions:
+                transactions.TransactionStates.RemoveAll(transaction => !May(AclOperation.Describe, AclResource.TransactionalId, transaction.TransactionalId));
+                break;
+            case DescribeTransactionsResponse transactions:
+                transactions.TransactionStates.ForEach(transaction => transaction.Topics.RemoveAll(topic => !May(AclOperation.Describe, AclResource.Topic, topic.Topic)));
+                break;
             case OffsetFetchResponse offsets:
                 Filter(offsets);
                 break;

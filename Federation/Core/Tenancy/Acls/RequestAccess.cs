@@ -74,9 +74,16 @@ public sealed partial class RequestAccess(
         // Without a transactional id, a producer id needs no permission: produce requests are checked for each topic.
         InitProducerIdRequest { TransactionalId: { Length: > 0 } id } => Transaction(id),
         InitProducerIdRequest => ErrorCode.None,
+        AddPartitionsToTxnRequest add => Take(add),
+        AddOffsetsToTxnRequest add => Offsets(add.TransactionalId, add.GroupId),
+        TxnOffsetCommitRequest commit => Take(commit),
+        EndTxnRequest end => Transaction(end.TransactionalId),
+        DescribeTransactionsRequest transactions => Take(transactions),
+        DescribeProducersRequest producers => Take(producers),
+        WriteTxnMarkersRequest => May(AclOperation.ClusterAction, AclResource.Cluster, Acl.ClusterName) ? ErrorCode.None : Cluster(AclOperation.Alter),
 
         // The responses are filtered instead, because they may contain topics or groups that the request does not name.
-        FetchRequest or ListGroupsRequest => ErrorCode.None,
+        FetchRequest or ListGroupsRequest or ListTransactionsRequest => ErrorCode.None,
 
         // Kafka requires no permission for this.
         DescribeClusterRequest => ErrorCode.None,

@@ -1,0 +1,53 @@
+using System.Net;
+using Federation.Control.Clusters;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Federation.Control.Tenants.Removal;
+
+/// <summary>
+/// Ends the open transactions of a deleted tenant. They could hold uncommitted offsets in partitions that all tenants share. Transactional ids cannot be deleted: they expire.
+/// </summary>
+internal static class TransactionSweep
+{
+    // The highest versions that this class understands.
+    private const short ListTransactionsVersion = 0;
+    private const short InitProducerIdVersion = 4;
+
+    /// <summary>No producer begins a transaction with the epoch that the sweep gets. Any timeout that the cluster accepts will do.</summary>
+    private const int TransactionTimeoutMs = 1_000;
+
+    /// <summary>Aborts the transactions that a broker coordinates. Throws <see cref="IOException"/> if one has not ended yet: run it again.</summary>
+    /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
+    public static async Task RunAsync(ClusterCalls calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
+    {
+        // Brokers of earlier releases have no transactions.
+        using var versions = await calls.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(coordinator, new(), maxVersion: 0, cancel).ConfigureAwait(false);
+        if (!versions.Message.ApiKeys.Exists(static api => api.ApiKey == (short)ApiKey.ListTransactions))
+        {
+            return;
+        }
+
+        var open = await ListOpenAsync(calls, coordinator, prefix, cancel).ConfigureAwait(false);
+        foreach (var id in open)
+        {
+            // A new instance of a producer aborts the transaction of the old one. The second list shows whether that has worked.
+            using var fenced = await calls.CallAsync<InitProducerIdRequest, InitProducerIdResponse>(
+                coordinator, new() { TransactionalId = id, TransactionTimeoutMs = TransactionTimeoutMs }, InitProducerIdVersion, cancel).ConfigureAwait(false);
+        }
+
+        if (open.Count > 0 && await ListOpenAsync(calls, coordinator, prefix, cancel).ConfigureAwait(false) is [var left, ..])
+        {
+            throw new IOException($"the transaction of '{left[prefix.Length..]}' has not ended yet");
+        }
+    }
+
+    private static async Task<List<string>> ListOpenAsync(ClusterCalls calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
+    {
+        var request = new ListTransactionsRequest { StateFilters = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"] };
+        using var listed = await calls.CallAsync<ListTransactionsRequest, ListTransactionsResponse>(coordinator, request, ListTransactionsVersion, cancel).ConfigureAwait(false);
+        return listed.Message.ErrorCode == 0
+            ? [.. listed.Message.TransactionStates.Select(static transaction => transaction.TransactionalId).Where(id => id.StartsWith(prefix, StringComparison.Ordinal))]
+            : throw new IOException($"the broker at {coordinator.Host}:{coordinator.Port} does not list its transactions yet: {(ErrorCode)listed.Message.ErrorCode}");
+    }
+}

@@ -1,0 +1,88 @@
+using System.Text.RegularExpressions;
+using Federation.Gateway.Connections;
+using Kernel;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Federation.Gateway.Apis;
+
+/// <summary>
+/// ListTransactions: the tenant's transactions from all brokers. If the region has several gateways, each lists those that it coordinates for clients. Brokers never see
+/// the client's pattern: it is written for names without the tenant's prefix.
+/// </summary>
+internal sealed class ListTransactionsApi : GatewayApi<ListTransactionsRequest, ListTransactionsResponse>
+{
+    private const short FirstWithPattern = 2;
+
+    /// <summary>How long the client's pattern may take for all ids together.</summary>
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(2);
+
+    protected override ListTransactionsResponse Refused(GatewayRequest r, ListTransactionsRequest request, ErrorCode error, string? reason) => new() { ErrorCode = (short)error };
+
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ListTransactionsRequest request)
+    {
+        var pattern = request.TransactionalIdPattern;
+        var answer = await ListAsync(r, request).ConfigureAwait(false);
+        answer.TransactionStates.RemoveAll(transaction => !r.Brokers.Lists(transaction.TransactionalId));
+        if (!string.IsNullOrEmpty(pattern))
+        {
+            // This can take long, so it takes turns with the tenant's other work of this kind.
+            await r.CheckLargeBatchAsync(() => answer = TryKeepMatches(r, answer, pattern) ? answer : Refused(r, request, ErrorCode.InvalidRegularExpression, reason: null))
+                .ConfigureAwait(false);
+        }
+
+        return r.Write(answer);
+    }
+
+    private static async Task<ListTransactionsResponse> ListAsync(GatewayRequest r, ListTransactionsRequest request)
+    {
+        // With a pattern, brokers leave out the transactions of other tenants.
+        var version = r.Cluster.Apis!.Serves((short)ApiKey.ListTransactions, FirstWithPattern) ? FirstWithPattern : r.Version;
+        request.TransactionalIdPattern = version < FirstWithPattern ? null : $"(?s){Regex.Escape(r.Tenant.Names.Prefix)}.*";
+        var parts = await Task.WhenAll(r.Cluster.Routes.Brokers.Keys.Select(async node =>
+        {
+            using var reply = r.Cluster.Broker(node) is { } broker ? await r.AskFirstAsync<ListTransactionsResponse>(broker, request, version).ConfigureAwait(false) : null;
+
+            // A list without one broker's transactions would look complete. Java's admin client repeats the request only after this error.
+            return reply?.Message ?? new() { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress };
+        })).ConfigureAwait(false);
+        var merged = new ListTransactionsResponse
+        {
+            ErrorCode = Array.Find(parts, static part => part.ErrorCode != 0)?.ErrorCode ?? 0,
+            ThrottleTimeMs = parts.Aggregate(0, static (most, part) => Throttle(most, part.ThrottleTimeMs)),
+            UnknownStateFilters = [.. parts.SelectMany(static part => part.UnknownStateFilters).Distinct()],
+
+            // While a transaction gets another coordinator, two brokers may list it.
+            TransactionStates = [.. parts.SelectMany(static part => part.TransactionStates).DistinctBy(static transaction => transaction.TransactionalId)],
+        };
+        r.Tenant.Filter.Transactions(merged);
+        r.ToTenant(merged);
+        return merged;
+    }
+
+    /// <summary>Keeps the ids that the pattern matches as a whole. False if the pattern is invalid, or takes too long.</summary>
+    private static bool TryKeepMatches(GatewayRequest r, ListTransactionsResponse answer, string pattern)
+    {
+        const RegexOptions options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant;
+        if (pattern.Length > Limits.MaxListPatternChars)
+        {
+            return false;
+        }
+
+        try
+        {
+            // An unbalanced parenthesis would pair with one of those around the pattern.
+            _ = new Regex(pattern, RegexOptions.CultureInvariant);
+            var whole = new Regex($@"\A(?:{pattern})\z", options, MatchTimeout);
+            var clock = r.Connection.Clock;
+            var end = clock.Monotonic + MatchTimeout;
+            answer.TransactionStates.RemoveAll(transaction => clock.Monotonic > end || !whole.IsMatch(transaction.TransactionalId));
+            return clock.Monotonic <= end;
+        }
+        catch (Exception e) when (e is ArgumentException or NotSupportedException or RegexMatchTimeoutException)
+        {
+            return false;
+        }
+    }
+}

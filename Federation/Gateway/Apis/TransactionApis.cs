@@ -1,0 +1,77 @@
+using Federation.Core.Tenancy;
+using Federation.Gateway.Connections;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Topic = Protocol.Wire.Messages.AddPartitionsToTxnRequest.AddPartitionsToTxnTopic;
+
+namespace Federation.Gateway.Apis;
+
+/// <summary>AddPartitionsToTxn, in the versions of clients. As in Kafka, it adds all partitions or none.</summary>
+internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnRequest, AddPartitionsToTxnResponse>
+{
+    protected override bool IsTransaction => true;
+
+    protected override string CoordinatorKey(AddPartitionsToTxnRequest request) => request.V3AndBelowTransactionalId;
+
+    protected override short ErrorOf(AddPartitionsToTxnResponse response) =>
+        response.ResultsByTopicV3AndBelow.SelectMany(static topic => topic.ResultsByPartition).FirstOrDefault()?.PartitionErrorCode ?? 0;
+
+    protected override AddPartitionsToTxnResponse Refused(GatewayRequest r, AddPartitionsToTxnRequest request, ErrorCode error) =>
+        new() { ResultsByTopicV3AndBelow = request.V3AndBelowTopics.ConvertAll(topic => Refused(topic, error)) };
+
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
+    {
+        var errors = request.V3AndBelowTopics.ConvertAll(topic => Refusal(r, topic.Name));
+        if (errors.TrueForAll(static error => error == ErrorCode.None))
+        {
+            return base.ServeAsync(r, request);
+        }
+
+        var results = request.V3AndBelowTopics.Zip(errors, static (topic, error) => Refused(topic, error == ErrorCode.None ? ErrorCode.OperationNotAttempted : error));
+        return new(r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] }));
+    }
+
+    /// <summary>The answer has no field for the reason, so only the access log has it.</summary>
+    private static ErrorCode Refusal(GatewayRequest r, string topic)
+    {
+        if (TransactionHomes.WhyRefused(r, topic) is { } why)
+        {
+            r.Refusal ??= why;
+            return ErrorCode.PolicyViolation;
+        }
+
+        return TenantNames.IsInternalTopic(topic) ? ErrorCode.InvalidTopicException : ErrorCode.None;
+    }
+
+    private static AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult Refused(Topic topic, ErrorCode error) => new()
+    {
+        Name = topic.Name,
+        ResultsByPartition = topic.Partitions.ConvertAll(
+            index => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult { PartitionIndex = index, PartitionErrorCode = (short)error }),
+    };
+}
+
+/// <summary>AddOffsetsToTxn.</summary>
+internal sealed class AddOffsetsToTxnApi : CoordinatorApi<AddOffsetsToTxnRequest, AddOffsetsToTxnResponse>
+{
+    protected override bool IsTransaction => true;
+
+    protected override string CoordinatorKey(AddOffsetsToTxnRequest request) => request.TransactionalId;
+
+    protected override short ErrorOf(AddOffsetsToTxnResponse response) => response.ErrorCode;
+
+    protected override AddOffsetsToTxnResponse Refused(GatewayRequest r, AddOffsetsToTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
+}
+
+/// <summary>EndTxn.</summary>
+internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
+{
+    protected override bool IsTransaction => true;
+
+    protected override string CoordinatorKey(EndTxnRequest request) => request.TransactionalId;
+
+    protected override short ErrorOf(EndTxnResponse response) => response.ErrorCode;
+
+    protected override EndTxnResponse Refused(GatewayRequest r, EndTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
+}

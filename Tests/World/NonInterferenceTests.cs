@@ -18,7 +18,7 @@ namespace Tests.World;
 
 /// <summary>
 /// One tenant sends the same random requests to two federations: in one it is alone, in the other there is another tenant. During the first half of the traces, the
-/// other tenant works with its own topics and groups. During the second half, it is hostile: it also uses the first tenant's names. The answers must be equal, and
+/// other tenant works with its own topics, groups and transactions. During the second half, it is hostile: it also uses the first tenant's names. The answers must be equal, and
 /// contain no data of the other tenant. TRACES sets the number of traces (default 60), SEED repeats a run.
 /// </summary>
 public sealed class NonInterferenceTests(ITestOutputHelper output)
@@ -72,7 +72,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
 
         var hostile = await other.StopAsync();
         output.WriteLine($"{traces - half} traces beside a hostile tenant, which did {hostile} actions, also with the first tenant's names");
-        var answers = traces * Steps;
+        var answers = first.Requests;
         output.WriteLine($"{answers} equal answers, of which {first.Closed} times a closed connection. None of {second.Answers} answers contains the other tenant's marker");
         Assert.True(first.Closed < answers / 10, $"{first.Closed} of {answers} requests closed the connection");
     }
@@ -83,8 +83,14 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         var chance = new Prng(seed);
         for (var step = 0; step < Steps; step++)
         {
-            var (key, request) = Request(chance);
+            foreach (var (key, request) in chance.Chance(0.15) ? TransactionRequests(chance) : [Request(chance)])
+            {
+                await SendAsync(step, key, request);
+            }
+        }
 
+        async Task SendAsync(int step, ApiKey key, IWireMessage request)
+        {
             // Version 0 of Metadata cannot ask for all topics with null.
             var (min, max) = versions[key];
             min = key == ApiKey.Metadata ? Math.Max(1, min) : min;
@@ -153,6 +159,34 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         }
     }
 
+    /// <summary>
+    /// A part of a transaction, which stays open during later steps. It has offsets but no records, because records and markers would contain the producer id. The
+    /// description at the end waits until its markers are written.
+    /// </summary>
+    private static List<(ApiKey Key, IWireMessage Request)> TransactionRequests(Prng chance)
+    {
+        var (topic, id) = (Topics[chance.Next(Topics.Length)], Groups[0]);
+        List<(ApiKey Key, IWireMessage Request)> requests = chance.Next(6) switch
+        {
+            0 => [(ApiKey.InitProducerId, new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 900_000 })],
+            1 or 2 =>
+            [
+                (ApiKey.AddOffsetsToTxn, new AddOffsetsToTxnRequest { TransactionalId = id, GroupId = id }),
+                (ApiKey.TxnOffsetCommit, new TxnOffsetCommitRequest
+                {
+                    TransactionalId = id, GroupId = id, Topics = [new() { Name = topic, Partitions = [new() { CommittedOffset = chance.Next(50) }] }],
+                }),
+            ],
+            3 or 4 => [(ApiKey.EndTxn, new EndTxnRequest { TransactionalId = id, Committed = chance.Chance(0.5) })],
+            _ =>
+            [
+                (ApiKey.ListTransactions, new ListTransactionsRequest()),
+                (ApiKey.DescribeProducers, new DescribeProducersRequest { Topics = [new() { Name = topic, PartitionIndexes = [0] }] }),
+            ],
+        };
+        return [.. requests, (ApiKey.DescribeTransactions, new DescribeTransactionsRequest { TransactionalIds = [id] })];
+    }
+
     /// <summary>Requests that change little: they read, or belong to members that the group does not have.</summary>
     private static (ApiKey Key, IWireMessage Request) OtherRequest(Prng chance, string topic, string group, int partition) => chance.Next(22) switch
     {
@@ -192,7 +226,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
     private static PropertyInfo[] FieldsOf(object structure) => Compared.GetOrAdd(structure.GetType(), static type =>
     [
         .. type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(static property =>
-            property.GetCustomAttribute<FieldAttribute>() is { } field && !Assigned.Contains(field.Meaning) && property.Name is not ("ThrottleTimeMs" or "LogAppendTimeMs")),
+            property.GetCustomAttribute<FieldAttribute>() is { } field && !Assigned.Contains(field.Meaning) && property.Name is not ("ThrottleTimeMs" or "LogAppendTimeMs" or "TransactionStartTimeMs")),
     ]);
 
     /// <summary>Writes every field that must be equal. Lists are sorted, because their order means nothing. Returns true if there is a retriable error.</summary>
@@ -202,8 +236,9 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         foreach (var property in FieldsOf(message))
         {
             var value = property.GetValue(message);
-            isRetriable |= property.Name == "ErrorCode" && value is short error
-                && (ErrorCode)error is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator;
+            isRetriable |= property.Name == "ErrorCode" && value is short error && (ErrorCode)error is ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions;
+            isRetriable |= property.Name == "TransactionState" && value is "PrepareCommit" or "PrepareAbort" or "PrepareEpochFence";
             text.Append(CultureInfo.InvariantCulture, $"{indent}{property.Name}:\n");
             if (value is IEnumerable list and not string)
             {
@@ -249,8 +284,14 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
     {
         private FrameClient? _client;
 
+        // The producer of the tenant's transactional id, as it was last described.
+        private (long Id, short Epoch) _producer;
+
         /// <summary>How many answers have been received.</summary>
         public int Answers { get; private set; }
+
+        /// <summary>How many requests have been sent, without retries.</summary>
+        public int Requests { get; private set; }
 
         /// <summary>How often a request closed the connection.</summary>
         public int Closed { get; private set; }
@@ -272,6 +313,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         /// </summary>
         public async Task<string> CallAsync(ApiKey key, short version, IWireMessage request)
         {
+            Requests++;
             using var late = new CancellationTokenSource(Wait.Limit);
             while (true)
             {
@@ -280,7 +322,7 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
                 var writer = new FrameWriter();
                 writer.BeginFrame();
                 new RequestHeader((short)key, version, correlationId, client.ClientId).Write(writer);
-                request.Write(writer, version);
+                WriteAsProducer(request, writer, version);
                 writer.EndFrame();
                 byte[] bytes;
                 try
@@ -302,6 +344,11 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
                 ResponseHeader.ReadCorrelationId(ref reader, key, version);
                 var response = WireTypes.NewResponse(key);
                 response.Read(ref reader, version);
+                if (response is DescribeTransactionsResponse { TransactionStates: [{ ErrorCode: 0 } described] })
+                {
+                    _producer = (described.ProducerId, described.ProducerEpoch);
+                }
+
                 var text = new StringBuilder();
                 if (!Write(response, text, "") || late.IsCancellationRequested)
                 {
@@ -317,6 +364,28 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
             if (_client is not null)
             {
                 await _client.DisposeAsync();
+            }
+        }
+
+        /// <summary>Writes a request with the producer id that this federation has given. The other federation's caller has the same request.</summary>
+        private void WriteAsProducer(IWireMessage request, FrameWriter writer, short version)
+        {
+            lock (request)
+            {
+                switch (request)
+                {
+                    case AddOffsetsToTxnRequest add:
+                        (add.ProducerId, add.ProducerEpoch) = _producer;
+                        break;
+                    case TxnOffsetCommitRequest commit:
+                        (commit.ProducerId, commit.ProducerEpoch) = _producer;
+                        break;
+                    case EndTxnRequest end:
+                        (end.ProducerId, end.ProducerEpoch) = _producer;
+                        break;
+                }
+
+                request.Write(writer, version);
             }
         }
     }

@@ -13,7 +13,7 @@ public sealed class ThreeBrokersGatewayTests(ThreeBrokersGatewayTests.Region reg
     [Fact]
     public async Task The_gateway_answers_as_Apache_Kafka_does()
     {
-        // Before its first scenario, the differ waits a minute for the coordinators of transactions and share groups, which a gateway does not have.
+        // Before its first scenario, the differ waits a minute for the coordinator of share groups, which a gateway does not have.
         Assert.SkipUnless(Environment.GetEnvironmentVariable("GATEWAY_DIFFER") == "1", "the differ takes minutes; run this test with GATEWAY_DIFFER=1");
         await DifferTests.CompareAsync(region.Gateway.Open, Scenarios, [DifferTests.Allowed, Path.Combine(AppContext.BaseDirectory, "differ-allow-gateway.txt")], output);
     }
@@ -22,16 +22,8 @@ public sealed class ThreeBrokersGatewayTests(ThreeBrokersGatewayTests.Region reg
     [Fact]
     public async Task Sarama_writes_and_reads_a_topic_with_several_leaders()
     {
-        const string Packages = "/usr/share/gocode";
         const int Count = 300;
-        var go = RealParts.Program("go");
-        RealParts.Need(Directory.Exists(Path.Combine(Packages, "src", "github.com", "Shopify", "sarama")), "sarama (golang-github-shopify-sarama-dev)");
-        var program = Path.Combine(region.Brokers.Folder, "sarama");
-        await Run.AsyncOk(
-            go,
-            ["build", "-o", program, Path.Combine(ScriptClient.Folder, "sarama_client.go")],
-            input: null,
-            new Dictionary<string, string> { ["GO111MODULE"] = "off", ["GOPATH"] = Packages, ["CGO_ENABLED"] = "0", ["GOCACHE"] = $"{program}-cache" });
+        var program = await Sarama.BuildAsync("sarama_client.go", region.Brokers.Folder);
         await region.Brokers.CreateAsync("acme.sarama", partitions: 6, minInSync: 2);
         await region.Brokers.UntilInSyncAsync("acme.sarama", 3);
 

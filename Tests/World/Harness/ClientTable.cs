@@ -77,6 +77,7 @@ public sealed class ClientTable : IAsyncLifetime
             "gateways in this way, wrote a record, and read it as a member of a consumer group. All connections used TLS, except those without a sign-in.",
             "",
             "The test of the Java client also changed a setting of a topic with `kafka-configs.sh`, and read it with `kafka-topics.sh`.",
+            "[Transactions](transactions.md#clients) have their own tests.",
             "",
             $"| client | {string.Join(" | ", ways)} |",
             $"|---|{string.Concat(works.Select(_ => "---|"))}",

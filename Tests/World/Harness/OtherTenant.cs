@@ -7,7 +7,7 @@ using Kernel.Machines;
 namespace Tests.World.Harness;
 
 /// <summary>
-/// A tenant that creates, uses and deletes topics and groups at random, beside a first tenant that is tested. Its name is a random marker of 128 bits, and the cluster's
+/// A tenant that creates, uses and deletes topics and groups, and runs transactions, at random beside a first tenant that is tested. Its name is a random marker of 128 bits, and the cluster's
 /// names for all its topics, groups and users begin with the tenant's name. The marker is also in its client ids and records.
 /// </summary>
 internal sealed class OtherTenant : IAsyncDisposable
@@ -91,13 +91,22 @@ internal sealed class OtherTenant : IAsyncDisposable
         using var consumer = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
         consumer.Subscribe(isHostile ? _topics : _topics.Select(Own));
         using var producer = new ProducerBuilder<byte[], byte[]>(new ProducerConfig(_client) { MessageTimeoutMs = 5_000, LingerMs = 0 }).SetLogHandler((_, _) => { }).Build();
+        var transactional = new ProducerConfig(_client.ToDictionary(static setting => setting.Key, static setting => setting.Value)) { TransactionalId = member.GroupId };
+        using var transactions = new ProducerBuilder<byte[], byte[]>(transactional).SetLogHandler((_, _) => { }).Build();
+        transactions.InitTransactions(Wait.Limit);
+        transactions.BeginTransaction();
+
+        // A member's offsets would be refused during each rebalance, and those of a deleted topic would be retried.
+        using var outsider = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
+        var kept = Own(isHostile ? "hostile" : "active");
+        await admin.CreateTopicsAsync([new TopicSpecification { Name = kept, NumPartitions = 1, ReplicationFactor = 1 }]);
         while (!_isStopping)
         {
             var topic = OneOf(_topics, isHostile);
             var group = OneOf(_groups, isHostile);
             try
             {
-                switch (_chance.Next(7))
+                switch (_chance.Next(8))
                 {
                     case 0:
                         await admin.CreateTopicsAsync([new TopicSpecification { Name = topic, NumPartitions = 1 + _chance.Next(3), ReplicationFactor = 1 }]);
@@ -113,6 +122,12 @@ internal sealed class OtherTenant : IAsyncDisposable
                         break;
                     case 4:
                         consumer.Consume(TimeSpan.FromMilliseconds(10));
+                        break;
+                    case 5:
+                        // The transaction with these offsets stays open until the next one begins.
+                        (_chance.Chance(0.5) ? (Action<TimeSpan>)transactions.CommitTransaction : transactions.AbortTransaction)(Wait.Limit);
+                        transactions.BeginTransaction();
+                        transactions.SendOffsetsToTransaction([new(kept, 0, _chance.Next(1_000))], outsider.ConsumerGroupMetadata, Wait.Limit);
                         break;
                     default:
                         await producer.ProduceAsync(topic, new Message<byte[], byte[]> { Key = _marker, Value = [.. _marker, .. _markerText] });

@@ -69,6 +69,12 @@ public static class Limits
     /// <summary>Regions of one federation. A region's slot is the high 15 bits of its producer ids; every pair of regions may need a link, so far fewer make sense.</summary>
     public const int MaxRegions = 64;
 
+    /// <summary>Bundles of one tenant. A gateway compares each name of the tenant with all of them.</summary>
+    public const int MaxBundlesPerTenant = 100;
+
+    /// <summary>Topics of one bundle, without its commit log. One command of the control ledger moves all of them.</summary>
+    public const int MaxBundleTopics = 500;
+
     /// <summary>Bytes of a request to the control API, and so about the largest record of the control ledger: a topic with all its settings.</summary>
     public const int MaxControlEntryBytes = 1024 * 1024;
 

@@ -45,6 +45,7 @@ internal static class CommandTree
             OtherProgram("control", "Shows, saves and recovers the control ledger: fed control --help"),
             OtherProgram("load", "Runs load tests: fed load --help"),
             TopicCommands.Build(),
+            BundleCommands.Build(),
             MirrorCommands.Build(),
             RegionCommands.Build(),
             ClusterCommands.Build(),

@@ -80,19 +80,20 @@ internal static class MoveCommands
                 cancel));
     }
 
-    private static Option<bool> AcceptWait() => new("--accept-wait")
+    internal static Option<bool> AcceptWait() => new("--accept-wait")
     {
         Description = "Move even if the new home lacks many records or is unreachable; producers wait until it has them all",
     };
 
-    private static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
+    internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
         var (moves, code) = await client.PostAsync($"{MovesPath}&staying=true", body, MoveJson.Default.MoveBody, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
         Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
         Explain(moves);
         foreach (var topic in moves.Staying ?? [])
         {
-            Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {body.From}, because it has no mirror. It cannot be used while {body.From} is down.");
+            var region = body.From ?? "its region";
+            Output.Say($"{topic.Tenant}.{topic.Topic}: stays in {region}, because it has no mirror. It cannot be used while {region} is down.");
         }
 
         return code == ExitCode.Partial && Array.Exists(moves.Moves, m => m.State == "refused") ? ExitCode.Conflict : code;

@@ -157,7 +157,7 @@ internal static class TopicCommands
 
     private static Option<string[]> Mirror(string description) => new("--mirror") { Description = description, AllowMultipleArgumentsPerToken = true };
 
-    private static Option<string> Failover() => new Option<string>("--failover")
+    internal static Option<string> Failover() => new Option<string>("--failover")
     {
         Description = "manual (default): if the home is lost, an operator runs `fed failover`. auto: the control nodes choose a new home, and a home accepts writes only "
             + "while it reaches a majority of them",
@@ -300,7 +300,7 @@ internal static class TopicCommands
     }
 
     /// <summary>Null if no region is given.</summary>
-    private static string[]? Regions(string[]? texts) => texts is { Length: > 0 } ? RegionNames.Split(texts) : null;
+    internal static string[]? Regions(string[]? texts) => texts is { Length: > 0 } ? RegionNames.Split(texts) : null;
 
     private static string PathOf(ParseResult parsed, string part = "") =>
         ControlClient.OfTenant($"/v1/topics/{Uri.EscapeDataString(parsed.GetValue(Name)!)}{part}", parsed.GetValue(Tenant));

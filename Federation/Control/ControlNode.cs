@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Federation.Control.Bundles;
 using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
@@ -43,6 +44,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Topics that several regions write to.</summary>
     public ActiveActiveTopics ActiveActive => field ??= new(this, ledger);
 
+    /// <summary>Topics, groups and transactional ids that move together.</summary>
+    internal BundleAdmin Bundles => field ??= new(this, ledger, options);
+
+    /// <summary>Finds the topics that bundles have not adopted yet.</summary>
+    internal BundleTopics BundleTopics => field ??= new(ledger, options.PeerOf, options.Clock);
+
     /// <summary>Changes settings of topics.</summary>
     internal TopicSettings Settings => field ??= new(this, ledger, options);
 
@@ -65,7 +72,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 
     /// <summary>Moves of topics' homes between regions.</summary>
-    public HomeMoves Moves { get; } = new(ledger, new PeerMirrors(options.PeerOf), options.Clock);
+    public HomeMoves Moves => field ??= new(ledger, new PeerMirrors(options.PeerOf), options.Clock) { BundleTopics = BundleTopics };
 
     /// <summary>Forecasts what a failover would do.</summary>
     public FailoverPlanner Planner => field ??= new(ledger, Moves, Groups, options.PeerOf);
@@ -154,9 +161,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         (await ReportAsync(region, cancel).ConfigureAwait(false)).Troubles;
 
     /// <summary>All topics, or those of one tenant, sorted by name.</summary>
-    public async Task<TopicResource[]> TopicsAsync(string? tenant, CancellationToken cancel)
+    public Task<TopicResource[]> TopicsAsync(string? tenant, CancellationToken cancel) =>
+        DescribeAsync([.. ledger.Image.Topics.Values.Where(t => tenant is null || t.Tenant.Name == tenant)], cancel);
+
+    /// <summary>The states of some topics, in their order.</summary>
+    internal async Task<TopicResource[]> DescribeAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
-        var topics = ledger.Image.Topics.Values.Where(t => tenant is null || t.Tenant.Name == tenant).ToList();
         var reports = await ReportsAsync(topics, cancel).ConfigureAwait(false);
         return [.. topics.Select(topic => TopicStates.Describe(topic, reports))];
     }

@@ -160,6 +160,7 @@ internal sealed class TenantFile
         string[]? regions = null, credentials = null;
         Dictionary<string, string>? quotas = null, policies = null;
         TopicWish[]? topics = null;
+        BundleWish[]? bundles = null;
         AclBody[]? acls = null;
         ApplicationLimits[]? applications = null;
         Dictionary<string, Dictionary<string, string>>? topicPolicies = null;
@@ -177,6 +178,7 @@ internal sealed class TenantFile
             ["quotas"] = value => quotas = Texts(value, "quotas", "an amount, as 10 MB/s"),
             ["application-quotas"] = value => applications = [.. Items(value, "application-quotas", "{application: app, produce: 1MB/s}").Select(Application)],
             ["topics"] = value => topics = [.. Entries(value, "topics").Select(e => Topic(e.Name, e.Value))],
+            ["bundles"] = value => bundles = [.. Entries(value, "bundles").Select(e => Bundle(e.Name, e.Value))],
             ["acls"] = value => acls = Acls(value),
             ["policies"] = value => policies = Texts(value, "policies", PolicyValue),
             ["topic-policies"] = value => topicPolicies = Entries(value, "topic-policies").ToDictionary(static e => e.Name, e => Texts(e.Value, $"topic-policies/{e.Name}", PolicyValue)),
@@ -191,7 +193,7 @@ internal sealed class TenantFile
             var wish = new TenantWish
             {
                 Name = tenant, Plan = plan, Regions = regions, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
-                Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies,
+                Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies, Bundles = bundles,
             };
             _tenants.Add(new(_file, wish, _lines));
         }
@@ -230,6 +232,20 @@ internal sealed class TenantFile
         }
 
         return new() { Name = name, Partitions = partitions, Home = home, Mirrors = mirrors, ActiveActive = writers, Failover = failover, Configs = configs, Policies = policies };
+    }
+
+    private BundleWish Bundle(string name, YamlNode node)
+    {
+        var bundle = new BundleWish { Name = name };
+        Each(node, $"bundles/{name}/", new()
+        {
+            ["prefix"] = value => bundle = bundle with { Prefix = Text(value, "a prefix, as billing-") },
+            ["topics"] = value => bundle = bundle with { Topics = List(value, $"bundles/{name}/topics") },
+            ["home"] = value => bundle = bundle with { Home = Text(value, "a region") is { } region ? RegionNames.Of(region) : null },
+            ["mirrors"] = value => bundle = bundle with { Mirrors = List(value, $"bundles/{name}/mirrors", RegionNames.Of) },
+            ["failover"] = value => bundle = bundle with { Failover = Text(value, "manual or auto") },
+        });
+        return bundle;
     }
 
     /// <summary>A setting's value. Some settings take an empty list, which needs quotes here.</summary>

@@ -24,6 +24,7 @@ internal static partial class TenantYaml
             ("regions", Line(tenant.Regions?.Select(Text))),
             ("quotas", Texts(tenant.Quotas)),
             ("application-quotas", Lines(tenant.ApplicationQuotas?.Select(Application))),
+            ("bundles", tenant.Bundles is { Length: > 0 } bundles ? Map(MappingStyle.Block, bundles.Select(static bundle => (bundle.Name!, Bundle(bundle)))) : null),
             ("topics", tenant.Topics is { Length: > 0 } topics ? Map(MappingStyle.Block, topics.Select(static topic => (topic.Name!, Topic(topic)))) : null),
             ("credentials", Lines(tenant.Credentials?.Select(name => Credential(name, tenant.Principals?.GetValueOrDefault(name))))),
             ("acls", Lines(tenant.Acls?.Select(Acl))),
@@ -49,6 +50,14 @@ internal static partial class TenantYaml
         ("failover", Text(topic.Failover)),
         ("configs", topic.Configs is { Count: > 0 } ? Texts(topic.Configs) : null),
         ("policies", Texts(topic.Policies)));
+
+    private static YamlNode? Bundle(BundleWish bundle) => Map(
+        MappingStyle.Block,
+        ("prefix", Text(bundle.Prefix)),
+        ("topics", Line(bundle.Topics?.Select(Text))),
+        ("home", Text(bundle.Home)),
+        ("mirrors", Line(bundle.Mirrors?.Select(Text))),
+        ("failover", Text(bundle.Failover)));
 
     private static YamlNode? Application(ApplicationLimits entry) => Map(
         MappingStyle.Flow,

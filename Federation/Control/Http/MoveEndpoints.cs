@@ -56,7 +56,8 @@ internal static class MoveEndpoints
             return Problems.Result(error, message);
         }
 
-        StayingTopic[] left = staying == true ? [.. moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name))] : [];
+        StayingTopic[] left = staying != true ? []
+            : [.. moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name)), .. await moves.LeftBehindAsync(results, cancel).ConfigureAwait(false)];
         return Array.TrueForAll(results, r => r.State == "refused")
             ? Problems.Result(StatusCodes.Status409Conflict, string.Join("; ", results.Select(r => r.Reason).Distinct()))
             : Results.Json(

@@ -42,6 +42,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, TenantJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, OnboardingJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, MoveJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, BundleJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
@@ -74,6 +75,7 @@ public sealed class RegionHttp : IAsyncDisposable
         HealthEndpoints.Map(app, options);
         StatusEndpoint.Map(app, options);
         TopicEndpoints.Map(app, options);
+        Bundles.BundleEndpoints.Map(app, options);
         MirrorEndpoints.Map(app, options);
         TenantEndpoints.Map(app, options.Control);
         Removal.RemovalEndpoints.Map(app, options);

@@ -187,14 +187,14 @@ internal static class TopicEndpoints
         outcome.Topic is { } topic && warnings.Length > 0 ? outcome with { Topic = topic with { Warnings = warnings } } : outcome;
 
     /// <summary>Reads a failover mode; manual if there is none.</summary>
-    private static bool TryReadFailover(string? text, out FailoverMode mode)
+    internal static bool TryReadFailover(string? text, out FailoverMode mode)
     {
         var word = Choice.Find(text ?? "manual", "manual", "auto");
         mode = word == "auto" ? FailoverMode.Auto : FailoverMode.Manual;
         return word is not null;
     }
 
-    private static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");
+    internal static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");
 
     private static async Task<IResult> DeleteAsync(RegionHttpOptions options, string tenant, string name, CancellationToken cancel) =>
         Answer(

@@ -42,6 +42,7 @@ internal static class ControlEntry
         ("recordsSkipped", typeof(FederationRecord.RecordsSkipped)),
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
         ("removal", typeof(FederationRecord.OfRemoval)),
+        ("bundleSet", typeof(FederationRecord.BundleSet)),
     ];
 
     private static ReadOnlySpan<byte> ImageStart => """{"image":"""u8;
@@ -154,4 +155,5 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.RecordsSkipped))]
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]
+[JsonSerializable(typeof(FederationRecord.BundleSet))]
 internal sealed partial class ControlEntryJson : JsonSerializerContext;

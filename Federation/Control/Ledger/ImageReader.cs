@@ -81,6 +81,9 @@ internal static class ImageReader
                 case nameof(FederationImage.ActiveActive):
                     image = image with { ActiveActive = ReadPart(ref reader, image.ActiveActive) };
                     break;
+                case nameof(FederationImage.Bundles):
+                    image = image with { Bundles = ReadPart(ref reader, image.Bundles) };
+                    break;
                 case nameof(FederationImage.Events):
                     image = image with { Events = ReadPart(ref reader, image.Events) };
                     break;

@@ -1,6 +1,7 @@
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
@@ -28,11 +29,15 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         }
 
         var lost = new RegionId(region!);
-        var homes = ledger.Image.Topics.Values.Where(topic => topic.Home == lost).ToList();
+        var image = ledger.Image;
+        var homes = image.Topics.Values.Where(topic => topic.Home == lost).ToList();
         var mirrors = await moves.ReadMirrorsAsync(homes, cancel).ConfigureAwait(false);
+        var unadopted = moves.UnadoptedAsync(lost, homes, cancel);
+        var ofBundles = image.BundlesAt(lost).ToDictionary(static bundle => bundle.LogClusterName, bundle => mirrors.MostComplete(image.MembersOf(bundle)));
         var topics = homes.ConvertAll(topic =>
         {
-            RegionId? target = to is null ? mirrors.MostComplete(topic) : topic.Mirrors.Contains(new RegionId(to)) ? new RegionId(to) : null;
+            var best = image.BundleOf(topic) is { } bundle ? ofBundles[bundle.LogClusterName] : mirrors.MostComplete(topic);
+            RegionId? target = to is null ? best : topic.Mirrors.Contains(new RegionId(to)) ? new RegionId(to) : null;
             var replicas = target is { } home ? mirrors.Gathered(topic, home) : [];
             return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas);
         });
@@ -40,12 +45,16 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
         var known = await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
         var clients = report is { SilentSinceMs: null } ? report.Clients : null;
+        var atRisk = await unadopted.ConfigureAwait(false);
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
         return (null, new(
             lost.Name,
-            [.. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends))],
+            [
+                .. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends)),
+                .. atRisk.Select(static topic => new PlannedFailover(topic.Tenant, topic.Topic, To: null, Records: -1, LagMs: -1, [])),
+            ],
             [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, known.Groups))],
             [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
             [.. unknown, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));

@@ -1,6 +1,8 @@
 using System.IO.Enumeration;
+using Federation.Control.Bundles;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Hosting;
@@ -14,6 +16,9 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 {
     /// <summary>Carries out the calls of procedures that choose new homes.</summary>
     internal RegionEffects Effects { get; } = new(ledger, clock) { Mirrors = mirrors };
+
+    /// <summary>Finds the topics that bundles have not adopted yet; null if the regions cannot be asked.</summary>
+    internal BundleTopics? BundleTopics { get; init; }
 
     /// <summary>
     /// The moves in progress, and the last move of each topic if it was a failover, or if its request was answered before it had ended. Also all other open loss reports.
@@ -40,6 +45,13 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             return (FederationError.NotFound, NothingChosen(body), []);
         }
 
+        // A topic that a client has just created would stay behind.
+        if (!body.Failover && BundleTopics is { } adopter)
+        {
+            await Task.WhenAll(BundlesAmong(chosen).Select(bundle => adopter.AdoptAsync(bundle, cancel))).ConfigureAwait(false);
+            chosen = Matching(body).FindAll(topic => !Stays(body, topic));
+        }
+
         var request = new MoveRequest(chosen, body.To) { IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true };
         await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
         var replicas = ReadDraining(chosen.Select(topic => ledger.Image.Topics.GetValueOrDefault(topic.ClusterName)).OfType<FederatedTopic>());
@@ -56,7 +68,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 
     private static string? WhyRefused(MoveBody body) =>
         body is { Failover: true, From: null } ? "a failover needs `from`: the region that is lost"
-        : body is { Topics: null or [], From: null, Tenant: null } ? "name the topics, their tenant, or the region to move them out of"
+        : body is { Bundle: not null, Topics.Length: > 0 } ? "name either topics or a bundle"
+        : body is { Topics: null or [], Bundle: null, From: null, Tenant: null } ? "name the topics, their tenant, or the region to move them out of"
         : body.From is not null && body.From == body.To ? $"{body.To} is both the old and the new home"
         : null;
 
@@ -65,19 +78,38 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     /// </summary>
     internal List<FederatedTopic> Staying(MoveBody body) => Matching(body).FindAll(topic => Stays(body, topic));
 
-    private static bool Stays(MoveBody body, FederatedTopic topic) => body.Topics is null or [] && topic.Mirrors.IsEmpty;
+    /// <summary>The topics of bundles that a region has, and that are not federated. Empty if the region does not answer.</summary>
+    /// <param name="topics">The bundles are those whose commit logs are among these.</param>
+    internal async Task<IEnumerable<StayingTopic>> UnadoptedAsync(RegionId region, IEnumerable<FederatedTopic> topics, CancellationToken cancel) => BundleTopics is null ? []
+        : (await BundleTopics.AtRiskAsync(region, BundlesAmong(topics), cancel).ConfigureAwait(false)).Select(static topic => new StayingTopic(topic.Bundle.Tenant.Name, topic.Topic));
+
+    /// <summary>The topics that bundles have left in their old homes, because they had not adopted them.</summary>
+    internal async Task<IEnumerable<StayingTopic>> LeftBehindAsync(IEnumerable<MoveResource> moves, CancellationToken cancel)
+    {
+        // A home that a failover has given up does not answer.
+        var image = ledger.Image;
+        var homes = moves.Where(static move => move is { State: not "refused", AtRisk: null } && move.From != move.To)
+            .ToLookup(static move => new RegionId(move.From), move => image.Topics.GetValueOrDefault($"{move.Tenant}.{move.Topic}"));
+        return (await Task.WhenAll(homes.Select(home => UnadoptedAsync(home.Key, home.OfType<FederatedTopic>(), cancel))).ConfigureAwait(false)).SelectMany(static topics => topics);
+    }
+
+    private List<FederatedBundle> BundlesAmong(IEnumerable<FederatedTopic> topics) => [.. topics.Where(static topic => topic.IsCommitLog).Select(ledger.Image.BundleOf).OfType<FederatedBundle>()];
+
+    private static bool Stays(MoveBody body, FederatedTopic topic) => body is { Topics: null or [], Bundle: null } && topic.Mirrors.IsEmpty;
 
     private List<FederatedTopic> Matching(MoveBody body)
     {
-        var tenant = body.Tenant ?? (body.Topics is { Length: > 0 } ? TenantId.Development.Name : null);
-        return [.. ledger.Image.Topics.Values.Where(topic =>
+        var tenant = body.Tenant ?? (body is { Topics.Length: > 0 } or { Bundle: not null } ? TenantId.Development.Name : null);
+        var image = ledger.Image;
+        return [.. image.Topics.Values.Where(topic =>
             (tenant is null || topic.Tenant.Name == tenant)
+            && (body.Bundle is null || image.BundleOf(topic)?.Name == body.Bundle)
             && (body.From is null || topic.Home.Name == body.From)
             && (body.Topics is not { Length: > 0 } names || Array.Exists(names, name => FileSystemName.MatchesSimpleExpression(name, topic.Name, ignoreCase: false))))];
     }
 
     private static string NothingChosen(MoveBody body) =>
-        "no federated topic" + (body.Topics is { Length: > 0 } names ? $" {string.Join(", ", names)}" : "")
+        (body.Bundle is { } bundle ? $"no bundle {bundle}" : "no federated topic") + (body.Topics is { Length: > 0 } names ? $" {string.Join(", ", names)}" : "")
         + (body.Tenant is { } tenant ? $" of tenant {tenant}" : "") + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
 
     /// <summary>Asks the regions with mirrors of some topics what they have now.</summary>

@@ -26,7 +26,10 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which the ledger keeps events for other systems.</summary>
     public const int Events = 11;
 
-    public int Level => Events;
+    /// <summary>The first feature level at which the ledger has bundles.</summary>
+    public const int Bundles = 12;
+
+    public int Level => Bundles;
 
     public int LevelOf(FederationRecord record) => record switch
     {
@@ -35,6 +38,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.OfRemoval or FederationRecord.TenantCreated { CreatedMs: > 0 } => Removals,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
+        FederationRecord.BundleSet => Bundles,
 
         // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,

@@ -84,7 +84,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         : this(region, ledger, cluster, link)
     {
         _reconciler = new TopicReconciler(region, ledger, cluster, logger);
-        _owned = [_reconciler, new HomeSettings(region, ledger, cluster, logger)];
+        _owned = [_reconciler, new HomeSettings(region, ledger, cluster, logger), new Bundles.BundleAdopter(region, ledger, cluster, logger)];
     }
 
     public RegionId Region { get; }

@@ -208,10 +208,11 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
             cancel);
 
     /// <summary>See <see cref="IRegionPeer.ListTopicsAsync"/>.</summary>
-    internal Task<IReadOnlyDictionary<string, int>> ListAsync(CancellationToken cancel) => WithAnyBrokerAsync<IReadOnlyDictionary<string, int>>(
+    /// <param name="prefix">The cluster may leave out topics whose names do not begin with it.</param>
+    internal Task<IReadOnlyDictionary<string, int>> ListAsync(CancellationToken cancel, string? prefix = null) => WithAnyBrokerAsync<IReadOnlyDictionary<string, int>>(
         async limited =>
         {
-            using var reply = await CallAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, MetadataVersion, limited).ConfigureAwait(false);
+            using var reply = await CallAsync<MetadataRequest, MetadataResponse>(new() { Topics = null, TopicPrefix = prefix }, MetadataVersion, limited).ConfigureAwait(false);
             return reply.Message.Topics.Where(static topic => topic.Name is not null).ToDictionary(static topic => topic.Name!, static topic => topic.Partitions.Count);
         },
         cancel);

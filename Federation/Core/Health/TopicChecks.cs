@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
@@ -14,7 +15,8 @@ public static class TopicChecks
     /// <param name="nowMs">Milliseconds since the Unix epoch.</param>
     public static IEnumerable<Finding> Of(FederationImage image, long nowMs) =>
     [
-        .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs).Select(topic => MoveStuck(topic, topic.Move!, nowMs)),
+        .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs)
+            .Select(topic => MoveStuck(topic, image.BundleOf(topic), topic.Move!, nowMs)),
         .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0).Select(fork => ForkWaiting(topic, fork))),
         .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
         .. AutomaticFailovers(image),
@@ -54,12 +56,12 @@ public static class TopicChecks
             + (mirrored == 0 ? "No other region has a mirror." : $"If the region is lost, `fed failover --region {region}` gives another home to {saved}.");
     }
 
-    private static Finding MoveStuck(FederatedTopic topic, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
+    private static Finding MoveStuck(FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
         FindingSubject.Topic(topic.ClusterName),
         $"the move of {topic.ClusterName} from {move.From} to {move.To} began {(nowMs - move.StartedMs) / 1000} s ago, and producers wait for its end",
         move.Phase == MovePhase.Promoting
             ? $"Start {move.To} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
-            : $"See in `fed moves` what the move waits for. After `fed topic move {Arguments(topic)} --cancel`, {move.From} accepts writes again.");
+            : $"See in `fed moves` what the move waits for. After `fed {(bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}")} --cancel`, {move.From} accepts writes again.");
 
     private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),

@@ -26,6 +26,9 @@ public sealed record FederatedTopic(
     /// <summary>Its records are the tenant's schemas: nobody is told to delete it.</summary>
     public bool IsSchemaLog => Name == SchemaLogName;
 
+    /// <summary>It is the commit log of a bundle, and stands for the bundle in commands.</summary>
+    public bool IsCommitLog => Bundles.FederatedBundle.IsLog(Name);
+
     /// <summary>Whether a region is the home or has a mirror.</summary>
     public bool IsIn(RegionId region) => Home == region || Mirrors.Contains(region);
 

@@ -25,6 +25,9 @@ public abstract partial record FederationCommand
 
         /// <summary>If control decided by itself: the reason.</summary>
         public string? Cause { get; init; }
+
+        /// <summary>For the commit log of a bundle: what is known about the other members, by their names.</summary>
+        public IReadOnlyDictionary<string, FailoverEvidence>? MembersAtRisk { get; init; }
     }
 
     /// <summary>The home's cluster refuses writes, and has committed all earlier ones. In a planned move this is the old home, after a failover the new one.</summary>

@@ -60,6 +60,10 @@ public sealed record FederationImage
     public ImmutableSortedDictionary<string, ActiveActiveTopic> ActiveActive { get; init; } =
         ImmutableSortedDictionary.Create<string, ActiveActiveTopic>(StringComparer.Ordinal);
 
+    /// <summary>The bundles of the tenants that have some, by the tenant's name. See <see cref="Core.Bundles.BundleLookUps"/>.</summary>
+    public ImmutableSortedDictionary<string, ImmutableArray<Core.Bundles.FederatedBundle>> Bundles { get; init; } =
+        ImmutableSortedDictionary.Create<string, ImmutableArray<Core.Bundles.FederatedBundle>>(StringComparer.Ordinal);
+
     /// <summary>For each region, how often it has renewed its lease.</summary>
     public ImmutableSortedDictionary<string, long> Leases { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 

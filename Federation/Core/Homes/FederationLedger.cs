@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
@@ -41,7 +42,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Decides a command. Never changes anything.</summary>
     public Decision<FederationRecord, FederationReply> Decide(FederationCommand command, Now now)
     {
-        var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, DecideOnce(command, now)), now);
+        var members = new MemberRules(Image, now, one => DecideOnce(one, now));
+        var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
@@ -78,6 +80,9 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.JoinRegions join => ActiveActiveRules.Decide(Image, join),
         FederationCommand.AddWriters add => ActiveActiveRules.Decide(Image, add),
         FederationCommand.PartRegions part => ActiveActiveRules.Decide(Image, part),
+        FederationCommand.CreateBundle create => BundleRules.Decide(Image, create, now),
+        FederationCommand.AlterBundle alter => BundleRules.Decide(Image, alter, now),
+        FederationCommand.DeleteBundle delete => BundleRules.Decide(Image, delete),
         FederationCommand.AddMirror add => PlacementRules.Decide(Image, add),
         FederationCommand.RemoveMirror remove => MirrorRemovalRules.Decide(Image, remove),
         FederationCommand.RemoveWriter remove => ActiveActiveRules.Decide(Image, remove),
@@ -129,6 +134,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.OfMove move => MoveRules.Apply(image, move),
             FederationRecord.RecordsSkipped skipped => SkippedRules.Apply(image, skipped),
             FederationRecord.OfActiveActive topic => ActiveActiveRules.Apply(image, topic),
+            FederationRecord.BundleSet set => BundleRules.Apply(image, set),
             FederationRecord.MirrorAdded added => PlacementRules.Apply(image, added),
             FederationRecord.PartitionsAdded added => PartitionRules.Apply(image, added),
             FederationRecord.TopicRemoved removed => PlacementRules.Apply(image, removed),
@@ -159,7 +165,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private static FederationImage Without(FederationImage image, string clusterName) =>
         image.Topics.TryGetValue(clusterName, out var topic)
-            ? LeftoverRules.AfterDeletion(ActiveActiveRules.Without(image, topic), topic) with
+            ? LeftoverRules.AfterDeletion(BundleRules.Without(ActiveActiveRules.Without(image, topic), topic), topic) with
             {
                 Topics = image.Topics.Remove(clusterName),
                 Leaving = image.Leaving.SetItem(clusterName, MirrorRemovalRules.AsLeaving(image, topic)),
@@ -339,6 +345,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return $"'{name}' is not a topic's name";
         }
 
+        if (FederatedBundle.IsLog(name))
+        {
+            return $"{name} is reserved for the commit log of a bundle";
+        }
+
         if (TenantNames.IsKafkasOwn(name))
         {
             return $"{name} is Kafka's own: every cluster keeps one of its own, or none";
@@ -361,7 +372,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         return null;
     }
 
-    private const string Names = "1 to 32 of a-z, 0-9 and '-', beginning with a letter";
+    internal const string Names = "1 to 32 of a-z, 0-9 and '-', beginning with a letter";
 
     private static string ClusterName(string tenant, string name) => $"{tenant}.{name}";
 

@@ -24,6 +24,11 @@ internal static class PartitionRules
             return Refuse(FederationError.Invalid, $"Topic '{add.Name}' is the log of the schema registry, which needs exactly one partition.");
         }
 
+        if (topics.Exists(static topic => topic.IsCommitLog))
+        {
+            return Refuse(FederationError.Invalid, $"Topic '{add.Name}' is the commit log of a bundle, which needs exactly one partition.");
+        }
+
         // The regional topics may have different numbers of partitions. The command must exceed the smallest.
         var present = topics.Min(static topic => topic.Partitions);
         if (add.Partitions <= present)

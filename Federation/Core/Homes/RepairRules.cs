@@ -15,7 +15,7 @@ public static class RepairRules
     /// How many fencing epochs are left out when the ledger may be old. Regions that are unreachable now may have used them. Leader epochs and the names of forks are derived
     /// from fencing epochs, and must not repeat.
     /// </summary>
-    private const int UnknownEpochs = 16;
+    internal const int UnknownEpochs = 16;
 
     /// <summary>
     /// The ledger to continue with after a restore from a backup. The homes stay as they are, but the next move of each topic leaves out some fencing epochs. Deleted topics get

@@ -108,6 +108,9 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
             topic,
             $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + (topic.Bug == PlantedBug.ForksShareName ? "" : $"-{region}"));
 
+    /// <summary>Whether a topic's name looks like one that <see cref="NameOf"/> returns.</summary>
+    public static bool IsNameOfFork(string name) => name.LastIndexOf(".fork-", StringComparison.Ordinal) is >= 0 and var at && name.AsSpan(at + ".fork-".Length) is [>= '0' and <= '9', ..];
+
     /// <summary>The name that older versions gave to a fork. Their records in the ledger do not contain it.</summary>
     internal static string OldNameOf(FederatedTopic topic, long fencingEpoch) => Named(topic, $".fork-{fencingEpoch}");
 

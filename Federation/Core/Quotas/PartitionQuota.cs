@@ -20,8 +20,9 @@ public static class PartitionQuota
     /// <param name="present">The topics of these tenants that the cluster has.</param>
     public static Dictionary<string, int> TopicsOf(FederationImage image, Func<string, bool> isCounted, IEnumerable<(string Name, int Partitions)> present)
     {
-        var topics = image.Topics.Values.Where(topic => isCounted(topic.Tenant.Name)).ToDictionary(static topic => topic.ClusterName, static topic => topic.Partitions, StringComparer.Ordinal);
-        foreach (var (name, partitions) in present)
+        var topics = image.Topics.Values.Where(topic => isCounted(topic.Tenant.Name) && !topic.IsCommitLog)
+            .ToDictionary(static topic => topic.ClusterName, static topic => topic.Partitions, StringComparer.Ordinal);
+        foreach (var (name, partitions) in present.Where(topic => image.Topics.GetValueOrDefault(topic.Name) is not { IsCommitLog: true }))
         {
             topics[name] = Math.Max(topics.GetValueOrDefault(name), partitions);
         }
@@ -41,8 +42,8 @@ public static class PartitionQuota
         var (tenant, more, topics) = ("", 0L, 0);
         foreach (var record in decision.Records)
         {
-            // The schema registry creates its log itself, and does not work without it.
-            if (record is FederationRecord.TopicCreated { Name: not FederatedTopic.SchemaLogName } created)
+            // The schema registry creates its log itself, and does not work without it. Neither does a bundle.
+            if (record is FederationRecord.TopicCreated { Name: not FederatedTopic.SchemaLogName } created && !Bundles.FederatedBundle.IsLog(created.Name))
             {
                 (tenant, more, topics) = (created.Tenant, more + created.Partitions, topics + 1);
             }
@@ -54,7 +55,7 @@ public static class PartitionQuota
 
         // A topic that is replaced does not count.
         var names = decision.Records.OfType<FederationRecord.TopicCreated>().Select(static created => created.Name);
-        var present = image.Topics.Values.Where(topic => topic.Tenant.Name == tenant && !names.Contains(topic.Name));
+        var present = image.Topics.Values.Where(topic => topic.Tenant.Name == tenant && !topic.IsCommitLog && !names.Contains(topic.Name));
         var why = topics > 0 && TopicLimitOf(image, tenant) is { } most ? WhyTopicsRefused(tenant, most, present.Count(), topics) : null;
         why ??= more > 0 && LimitOf(image, tenant) is { } limit ? WhyRefused(tenant, limit, present.Sum(static topic => (long)topic.Partitions), more) : null;
         return why is null ? decision : new([], FederationReply.Refused(FederationError.Invalid, why));

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -13,8 +14,8 @@ namespace Federation.Core.RegionControl;
 public sealed class HomeTasks
 {
     // Producers wait until the new home has the last records, so poll often. The wait is short.
-    private static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
+    internal static readonly TimeSpan DrainPoll = TimeSpan.FromMilliseconds(10);
+    internal static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
 
     // How long a returned region waits for the home to compare their logs. It can become the home again only when it has set its own records aside.
     private static readonly TimeSpan HomeLimit = TimeSpan.FromMinutes(1);
@@ -45,6 +46,14 @@ public sealed class HomeTasks
         Begin(topic);
     }
 
+    /// <summary>
+    /// The repair if the old home has reported the end offsets of an old disk; null if the new home has no more records. If the move ended, nothing would show that records are lost.
+    /// </summary>
+    internal static FederationCommand.RestoreHome? RestoreOfOldHome(FederatedTopic topic, HomeTask task, Kernel.Ids.RegionId region, IReadOnlyList<long> ends) =>
+        task.WaitFor.Where((end, i) => ends.ElementAtOrDefault(i) > end).Any()
+            ? new(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, IsHandingOver: true, $"{topic.Home} had fewer records than its mirror in {region}")
+            : null;
+
     private IEnumerable<RegionCall> Watch()
     {
         foreach (var topic in _machine.Image.Topics.Values)
@@ -63,10 +72,13 @@ public sealed class HomeTasks
         }
     }
 
-    /// <summary>The topic's next task in this region; null if there is none or it is done.</summary>
+    /// <summary>The topic's next task in this region; null if there is none, if it is done, or if it is carried out with that of its bundle's commit log.</summary>
     private HomeTask? TaskOf(FederatedTopic topic) =>
-        topic.HomeId is not null && HomeTask.Of(topic, _machine.Region) is { } task
+        topic.HomeId is not null && HomeTask.Of(topic, _machine.Region) is { } task && (topic.IsCommitLog || SharedWith(topic, task) is null)
         && (!_done.TryGetValue(topic.ClusterName, out var done) || done != (topic.HomeId, task)) ? task : null;
+
+    /// <summary>The bundle whose members make this step together; null if the topic makes it alone.</summary>
+    private FederatedBundle? SharedWith(FederatedTopic topic, HomeTask task) => BundleHandOver.IsShared(topic, task, _machine.Region) ? _machine.Image.BundleOf(topic) : null;
 
     /// <summary>Carries out a topic's tasks, one after the other, until there is none.</summary>
     private IEnumerable<RegionCall> Reconcile(string name)
@@ -75,7 +87,8 @@ public sealed class HomeTasks
         while (_machine.Image.Topics.GetValueOrDefault(name) is { } topic && TaskOf(topic) is { } task)
         {
             attempts = attempts?.Task == task ? attempts : new(task);
-            var attempt = All.One(CarryOut(topic, attempts)) with { MayFail = true };
+            var steps = SharedWith(topic, task) is { } bundle ? (attempts.HandOver ??= new(_machine)).Run(bundle, task.Step) : CarryOut(topic, attempts);
+            var attempt = All.One(steps) with { MayFail = true };
             yield return attempt;
             if (attempt.Failure is { Message: var problem })
             {
@@ -156,11 +169,9 @@ public sealed class HomeTasks
             yield return new Fail(cause);
         }
 
-        if (task.WaitFor.Where((end, i) => alter.Result.Ends.ElementAtOrDefault(i) > end).Any())
+        if (RestoreOfOldHome(topic, task, region, alter.Result.Ends) is { } behind)
         {
-            // The old home has reported the end offsets of an old disk. If the move ended, nothing would show that it has lost records.
-            var cause = $"{topic.Home} had fewer records than its mirror in {region}";
-            yield return new Execute(new FederationCommand.RestoreHome(topic.Tenant.Name, topic.Name, id, topic.FencingEpoch, IsHandingOver: true, cause));
+            yield return new Execute(behind);
         }
 
         if (task.Cut is not null)
@@ -278,6 +289,8 @@ public sealed class HomeTasks
     private sealed record Attempts(HomeTask Task)
     {
         public Gathering? Gathering { get; set; }
+
+        public BundleHandOver? HandOver { get; set; }
 
         /// <summary>Since when the home has not answered requests to compare the logs.</summary>
         public Instant? UncomparedSince { get; set; }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -28,15 +29,17 @@ public sealed class LostRegions
     /// <param name="outcomes">Gets each topic with its new home, or with the reason why it has none.</param>
     public static IEnumerable<RegionCall> FailOver(RegionMachine machine, EndedLease ended, List<TopicOutcome> outcomes)
     {
-        var topics = machine.Image.Topics.Values.Where(topic => topic.IsLeased && topic.Home == ended.Region).ToList();
+        var image = machine.Image;
+        var leading = TopicOutcome.Leading(image, [.. image.Topics.Values.Where(topic => topic.Home == ended.Region)]).FindAll(image.FailsOverByItself);
+        var topics = leading.SelectMany(image.LedBy).ToList();
         MirrorReports reports = null!;
         yield return All.One(MirrorReports.Read(topics, read => reports = read));
-        var attempts = topics.ConvertAll(topic => new TopicOutcome(topic, reports.MostComplete(topic)?.Name ?? ""));
-        outcomes.AddRange(attempts);
-        yield return new All(attempts.Select(attempt => FailOver(attempt, ended, reports)));
+        var attempts = leading.ConvertAll(topic => new TopicOutcome(topic, reports.MostComplete(image.LedBy(topic))?.Name ?? ""));
+        yield return new All(attempts.Select(attempt => FailOver(image, attempt, ended, reports)));
+        outcomes.AddRange(attempts.SelectMany(attempt => attempt.WithMembers(image)));
     }
 
-    private static IEnumerable<RegionCall> FailOver(TopicOutcome outcome, EndedLease ended, MirrorReports reports)
+    private static IEnumerable<RegionCall> FailOver(FederationImage image, TopicOutcome outcome, EndedLease ended, MirrorReports reports)
     {
         var (topic, hasMirror) = (outcome.Topic, (bool?)false);
         if (outcome.To.Length > 0 && reports.IsUsable(topic, new(outcome.To)))
@@ -51,7 +54,7 @@ public sealed class LostRegions
         }
 
         var cause = $"{ended.Region} had not renewed its lease for {ended.Silent.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s";
-        yield return All.One(outcome.Decide(outcome.Failover(topic, reports) with { Lease = ended.Lease, Cause = cause }));
+        yield return All.One(outcome.Decide(outcome.Failover(image, topic, reports) with { Lease = ended.Lease, Cause = cause }));
         if (outcome.Refusal is null)
         {
             yield return new Log($"{topic.ClusterName}: {outcome.To} becomes the home, because {cause}", IsWarning: true);

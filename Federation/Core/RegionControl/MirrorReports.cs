@@ -68,8 +68,11 @@ public sealed class MirrorReports
     /// The region whose mirror has the most records, so that it has to copy the fewest from the others. Each partition that was opened counts one more: an empty mirror is
     /// better than one that may not exist.
     /// </summary>
-    public RegionId? MostComplete(FederatedTopic topic) => topic.Mirrors.IsEmpty ? null
-        : topic.Mirrors.MaxBy(region => IsUsable(topic, region) ? Of(topic, region).Sum(static mirror => mirror.CopyLogEnd + 1) : -1);
+    public RegionId? MostComplete(FederatedTopic topic) => MostComplete([topic]);
+
+    /// <summary>The same for topics that move together. The first one stands for all, and no region is chosen that has to remove records of any of them.</summary>
+    public RegionId? MostComplete(IReadOnlyList<FederatedTopic> topics) => topics[0].Mirrors.IsEmpty ? null : topics[0].Mirrors.MaxBy(region =>
+        IsUsable(topics[0], region) && topics.All(topic => topic.CutOf(region) is null) ? topics.SelectMany(topic => Of(topic, region)).Sum(static mirror => mirror.CopyLogEnd + 1) : -1);
 
     /// <summary>What a region would have as the new home: for each partition, the longest of all mirrors, with the highest end offset of the home that any of them knows.</summary>
     public IReadOnlyList<PartitionMirrorStatus> Gathered(FederatedTopic topic, RegionId to) => !IsUsable(topic, to) ? [] :

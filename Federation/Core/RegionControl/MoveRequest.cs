@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -5,7 +6,8 @@ namespace Federation.Core.RegionControl;
 
 /// <summary>
 /// The procedure for an operator's request to move topics' homes: chooses the new homes, writes the moves to the ledger, and waits for them. A failover begins as a planned
-/// move, so that a home that still answers loses nothing. The regions' <see cref="HomeTasks"/> carry out the moves.
+/// move, so that a home that still answers loses nothing. The regions' <see cref="HomeTasks"/> carry out the moves. A bundle moves if its commit log is among
+/// the topics.
 /// </summary>
 /// <param name="to">The new home of all topics; null: for each topic, the region with the most complete mirror.</param>
 public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to)
@@ -23,6 +25,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     private readonly List<TopicOutcome> _moves = [];
     private RegionMachine _machine = null!;
     private MirrorReports _reports = null!;
+    private FederationImage _before = FederationImage.Empty;
 
     // Whether the last wait has ended although the moves still make progress.
     private bool _isMoving;
@@ -37,18 +40,18 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     public bool AcceptsWait { get; init; }
 
     /// <summary>What has become of each topic, once the procedure has ended.</summary>
-    public IReadOnlyList<TopicOutcome> Outcomes => _moves;
+    public IReadOnlyList<TopicOutcome> Outcomes => [.. _moves.SelectMany(move => move.WithMembers(_before))];
 
     /// <summary>The procedure. Run it once.</summary>
     public IEnumerable<RegionCall> Run(RegionMachine machine)
     {
-        _machine = machine;
+        (_machine, _before) = (machine, machine.Image);
         if (to is null)
         {
             yield return ReadMirrors();
         }
 
-        _moves.AddRange(topics.Select(topic => (to ?? _reports.MostComplete(topic)?.Name) is { } home ? new TopicOutcome(topic, home)
+        _moves.AddRange(TopicOutcome.Leading(_before, topics).Select(topic => (to ?? _reports.MostComplete(_before.LedBy(topic))?.Name) is { } home ? new TopicOutcome(topic, home)
             : new(topic, "") { Refusal = $"topic {topic.Name} is replicated to no other region" }));
         if (!(IsFailover && AcceptsLoss))
         {
@@ -57,7 +60,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
         if (!IsFailover && !AcceptsWait)
         {
-            yield return All.One(MoveReadiness.WaitForMirrors(machine, MoveReadiness.ToCheck(_moves)));
+            var units = _moves.ConvertAll(move => move.WithMembers(_before).ToList());
+            yield return All.One(MoveReadiness.WaitForMirrors(machine, MoveReadiness.ToCheck(units.SelectMany(static unit => unit))));
+            units.ForEach(static unit => unit[0].Refusal = unit.Find(static move => move.Refusal is not null)?.Refusal);
         }
 
         yield return new All(Begun().Select(static move => move.Decide(new FederationCommand.MoveTopic(move.Topic.Tenant.Name, move.Topic.Name, move.To))));
@@ -71,11 +76,11 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         }
     }
 
-    private All ReadMirrors() => All.One(MirrorReports.Read(topics, read => _reports = read));
+    private All ReadMirrors() => All.One(MirrorReports.Read([.. TopicOutcome.Leading(_machine.Image, topics).SelectMany(_machine.Image.LedBy)], read => _reports = read));
 
     private List<TopicOutcome> Begun() => _moves.FindAll(static move => move.Refusal is null);
 
-    private IEnumerable<FederatedTopic> Present() => Begun().Select(TopicOf).OfType<FederatedTopic>();
+    private IEnumerable<FederatedTopic> Present() => Begun().Select(TopicOf).OfType<FederatedTopic>().SelectMany(_machine.Image.LedBy);
 
     /// <summary>The move's topic as it is now; null if it was deleted, even if another one has its name.</summary>
     private FederatedTopic? TopicOf(TopicOutcome move) =>
@@ -143,7 +148,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it. A leased topic gets another home from
         // LostRegions, when the lease of the old one has ended.
         var from = move.Topic.Home;
-        if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { IsLeased: false } topic || topic.Home != from)
+        if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { } topic || _machine.Image.FailsOverByItself(topic) || topic.Home != from)
         {
             yield break;
         }
@@ -156,7 +161,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
         if (AcceptsLoss && hasMirror != false)
         {
-            yield return All.One(move.Decide(move.Failover(topic, _reports)));
+            yield return All.One(move.Decide(move.Failover(_machine.Image, topic, _reports)));
             yield break;
         }
 

@@ -1,10 +1,11 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
 
-/// <summary>The attempt to give one topic another home.</summary>
+/// <summary>The attempt to give one topic another home. That of a commit log is for all members of its bundle.</summary>
 /// <param name="topic">The topic before the attempt.</param>
 /// <param name="to">The name of the new home; empty if there is none.</param>
 public sealed class TopicOutcome(FederatedTopic topic, string to)
@@ -18,6 +19,18 @@ public sealed class TopicOutcome(FederatedTopic topic, string to)
 
     /// <summary>Why the home does not move; null if it does.</summary>
     public string? Refusal { get; internal set; }
+
+    /// <summary>The topics that need an attempt of their own: all but the members of the bundles whose commit logs are among them.</summary>
+    internal static List<FederatedTopic> Leading(FederationImage image, IReadOnlyList<FederatedTopic> topics)
+    {
+        var logs = topics.Where(static topic => topic.IsCommitLog).Select(static topic => topic.ClusterName).ToHashSet(StringComparer.Ordinal);
+        return [.. topics.Where(topic => topic.IsCommitLog || image.BundleOf(topic) is not { } bundle || !logs.Contains(bundle.LogClusterName))];
+    }
+
+    /// <summary>This outcome, and the same one for each further member if it is that of a bundle.</summary>
+    /// <param name="before">The ledger before the attempt.</param>
+    internal IEnumerable<TopicOutcome> WithMembers(FederationImage before) =>
+        before.LedBy(topic).Skip(1).Select(member => new TopicOutcome(member, To) { Refusal = Refusal }).Prepend(this);
 
     /// <summary>Executes a command about the topic, and remembers whether the ledger refuses it.</summary>
     internal IEnumerable<RegionCall> Decide(FederationCommand command)
@@ -48,6 +61,13 @@ public sealed class TopicOutcome(FederatedTopic topic, string to)
 
     /// <summary>The command that gives up the topic's home, with all that is known about its records.</summary>
     /// <param name="present">The topic now.</param>
-    internal FederationCommand.FailOverTopic Failover(FederatedTopic present, MirrorReports reports) =>
-        new(present.Tenant.Name, present.Name, present.Home.Name, To, reports.EvidenceOf(present, new(To)) with { Gateways = reports.Gateways.Of(present) });
+    internal FederationCommand.FailOverTopic Failover(FederationImage image, FederatedTopic present, MirrorReports reports)
+    {
+        FailoverEvidence EvidenceOf(FederatedTopic member) => reports.EvidenceOf(member, new(To)) with { Gateways = reports.Gateways.Of(member) };
+
+        return new(present.Tenant.Name, present.Name, present.Home.Name, To, EvidenceOf(present))
+        {
+            MembersAtRisk = present.IsCommitLog ? image.LedBy(present).Skip(1).ToDictionary(static member => member.Name, EvidenceOf) : null,
+        };
+    }
 }

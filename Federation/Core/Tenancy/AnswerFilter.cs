@@ -40,7 +40,7 @@ public sealed class AnswerFilter(TenantView view)
     /// <summary>Leaves the tenant's topics in the answer to "all topics"; none of the others was asked for.</summary>
     public void MetadataOfAll(MetadataResponse answer)
     {
-        answer.Topics.RemoveAll(topic => topic.Name is null || !view.Names.Owns(topic.Name));
+        answer.Topics.RemoveAll(topic => topic.Name is null || !view.Names.Shows(topic.Name));
         Metadata(answer);
     }
 
@@ -84,7 +84,8 @@ public sealed class AnswerFilter(TenantView view)
     {
         answer.ConfigResources.RemoveAll(resource => resource.ResourceType switch
         {
-            ResourceTypes.Topic or ResourceTypes.Group or ResourceTypes.ClientMetrics => !view.Names.Owns(resource.ResourceName),
+            ResourceTypes.Topic => !view.Names.Shows(resource.ResourceName),
+            ResourceTypes.Group or ResourceTypes.ClientMetrics => !view.Names.Owns(resource.ResourceName),
             ResourceTypes.Broker => false,
             _ => true,
         });
@@ -131,7 +132,7 @@ public sealed class AnswerFilter(TenantView view)
         }
     }
 
-    private bool IsForeign(string name) => name is not ("" or "." or "..") && !view.Names.Owns(name);
+    private bool IsForeign(string name) => name is not ("" or "." or "..") && !view.Names.Shows(name);
 
     private static void KeepOne<T>(List<T> list, Predicate<T> preferred)
     {

@@ -14,6 +14,9 @@ public sealed class TenantNames
     // Kafka's own topics. A tenant has no topic of such a name: its clients would take it for the cluster's.
     private static readonly string[] InternalTopics = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
 
+    // No topic's name has this character. So a client that names a commit log gets the cluster's answer for a topic that does not exist.
+    private const string NoTopic = "#";
+
     private readonly string _prefix;
     private readonly Func<string, string?>? _regional;
     private ImmutableDictionary<string, string> _asked = ImmutableDictionary<string, string>.Empty;
@@ -45,8 +48,9 @@ public sealed class TenantNames
     /// <summary>The longest topic name that the tenant may choose, in characters: the cluster's limit without the prefix.</summary>
     public int MaxTopicChars => Limits.MaxTopicNameChars - _prefix.Length;
 
-    /// <summary>Whether Kafka keeps a topic of this name for itself.</summary>
-    public static bool IsInternalTopic(string name) => name.StartsWith("__", StringComparison.Ordinal) && InternalTopics.Contains(name, StringComparer.Ordinal);
+    /// <summary>Whether Kafka keeps a topic of this name for itself, or the name is that of a bundle's commit log.</summary>
+    public static bool IsInternalTopic(string name) =>
+        name.StartsWith("__", StringComparison.Ordinal) && (InternalTopics.Contains(name, StringComparer.Ordinal) || Bundles.FederatedBundle.IsLog(name));
 
     /// <summary>Whether the name is that of an internal topic or of the metadata log.</summary>
     public static bool IsKafkasOwn(string name) => name == MetadataTopic || IsInternalTopic(name);
@@ -54,6 +58,11 @@ public sealed class TenantNames
     /// <summary>The tenant's topic as the cluster knows it.</summary>
     public string TopicToCluster(string name)
     {
+        if (Bundles.FederatedBundle.IsLog(name))
+        {
+            return _prefix + name + NoTopic;
+        }
+
         if (IsNeverLegal(name) || _regional?.Invoke(name) is not { } regional)
         {
             return IsNeverLegal(name) ? name : _prefix + name;
@@ -65,7 +74,11 @@ public sealed class TenantNames
     }
 
     /// <summary>The tenant's name for a topic of the cluster; see <see cref="ToTenant"/>.</summary>
-    public string TopicToTenant(string clusterName) => PlainNameOf(clusterName) ?? ToTenant(clusterName);
+    public string TopicToTenant(string clusterName) => PlainNameOf(clusterName)
+        ?? (clusterName.EndsWith(NoTopic, StringComparison.Ordinal) && IsLog(clusterName) ? clusterName[_prefix.Length..^NoTopic.Length] : ToTenant(clusterName));
+
+    /// <summary>Whether a topic of the cluster is this tenant's, and its clients may see it. They do not see the commit logs of its bundles.</summary>
+    public bool Shows(string clusterName) => Owns(clusterName) && (!IsLog(clusterName) || clusterName.EndsWith(NoTopic, StringComparison.Ordinal));
 
     /// <summary>The plain name of an active-active topic, if this connection has asked for the cluster's topic by it; else null.</summary>
     public string? PlainNameOf(string clusterName) => _asked.GetValueOrDefault(clusterName);
@@ -93,6 +106,8 @@ public sealed class TenantNames
         Owns(clusterName) ? clusterName[_prefix.Length..]
         : IsNeverLegal(clusterName) ? clusterName
         : throw new ForeignNameException($"the cluster answered tenant {Tenant} with '{clusterName}'");
+
+    private bool IsLog(string clusterName) => Owns(clusterName) && Bundles.FederatedBundle.IsLog(clusterName.AsSpan(_prefix.Length));
 
     private static bool IsNeverLegal(string name) => name is "" or "." or "..";
 }

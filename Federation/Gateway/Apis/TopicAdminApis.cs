@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -10,12 +11,15 @@ namespace Federation.Gateway.Apis;
 
 /// <summary>
 /// DeleteTopics: by name, or by the tenant's topic id. Federated topics are refused: the ledger would not know of the deletion, the home's records would be
-/// gone, and the mirrors would have no home.
+/// gone, and the mirrors would have no home. But applications own the topics that a bundle has by prefix, so the ledger deletes these in all regions.
 /// </summary>
 internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTopicsResponse>
 {
     // Every cluster that supports topic ids in DeleteTopics supports this version of Metadata.
     private const short MetadataVersion = 12;
+
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(20);
 
     protected override IEnumerable<Guid> TopicIds(DeleteTopicsRequest request) => request.Topics.Select(static topic => topic.TopicId);
 
@@ -33,6 +37,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
         }
 
         var refused = TakeFederated(r, request, names);
+        await DeleteInBundlesAsync(r, refused, TimeSpan.FromMilliseconds(Math.Clamp(request.TimeoutMs, 0, MaxWait.TotalMilliseconds))).ConfigureAwait(false);
         if (refused.Count > 0 && request.Topics.Count + request.TopicNames.Count == 0)
         {
             return r.Write(new DeleteTopicsResponse { Responses = refused });
@@ -86,6 +91,36 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
         }
 
         return names;
+    }
+
+    /// <summary>
+    /// Deletes those of the federated topics that a bundle has only by prefix, and changes their answers. It waits until the home and this region have removed them: until then, the home
+    /// would also remove a topic that the application creates again.
+    /// </summary>
+    private static async ValueTask DeleteInBundlesAsync(GatewayRequest r, List<Deleted> federated, TimeSpan limit)
+    {
+        var (tenant, clock, deleted) = (r.Tenant.Names.Tenant.Name, r.Connection.Clock, new List<Deleted>());
+        foreach (var topic in federated.Where(topic => r.Connection.Image?.BundleOfTopic(tenant, topic.Name!) is { } bundle && !bundle.Topics.Contains(topic.Name!)))
+        {
+            var (error, reason) = await r.ExecuteAsync(new FederationCommand.DeleteTopic(tenant, topic.Name!)).ConfigureAwait(false);
+            topic.ErrorMessage = reason;
+            topic.ErrorCode = (short)(error is ErrorCode.None or ErrorCode.RequestTimedOut ? error : error == ErrorCode.ResourceNotFound ? ErrorCode.UnknownTopicOrPartition : ErrorCode.PolicyViolation);
+            deleted.AddRange(error == ErrorCode.None ? [topic] : []);
+        }
+
+        var end = clock.Monotonic + limit;
+        while (deleted.Exists(IsLeft) && clock.Monotonic < end)
+        {
+            await Task.Delay(LookAgainAfter, clock.Provider).ConfigureAwait(false);
+        }
+
+        foreach (var topic in deleted.Where(IsLeft))
+        {
+            (topic.ErrorCode, topic.ErrorMessage) = ((short)ErrorCode.RequestTimedOut, $"Topic '{topic.Name}' is deleted, but some regions still have to remove it.");
+        }
+
+        bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault($"{tenant}.{topic.Name}") is { } leaving
+            && !(leaving.RemovedFrom.Contains(leaving.Home) && leaving.RemovedFrom.Contains(r.Tenant.View.Region));
     }
 
     private static List<Deleted> TakeFederated(GatewayRequest r, DeleteTopicsRequest request, Dictionary<Guid, string>? byId)

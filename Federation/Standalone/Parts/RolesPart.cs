@@ -65,6 +65,7 @@ internal sealed class RolesPart : IRegionPart
                 cluster,
                 topics,
                 new HomeSettings(context.Region, context.Ledger, cluster, context.Logger("control")),
+                new Control.Bundles.BundleAdopter(context.Region, context.Ledger, cluster, context.Logger("control")),
                 new TenantSweeper(context.Region, context.Ledger, context.Options.Cluster, context.Logger("tenants"), clock, region.AwaitWritersAsync),
                 .. part._active,
             ];

@@ -35,6 +35,9 @@ public sealed record TenantWish
     /// <summary>Topics to create or change. Other topics stay.</summary>
     public TopicWish[]? Topics { get; init; }
 
+    /// <summary>Bundles to create or change. Other bundles stay.</summary>
+    public BundleWish[]? Bundles { get; init; }
+
     /// <summary>Credentials to create. Other credentials stay.</summary>
     public string[]? Credentials { get; init; }
 

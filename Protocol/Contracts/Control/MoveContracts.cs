@@ -9,7 +9,10 @@ public sealed record MoveBody
     /// <summary>Topic names; '*' matches any characters. Absent: all topics.</summary>
     public string[]? Topics { get; init; }
 
-    /// <summary>The topics' tenant. Absent: demo if topics are named, else all tenants.</summary>
+    /// <summary>The name of a bundle, instead of <see cref="Topics"/>. A request for a tenant or a region moves its bundles, too.</summary>
+    public string? Bundle { get; init; }
+
+    /// <summary>The topics' tenant. Absent: demo if topics or a bundle are named, else all tenants.</summary>
     public string? Tenant { get; init; }
 
     /// <summary>Only topics whose home is this region. Required for a failover.</summary>

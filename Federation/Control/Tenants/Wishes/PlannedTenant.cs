@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.Tenants.Wishes;
 
@@ -21,9 +22,16 @@ internal sealed record PlannedTenant(
     /// <summary>Settings to change on the clusters, when the topics and their mirrors exist.</summary>
     public IReadOnlyList<PlannedSettings> Settings { get; init; } = [];
 
+    /// <summary>Bundles to create or change, in this order and before the topics.</summary>
+    public IReadOnlyList<PlannedBundle> Bundles { get; init; } = [];
+
     /// <summary>The principals of credentials that do not sign in with their own name.</summary>
     public IReadOnlyDictionary<string, string>? Principals { get; init; }
 }
+
+/// <summary>A new bundle, or the changes of an existing one.</summary>
+/// <param name="Create">Null if it exists.</param>
+internal sealed record PlannedBundle(string Name, FederationCommand.CreateBundle? Create, AlterBundleBody Changes, FailoverMode? Failover);
 
 /// <summary>Changes of one topic's settings.</summary>
 internal sealed record PlannedSettings(string Topic, SettingChanges Changes)

@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Protocol.Contracts.Control;
@@ -43,8 +44,9 @@ internal sealed class TenantExport
             Note($"its plan '{_account.Plan}' is left out, because there is no such plan");
         }
 
-        // The schema registry creates its log itself.
-        var topics = federated.Where(static topic => !topic.IsSchemaLog).Select(topic => ActiveActiveTopic.WholeOf(_image, topic.Tenant, topic.Name) ?? topic.Name)
+        // The schema registry creates its log itself. So does a bundle, and its application creates the topics with its prefix.
+        var topics = federated.Where(topic => !topic.IsSchemaLog && (_image.BundleOf(topic) is not { } bundle || bundle.Topics.Contains(topic.Name)))
+            .Select(topic => ActiveActiveTopic.WholeOf(_image, topic.Tenant, topic.Name) ?? topic.Name)
             .Distinct().Order(StringComparer.Ordinal).Select(Topic).ToArray();
         var limits = quotas.GroupBy(static quota => (quota.Application, quota.Client)).ToDictionary(
             static entity => entity.Key,
@@ -62,6 +64,7 @@ internal sealed class TenantExport
                     entity.Key.Application.Length > 0 ? entity.Key.Application : null, entity.Key.Client.Length > 0 ? entity.Key.Client : null, entity.Value)),
             ],
             Topics = topics,
+            Bundles = _image.BundlesOf(_account.Id.Name) is { IsEmpty: false } bundles ? [.. bundles.Select(Bundle)] : null,
             Credentials = [.. _account.Credentials.Keys],
             Principals = Principals(),
             Acls = [.. AclEndpoints.ListOf(_account).Acls.Where(IsValid)],
@@ -85,11 +88,31 @@ internal sealed class TenantExport
         return limits;
     }
 
+    private BundleWish Bundle(FederatedBundle bundle)
+    {
+        var log = _image.LogOf(bundle);
+        if (_image.MembersOf(bundle).Skip(1).Count(member => !bundle.Topics.Contains(member.Name)) is > 0 and var count)
+        {
+            Note($"bundle {bundle.Name} has {count} topic{(count == 1 ? "" : "s")} only by prefix. These are left out, because applications create and delete them");
+        }
+
+        return new()
+        {
+            Name = bundle.Name, Prefix = bundle.Prefix, Topics = [.. bundle.Topics], Home = log.Home.Name, Mirrors = [.. log.Mirrors.Select(static region => region.Name)],
+            Failover = TopicPlanner.Text(log.Failover),
+        };
+    }
+
     private TopicWish Topic(string name)
     {
         var parts = ActiveActiveTopic.TopicsOf(_image, _account.Id.Name, name);
         var configs = parts[0].Configs.RemoveRange(Temporary).Where(setting => parts.All(part => part.Configs.Contains(setting))).ToDictionary();
         var topic = new TopicWish { Name = name, Partitions = parts.Max(static part => part.Partitions), Configs = configs, Policies = PoliciesOf(name) };
+        if (_image.BundleOf(parts[0]) is not null)
+        {
+            return topic;
+        }
+
         if (!_image.ActiveActive.TryGetValue($"{_account.Id}.{name}", out var whole))
         {
             return topic with { Home = parts[0].Home.Name, Mirrors = [.. parts[0].Mirrors.Select(static region => region.Name)], Failover = TopicPlanner.Text(parts[0].Failover) };

@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Onboarding;
 using Federation.Core.Tenancy.Accounts;
@@ -79,7 +80,10 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             quotaPlanner.PlanApplications(applications);
         }
 
-        var topics = new TopicPlanner(draft, regions.Count > 0 ? regions : [.. draft.Image.Regions.Keys], here, WhyNotAutomatic);
+        var usable = regions.Count > 0 ? regions : [.. draft.Image.Regions.Keys];
+        var bundles = new BundlePlanner(draft, usable, here, WhyNotAutomatic);
+        Array.ForEach(wish.Bundles ?? [], bundles.Plan);
+        var topics = new TopicPlanner(draft, usable, here, WhyNotAutomatic);
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         PlanAcls();
         PlanPolicies("", wish.Policies, "policies");
@@ -102,13 +106,14 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
 
         var credentials = PlanCredentials();
 
-        // An onboarding knows neither settings nor failover modes, and takes a limited number of topics. The others are created after it.
-        var first = topics.Created.Where(t => account is null && t is { Configs.Count: 0, Failover: FailoverMode.Manual }).Take(OnboardingTopic.MaxPerOnboarding).ToList();
+        // An onboarding knows neither settings, nor failover modes, nor bundles, and takes a limited number of topics. The others are created after it.
+        var first = topics.Created.Where(t => account is null && t is { Configs.Count: 0, Failover: FailoverMode.Manual } && draft.Image.BundleOfTopic(name, t.Name) is null)
+            .Take(OnboardingTopic.MaxPerOnboarding).ToList();
         var start = account is not null ? null : new FederationCommand.StartOnboarding(
             name, regions, wish.Plan, quotas?.Changes ?? [], [.. first.Select(t => new OnboardingTopic(t.Name, t.Partitions, t.Home, t.Mirrors))], "");
         return new(name, start, commands, [.. topics.Created.Except(first)], credentials, newRegions)
         {
-            Settings = topics.Settings, Principals = wish.Principals, HasNoCredentials = wish.Credentials is [],
+            Settings = topics.Settings, Bundles = bundles.Planned, Principals = wish.Principals, HasNoCredentials = wish.Credentials is [],
         };
 
         List<string> PlanCredentials()

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Federation.Control.Ledger;
 using Federation.Control.Onboarding;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Machines;
@@ -141,13 +142,18 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
             }
         }
 
+        foreach (var bundle in tenant.Bundles)
+        {
+            await StepAsync([($"bundle {bundle.Name} of {tenant.Name}", ApplyAsync(tenant.Name, bundle, cancel))]).ConfigureAwait(false);
+        }
+
         // Each step needs the earlier ones: a region that begins to write also needs the new mirrors, and rpo.max and automatic failover need mirrors.
         var commands = tenant.Commands;
         await StepAsync(commands.OfType<FederationCommand.AddWriters>().Select(add => ($"topic {add.Name} of {add.Tenant}", control.ActiveActive.AddAsync(add, cancel))))
             .ConfigureAwait(false);
         await StepAsync(
         [
-            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}", control.CreateTopicAsync(topic, adopt: true, cancel))),
+            .. tenant.Topics.Select(topic => ($"topic {topic.Name} of {topic.Tenant}", CreateAsync(topic, cancel))),
             .. commands.OfType<FederationCommand.JoinRegions>().Select(join => ($"topic {join.Name} of {join.Tenant}", control.ActiveActive.CreateAsync(join, cancel))),
             .. commands.OfType<FederationCommand.AddMirror>().Select(add =>
                 ($"mirror of topic {add.Name} of {add.Tenant} in {add.Region}", control.Mirrors.AddAsync(add.Tenant, add.Name, [add.Region], cancel))),
@@ -160,6 +166,23 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
         // The topics of one step are changed in parallel, because a region that does not answer delays each of them.
         async Task StepAsync(IEnumerable<(string What, Task<ControlOutcome> Changing)> changes) =>
             pending.AddRange((await Task.WhenAll(changes.Select(change => WaitAsync(change.What, change.Changing, end, cancel))).ConfigureAwait(false)).OfType<string>());
+    }
+
+    private async Task<ControlOutcome> ApplyAsync(string tenant, PlannedBundle bundle, CancellationToken cancel)
+    {
+        var outcome = await (bundle.Create is { } create
+            ? control.Bundles.CreateAsync(create, topicsMustExist: false, cancel)
+            : control.Bundles.AlterAsync(tenant, bundle.Name, bundle.Changes, bundle.Failover, topicsMustExist: false, cancel)).ConfigureAwait(false);
+        return new(outcome.Error, outcome.Message ?? outcome.Bundle?.Reason, null, outcome.IsComplete);
+    }
+
+    /// <summary>If a client has created the topic, its bundle may have adopted it since the plan was made.</summary>
+    private async Task<ControlOutcome> CreateAsync(FederationCommand.CreateTopic topic, CancellationToken cancel)
+    {
+        var outcome = await control.CreateTopicAsync(topic, adopt: true, cancel).ConfigureAwait(false);
+        return outcome.Error == FederationError.Conflict && ledger.Image is var image && image.Topics.TryGetValue($"{topic.Tenant}.{topic.Name}", out var member) && image.BundleOf(member) is not null
+            ? await control.CompleteAsync(member, cancel, hasRecords: true).ConfigureAwait(false)
+            : outcome;
     }
 
     /// <summary>These commands are not written to the ledger directly, because it would also accept one that a region's cluster can never carry out.</summary>

@@ -1,4 +1,5 @@
 using Federation.Control.Topics;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel;
 using Kernel.Ids;
@@ -25,6 +26,9 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
     /// <summary>A failover mode as files have it.</summary>
     public static string Text(FailoverMode mode) => mode == FailoverMode.Auto ? Auto : Manual;
 
+    /// <summary>The failover mode that a file names; null if it names none, or an unknown one.</summary>
+    public static FailoverMode? ModeOf(string? text) => Choice.Find(text, Manual, Auto) is not { } word ? null : word == Auto ? FailoverMode.Auto : FailoverMode.Manual;
+
     /// <summary>The regions that have all regional topics of an active-active topic, and do not write to it.</summary>
     public static string[] MirrorsOf(ActiveActiveTopic whole, IReadOnlyList<FederatedTopic> parts) =>
         [.. parts[0].Mirrors.Add(parts[0].Home).Except(whole.Regions).Where(region => parts.All(part => part.IsIn(region))).Select(static region => region.Name)];
@@ -41,8 +45,7 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         var (settings, setting, why) = SettingUnits.ReadChanges(topic.Configs ?? []);
         var parts = ActiveActiveTopic.TopicsOf(draft.Image, draft.Tenant, name);
         var whole = draft.Image.ActiveActive.GetValueOrDefault($"{draft.Tenant}.{name}");
-        var word = Choice.Find(topic.Failover, Manual, Auto);
-        FailoverMode? mode = word is null ? null : word == Auto ? FailoverMode.Auto : FailoverMode.Manual;
+        var mode = ModeOf(topic.Failover);
         if (settings is null)
         {
             draft.Problem($"{path}/configs/{setting}", why!);
@@ -80,8 +83,9 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
     private void PlanNew(TopicWish topic, string name, string path, SettingChanges settings, FailoverMode mode)
     {
         var (partitions, configs) = (topic.Partitions ?? 1, settings.ApplyTo([]));
-        var homes = topic.ActiveActive ?? [topic.Home ?? (usable.Contains(here) ? here : usable[0])];
-        var mirrors = topic.Mirrors ?? [.. usable.Except(homes)];
+        var log = draft.Image.BundleOfTopic(draft.Tenant, name) is { } bundle ? draft.Image.LogOf(bundle) : null;
+        var homes = topic.ActiveActive ?? [topic.Home ?? log?.Home.Name ?? (usable.Contains(here) ? here : usable[0])];
+        var mirrors = topic.Mirrors ?? [.. log?.Mirrors.Select(static region => region.Name) ?? usable.Except(homes)];
         if (topic.ActiveActive is null)
         {
             var create = new FederationCommand.CreateTopic(draft.Tenant, name, partitions, homes[0], mirrors, configs) { Failover = mode };
@@ -149,8 +153,8 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         var existing = parts[0];
         if (topic.Home is { } home && home != existing.Home.Name)
         {
-            draft.Problem(
-                $"{path}/home", $"the home of topic {name} is {existing.Home}. Write {existing.Home}, or move it first: `fed topic move {name} --tenant {draft.Tenant} --to {home}`");
+            var move = draft.Image.BundleOf(existing) is { } bundle ? $"bundle move {bundle.Name}" : $"topic move {name}";
+            draft.Problem($"{path}/home", $"the home of topic {name} is {existing.Home}. Write {existing.Home}, or move it first: `fed {move} --tenant {draft.Tenant} --to {home}`");
         }
 
         // If the file names no home, and the home has moved to one of the file's mirrors, the former home is a mirror that the file does not list.

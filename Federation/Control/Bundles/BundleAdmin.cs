@@ -32,8 +32,8 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
 
     /// <summary>Creates a bundle, adopts the topics that its home has, and waits until the mirrors have their records and their groups' offsets.</summary>
     /// <param name="topicsMustExist">Refuse a named topic that the home does not have, because its name may be misspelt.</param>
-    public async Task<BundleOutcome> CreateAsync(FederationCommand.CreateBundle create, bool topicsMustExist, CancellationToken cancel) =>
-        await ChangeAsync(create.Tenant, create.Name, [create], topicsMustExist ? create.Topics : [], cancel).ConfigureAwait(false);
+    public Task<BundleOutcome> CreateAsync(FederationCommand.CreateBundle create, bool topicsMustExist, CancellationToken cancel) =>
+        ChangeAsync(create.Tenant, create.Name, [create], topicsMustExist ? create.Topics : [], cancel);
 
     /// <summary>Changes a bundle, and waits until its regions have the change. If one part of it is refused, nothing is changed.</summary>
     public async Task<BundleOutcome> AlterAsync(string tenant, string name, AlterBundleBody body, FailoverMode? mode, bool topicsMustExist, CancellationToken cancel)
@@ -121,8 +121,9 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             return null;
         }
 
+        // A region that is asked about another region's topic says whether it can have a mirror of it.
         var home = options.PeerOf(log.Home) ?? throw new IOException(TopicStates.NotHere(log.Home));
-        if (old is null && (await home.TryTopicAsync(log with { Home = new("other") }, cancel).ConfigureAwait(false)).Error == ErrorCode.UnsupportedVersion)
+        if (old is null && (await home.TryTopicAsync(log with { Home = new($"not-{log.Home}") }, cancel).ConfigureAwait(false)).Error == ErrorCode.UnsupportedVersion)
         {
             return new(FederationError.Invalid, $"{log.Home} cannot be the home of a bundle: that needs Federation's own brokers, not Apache Kafka");
         }

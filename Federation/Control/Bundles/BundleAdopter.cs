@@ -6,11 +6,15 @@ using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Protocol.Wire;
 using Protocol.Wire.Codec;
 
 namespace Federation.Control.Bundles;
 
-/// <summary>Finds the topics that clients have created for the bundles whose home is this region, and makes them members. The mirror links then copy them.</summary>
+/// <summary>
+/// Finds the topics that clients have created for the bundles whose home is this region, and makes them members. The mirror links then copy them. It also
+/// gives the commit logs their <see cref="LogSettings"/>.
+/// </summary>
 public sealed partial class BundleAdopter : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -87,6 +91,8 @@ public sealed partial class BundleAdopter : IAsyncDisposable
                 {
                     LogAdopted(bundle.Tenant.Name, topic, bundle.Name);
                 }
+
+                await AlterLogAsync(image, bundle, cancel).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is IOException or SocketException or WireFormatException)
@@ -95,6 +101,15 @@ public sealed partial class BundleAdopter : IAsyncDisposable
         }
 
         return Interval;
+    }
+
+    private async Task AlterLogAsync(FederationImage image, FederatedBundle bundle, CancellationToken cancel)
+    {
+        if (image.LogOf(bundle) is { HomeId: not null, Move: null } && LogSettings.ChangesOf(image, bundle) is { Count: > 0 } changes
+            && await _cluster.AlterSettingsAsync(bundle.LogClusterName, changes, validateOnly: false, cancel).ConfigureAwait(false) is { Error: ErrorCode.None } answer)
+        {
+            await _ledger.ExecuteAsync(new FederationCommand.NoteSettings(bundle.Tenant.Name, bundle.LogName, _region.Name, answer.Configs), cancel).ConfigureAwait(false);
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "topic {Tenant}.{Topic} has joined bundle {Bundle}")]

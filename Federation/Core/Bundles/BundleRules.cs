@@ -39,13 +39,13 @@ internal static class BundleRules
         }
 
         var bundle = new FederatedBundle(new(create.Tenant), create.Name, create.Prefix, Sorted(create.Topics));
-        if (image.Leaving.ContainsKey(bundle.LogClusterName) || image.Topics.ContainsKey(bundle.LogClusterName)
+        if (image.Leaving.ContainsKey(bundle.LogClusterName)
             || create.Mirrors.Prepend(create.Home).Any(region => LeftoverRules.WhyTaken(image, new(region), bundle.LogClusterName) is not null))
         {
-            return Refuse(FederationError.Conflict, $"bundle {create.Name} was deleted, and its commit log is still being removed from the clusters; try again");
+            return Refuse(FederationError.Conflict, $"a bundle with the prefix {create.Prefix} was deleted, and its commit log is still being removed from the clusters; try again");
         }
 
-        var created = new FederationRecord.TopicCreated(create.Tenant, bundle.LogName, 1, create.Home, create.Mirrors, FencingEpoch: 1, bundle.LogConfigs());
+        var created = new FederationRecord.TopicCreated(create.Tenant, bundle.LogName, 1, create.Home, create.Mirrors, FencingEpoch: 1, FederatedBundle.LogConfigs());
         var (log, mode) = (FederationLedger.TopicOf(created), new FederationRecord.FailoverSet(create.Tenant, bundle.LogName, create.Failover, now.WallMs));
         return create.Failover == log.Failover ? Set(image, bundle, log, [created], now) : Set(image, bundle, LeaseRules.Apply(log, mode), [created, mode], now);
     }
@@ -142,9 +142,9 @@ internal static class BundleRules
         return new([.. records, new FederationRecord.BundleSet(tenant, bundle.Name, bundle.Prefix, bundle.Topics)], new FederationReply(FederationError.None, Topic: log));
     }
 
-    /// <summary>Names that begin with an underscore are those of internal topics, such as the log of the schema registry.</summary>
+    /// <summary>Names that begin with an underscore are those of internal topics, such as the log of the schema registry. The prefix is a part of the commit log's name.</summary>
     private static string? WhyIllegalPrefix(string tenant, string prefix) =>
-        prefix is "" or ['_', ..] || FederationLedger.WhyIllegalTopic(tenant, $"{prefix}x") is not null
+        prefix is "" or ['_', ..] || TopicFork.IsNameOfFork(prefix) || FederationLedger.WhyIllegalTopic(tenant, new string('x', FederatedBundle.LogPrefix.Length) + prefix) is not null
             ? "a bundle needs a prefix, such as billing-, with which a topic's name can begin: ASCII letters and digits, '.', '-', and '_' except at the start"
             : null;
 

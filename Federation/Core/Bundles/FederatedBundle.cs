@@ -11,10 +11,11 @@ namespace Federation.Core.Bundles;
 /// <param name="Topics">Further topics, by the tenant's names. They need not exist.</param>
 public sealed record FederatedBundle(TenantId Tenant, string Name, string Prefix, ImmutableArray<string> Topics)
 {
-    private const string LogPrefix = "__bundle_commits.";
+    /// <summary>How the names of commit logs begin.</summary>
+    public const string LogPrefix = "__bundle_commits.";
 
-    /// <summary>The tenant's name for the commit log. Clients cannot use that topic.</summary>
-    public string LogName => LogPrefix + Name;
+    /// <summary>The tenant's name for the commit log. It ends with the prefix, so that brokers find the log of a transactional id. Clients cannot use that topic.</summary>
+    public string LogName => LogPrefix + Prefix;
 
     /// <summary>The commit log's name on the clusters.</summary>
     public string LogClusterName => $"{Tenant.Name}.{LogName}";
@@ -23,11 +24,14 @@ public sealed record FederatedBundle(TenantId Tenant, string Name, string Prefix
     public static bool IsLog(ReadOnlySpan<char> topic) => topic.StartsWith(LogPrefix, StringComparison.Ordinal);
 
     /// <summary>Whether a topic with this name belongs to the bundle. The topics that keep forks do not, although their names have the prefix.</summary>
-    public bool Covers(string topic) => IsLog(topic) ? topic.AsSpan(LogPrefix.Length).SequenceEqual(Name)
+    public bool Covers(string topic) => IsLog(topic) ? topic.AsSpan(LogPrefix.Length).SequenceEqual(Prefix)
         : (topic.StartsWith(Prefix, StringComparison.Ordinal) && !Homes.TopicFork.IsNameOfFork(topic)) || Topics.Contains(topic);
 
-    /// <summary>The settings with which the commit log is created.</summary>
-    internal IReadOnlyDictionary<string, string> LogConfigs() => new Dictionary<string, string>();
+    /// <summary>The settings with which a commit log is created. Retention must not delete commits that a failover needs.</summary>
+    internal static IReadOnlyDictionary<string, string> LogConfigs() => new Dictionary<string, string>
+    {
+        ["cleanup.policy"] = "delete", ["retention.ms"] = "-1", ["retention.bytes"] = "-1", ["segment.bytes"] = "16777216", ["max.message.bytes"] = "8388608",
+    };
 
     /// <summary>How operators name the bundle in a command.</summary>
     internal string Arguments => Tenant == TenantId.Development ? Name : $"{Name} --tenant {Tenant}";

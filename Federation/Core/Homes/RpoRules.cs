@@ -8,8 +8,8 @@ namespace Federation.Core.Homes;
 /// </summary>
 internal static class RpoRules
 {
-    private const string MaxConfig = "rpo.max";
-    private const string RegionsConfig = "rpo.regions";
+    public const string MaxConfig = "rpo.max";
+    public const string RegionsConfig = "rpo.regions";
 
     /// <summary>Whether a setting is one of these rules' own.</summary>
     public static bool IsSetting(string name) => name is MaxConfig or RegionsConfig;

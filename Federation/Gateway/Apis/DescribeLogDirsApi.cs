@@ -45,7 +45,7 @@ internal sealed class DescribeLogDirsApi : GatewayApi<DescribeLogDirsRequest, De
     private static DescribeLogDirsResponse Merge(GatewayRequest r, List<DescribeLogDirsResponse> answers)
     {
         var sizes = new SortedDictionary<string, SortedDictionary<int, Partition>>(StringComparer.Ordinal);
-        foreach (var topic in answers.SelectMany(answer => answer.Results).SelectMany(directory => directory.Topics).Where(topic => r.Tenant.Names.Owns(topic.Name)))
+        foreach (var topic in answers.SelectMany(answer => answer.Results).SelectMany(directory => directory.Topics).Where(topic => r.Tenant.Names.Shows(topic.Name)))
         {
             if (!sizes.TryGetValue(topic.Name, out var partitions))
             {

@@ -28,14 +28,14 @@ internal sealed class ControlQuorum(HomeSimulation world)
     public FederationImage Image => _ledger.Image;
 
     /// <summary>Creates topics in the ledger, and on the clusters of their homes.</summary>
-    public void CreateTopics(FederationCommand create)
+    public void CreateTopics(FederationCommand[] commands)
     {
         foreach (var region in HomeSimulation.Regions)
         {
             Decide(new FederationCommand.JoinRegion(region));
         }
 
-        Decide(create);
+        Array.ForEach(commands, create => Decide(create));
         foreach (var topic in Image.Topics.Values)
         {
             _ledger.Return(Image with { Topics = Image.Topics.SetItem(topic.ClusterName, topic with { Bug = world.Bug }) });
@@ -102,6 +102,7 @@ internal sealed class ControlQuorum(HomeSimulation world)
             Array.ForEach(world.Topics, topic => topic.Take(record, Image));
         }
 
+        world.Bundle?.Decided(command, records);
         if (records.Count > 0)
         {
             Images.Add(_ledger.Image);

@@ -182,6 +182,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             return;
         }
 
+        world.Bundle?.Accept(broker, subject, epoch);
         var home = _changes.FindLast(change => change.Epoch <= epoch)!;
         Invariant.Require("H2", home.Home == name, $"{name} accepts a batch in fencing epoch {epoch}, and the home is {home.Home}");
         Invariant.Require("H2", epoch != _fencedEpoch, $"{name} accepts a batch at offset {offset} in fencing epoch {epoch}, after it has reported its end offset");

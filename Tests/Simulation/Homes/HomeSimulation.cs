@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -38,7 +39,7 @@ internal sealed class HomeSimulation : SimulatedWorld
     private Exception? _failure;
     private long _values;
 
-    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None, HostBug hostBug = HostBug.None)
+    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None, HostBug hostBug = HostBug.None, bool hasBundle = false)
         : base(seed)
     {
         (Bug, HostBug, _hasIncidents) = (bug, hostBug, hasIncidents);
@@ -51,6 +52,8 @@ internal sealed class HomeSimulation : SimulatedWorld
         MaxPauseMs = hasIncidents ? 300 + Random.Next(1_500) : 150 + Random.Next(600);
         IsLossy = Loss > 0;
         (HasRpo, IsActiveActive, HasSchemas) = (hasIncidents && Random.Chance(0.25), hasIncidents && Random.Chance(0.15), hasIncidents && Random.Chance(0.25));
+        Bundle = hasBundle ? new(this) : null;
+        (IsActiveActive, HasSchemas) = (IsActiveActive && !hasBundle, HasSchemas && !hasBundle);
         _faultEveryMs = 1_500 + Random.Next(5_000);
         _commandEveryMs = 1_500 + Random.Next(8_000);
         _faults = [.. Enum.GetValues<Fault>().Where(_ => Random.Chance(0.8))];
@@ -99,6 +102,9 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     /// <summary>These operators; null if the run has none.</summary>
     public Removals? Removals { get; private set; }
+
+    /// <summary>If the topic is in a bundle with others: its checks. Otherwise null.</summary>
+    public BundleChecks? Bundle { get; }
 
     /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
     public bool IsActiveActive { get; }
@@ -212,24 +218,29 @@ internal sealed class HomeSimulation : SimulatedWorld
         string[] names = [.. Regions.Select(static region => region.Name)];
         var (partitions, last) = (1 + Random.Next(2), _hasIncidents && Random.Chance(0.3) ? 2 : 3);
         Dictionary<string, string> configs = HasRpo ? new() { ["rpo.max"] = "0" } : [];
-        Control.CreateTopics(IsActiveActive ? new FederationCommand.JoinRegions(Tenant, TopicName, names[..2], partitions, names[2..last], configs)
-            : new FederationCommand.CreateTopic(Tenant, TopicName, partitions, names[0], names[1..last], configs)
-            {
-                Failover = Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual,
-            });
-        FirstVersion = Control.Version;
-        Topics = [.. Control.Image.Topics.Values.OrderBy(static topic => topic.Name, StringComparer.Ordinal).Select(topic => new SimulatedTopic(this, topic, IsActiveActive ? 2 : 3))];
-        AllTopics.AddRange(Topics);
-        foreach (var topic in Topics)
+        var single = new FederationCommand.CreateTopic(Tenant, TopicName, partitions, names[0], names[1..last], configs)
         {
-            Array.ForEach(topic.Producers, static producer => producer.Next());
-            Array.ForEach(topic.Consumers, static consumer => consumer.Poll());
-            if (HasSchemas)
-            {
-                After(0, new SchemaRegistrations(this, topic).Next);
-            }
-        }
+            Failover = !IsActiveActive && Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual,
+        };
+        Control.CreateTopics(IsActiveActive ? [new FederationCommand.JoinRegions(Tenant, TopicName, names[..2], partitions, names[2..last], configs)]
+            : Bundle is null ? [single]
+            :
+            [
+                new FederationCommand.CreateBundle(Tenant, BundleChecks.Name, BundleChecks.Prefix, [TopicName], single.Home, single.Mirrors) { Failover = single.Failover },
+                single,
+                single with { Name = $"{BundleChecks.Prefix}state", Partitions = 1 },
+            ]);
+        FirstVersion = Control.Version;
+        Topics =
+        [
+            .. Control.Image.Topics.Values.OrderBy(static topic => topic.Name, StringComparer.Ordinal)
+                .Select(topic => new SimulatedTopic(this, topic, topic.IsCommitLog ? 0 : IsActiveActive || Bundle is not null ? 2 : 3)),
+        ];
+        Array.ForEach(Topics, StartClients);
     }
+
+    /// <summary>The name with which operators move a topic, or change its mirrors or its failover mode: in a bundle, that of the commit log.</summary>
+    public string NameInCommands(string topic) => Control.Image.BundleOfTopic(Tenant, topic)?.LogName ?? topic;
 
     /// <summary>Deletes the replicas of deleted topics on a broker, if it runs.</summary>
     public void RemoveDeletedTopics(RegionBroker broker)
@@ -297,6 +308,26 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     protected override SimulatedProcess? ProcessAt(int address) => address < 0 ? null : Processes[address];
 
+    private void StartClients(SimulatedTopic topic)
+    {
+        AllTopics.Add(topic);
+        Array.ForEach(topic.Producers, static producer => producer.Next());
+        Array.ForEach(topic.Consumers, static consumer => consumer.Poll());
+        if (HasSchemas)
+        {
+            After(0, new SchemaRegistrations(this, topic).Next);
+        }
+    }
+
+    private void Adopt()
+    {
+        if (Bundle!.TryAdopt($"{BundleChecks.Prefix}later") is { } topic)
+        {
+            Topics = [.. Topics, topic];
+            StartClients(topic);
+        }
+    }
+
     private async Task WatchAsync(Task work)
     {
         try
@@ -334,6 +365,11 @@ internal sealed class HomeSimulation : SimulatedWorld
         for (var at = (long)FaultsFromMs; at < FaultsUntilMs; at += 1 + Random.Next(2 * _commandEveryMs))
         {
             At(at, () => Command(Hosts[Random.Next(Hosts.Length)], Random.Next(10)));
+        }
+
+        if (Bundle is not null)
+        {
+            At(Random.Next(FaultsUntilMs), Adopt);
         }
 
         return FaultsUntilMs;
@@ -436,16 +472,16 @@ internal sealed class HomeSimulation : SimulatedWorld
         {
             case < 4:
                 Note($"operator: move to {to}, at {host}");
-                Watch(host.MoveAsync(new() { Topics = [TopicName], To = to.Name, AcceptWait = Random.Chance(0.7) }));
+                Watch(host.MoveAsync(new() { Topics = [NameInCommands(TopicName)], To = to.Name, AcceptWait = Random.Chance(0.7) }));
                 break;
             case < 5:
                 Note($"operator: cancel the move, at {host}");
-                Watch(host.ExecuteAsync(new FederationCommand.CancelMove(Tenant, TopicName)));
+                Watch(host.ExecuteAsync(new FederationCommand.CancelMove(Tenant, NameInCommands(TopicName))));
                 break;
             case < 7:
                 var mode = Topics[0].Image.Failover == FailoverMode.Auto ? FailoverMode.Manual : FailoverMode.Auto;
                 Note($"operator: {mode} failover, at {host}");
-                Watch(host.ExecuteAsync(new FederationCommand.SetFailover(Tenant, TopicName, mode)));
+                Watch(host.ExecuteAsync(new FederationCommand.SetFailover(Tenant, NameInCommands(TopicName), mode)));
                 break;
             default:
                 Note($"operator: fail over to {to}, at {host}");

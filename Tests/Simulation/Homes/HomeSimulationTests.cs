@@ -60,6 +60,13 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     public void A_topic_keeps_its_promises_while_mirrors_and_regions_are_removed() =>
         RunAll(hasIncidents: true, nameof(A_topic_keeps_its_promises_while_mirrors_and_regions_are_removed), hasRemovals: true);
 
+    /// <summary>Each member keeps the promises of a topic, and all of them accept writes in one region.</summary>
+    [Fact]
+    public void The_members_of_a_bundle_move_together() => RunAll(hasIncidents: false, nameof(The_members_of_a_bundle_move_together), hasBundle: true);
+
+    [Fact]
+    public void The_members_of_a_bundle_stay_together_in_incidents() => RunAll(hasIncidents: true, nameof(The_members_of_a_bundle_stay_together_in_incidents), hasBundle: true);
+
     /// <summary>The search begins at a seed that is known to find the bug. After a change of the simulation it takes longer, until the seed is updated.</summary>
     [Theory]
     [MemberData(nameof(Bugs))]
@@ -113,15 +120,15 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private void RunAll(bool hasIncidents, string test, bool hasRemovals = false)
+    private void RunAll(bool hasIncidents, string test, bool hasRemovals = false, bool hasBundle = false)
     {
-        var (from, count) = SeedRuns.Wanted(100);
+        var (from, count) = SeedRuns.Wanted(hasBundle ? 40 : 100);
         var gate = new Lock();
         var (written, moves, failovers, automatic, forked, producers) = (0L, 0, 0, 0, 0, 0);
         var events = new SortedDictionary<string, List<ulong>>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var run = new HomeSimulation(seed, hasIncidents) { HasRemovals = hasRemovals };
+            var run = new HomeSimulation(seed, hasIncidents, hasBundle: hasBundle) { HasRemovals = hasRemovals };
             try
             {
                 run.Run();

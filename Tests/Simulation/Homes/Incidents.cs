@@ -146,17 +146,17 @@ internal sealed class Incidents(HomeSimulation world)
             case Incident.Retention:
                 Expire(topic);
                 break;
-            case Incident.RecreatedTopic:
+            case Incident.RecreatedTopic when world.Bundle is null:
                 Operate(topic, RecreateAsync);
                 break;
             case Incident.AddedPartition when topic.Image.Partitions < 3:
                 Operate(topic, host => host.ExecuteAsync(new FederationCommand.AddPartitions(HomeSimulation.Tenant, name, topic.Image.Partitions + 1)));
                 break;
             case Incident.AddedMirror:
-                Operate(topic, host => host.ExecuteAsync(new FederationCommand.AddMirror(HomeSimulation.Tenant, name, HomeSimulation.Regions[^1].Name)));
+                Operate(topic, host => host.ExecuteAsync(new FederationCommand.AddMirror(HomeSimulation.Tenant, world.NameInCommands(name), HomeSimulation.Regions[^1].Name)));
                 break;
             case Incident.Move:
-                Operate(topic, host => host.MoveAsync(new() { Topics = [name], To = AnyMirror(topic), AcceptWait = true }));
+                Operate(topic, host => host.MoveAsync(new() { Topics = [world.NameInCommands(name)], To = AnyMirror(topic), AcceptWait = true }));
                 break;
             case Incident.Failover:
                 FailOver(topic, topic.Home);

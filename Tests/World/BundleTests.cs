@@ -37,7 +37,7 @@ public sealed class BundleTests
         await UntilReadyAsync(regions, members: 3);
         await ExportAndApplyAsync(regions);
 
-        var alone = await Run.AsyncToEnd("dotnet", [Run.Fed, "--url", regions.Url("eu"), "topic", "move", "orders", "--to", "us"]);
+        var alone = await Run.AsyncToEnd("dotnet", [Run.Fed, "topic", "move", "orders", "--to", "us", "--url", regions.Url("eu")], Run.Limit);
         Assert.Equal(Conflict, alone.ExitCode);
         Assert.Contains("`fed bundle move billing --to us`", alone.Errors, StringComparison.Ordinal);
         await regions.FedAsync("eu", "bundle", "move", "billing", "--to", "us");
@@ -45,13 +45,11 @@ public sealed class BundleTests
         Assert.Equal(2, Replicas.ReadAll(regions.Gateway("ap"), "billing-changelog", partitions: 1, atLeast: 2).Count);
 
         await regions["us"].KillAsync();
-        await Wait.UntilAsync(async () => (await DescribeAsync(regions)).Home == "us" && (await FailOverAsync()).ExitCode == 0, () => regions.Output);
+        await regions.FedAsync("eu", "failover", "--region", "us", "--to", "eu", "--accept-loss");
         var topics = JsonSerializer.Deserialize<TopicList>(await regions.FedAsync("eu", "topic", "list", "--federated", "-o", "json"), JsonSerializerOptions.Web)!.Topics;
         Assert.Equal(["eu", "eu", "eu", "eu"], topics.Where(static topic => topic.Name != "_schemas").Select(static topic => topic.Home));
         await WriteAsync(regions, "eu", "billing-changelog");
         Assert.Equal(3, Replicas.ReadAll(regions.Gateway("eu"), "billing-changelog", partitions: 1, atLeast: 3).Count);
-
-        Task<Ended> FailOverAsync() => Run.AsyncToEnd("dotnet", [Run.Fed, "--url", regions.Url("eu"), "failover", "--region", "us", "--to", "eu", "--accept-loss"]);
     }
 
     /// <summary>A topic of the file gets the home and the mirrors of its bundle, and the commit log gets its limit on loss.</summary>

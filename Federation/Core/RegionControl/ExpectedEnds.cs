@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -24,6 +25,9 @@ public sealed class ExpectedEnds
 
     // The homes that copy records from their mirrors.
     private volatile ImmutableHashSet<Guid> _gathering = [];
+
+    // The mirrors of bundles. Their consumers get committed and latest offsets from the home, so they can be ahead of the mirror at any time.
+    private volatile ImmutableHashSet<Guid> _bundled = [];
     private bool _isAsking;
 
     /// <param name="image">The ledger before the broker starts.</param>
@@ -37,7 +41,8 @@ public sealed class ExpectedEnds
 
     /// <summary>The end offset that a partition will reach with records of other regions; -1 if it waits for none, and long.MaxValue while that is unknown. Thread-safe.</summary>
     public long Of(Guid topicId, int partition) =>
-        _mirrors.TryGetValue(topicId, out var ends) ? partition < ends.Length ? ends[partition] : long.MaxValue
+        _bundled.Contains(topicId) ? long.MaxValue
+        : _mirrors.TryGetValue(topicId, out var ends) ? partition < ends.Length ? ends[partition] : long.MaxValue
         : _isHeld(topicId) || _gathering.Contains(topicId) ? long.MaxValue
         : -1;
 
@@ -54,6 +59,7 @@ public sealed class ExpectedEnds
     {
         var topics = TopicsOf(image);
         _gathering = [.. topics.Where(topic => topic.Home == _machine.Region && topic.IsStartUnknown).Select(IdOf)];
+        _bundled = [.. topics.Where(topic => topic.Home != _machine.Region && image.BundleOf(topic) is not null).Select(IdOf)];
 
         // Before a mirror removes records, the offsets of an earlier home say nothing about the topic.
         _mirrors = topics.Where(topic => topic.Home != _machine.Region && (!_seen.Contains(IdOf(topic)) || _mirrors.ContainsKey(IdOf(topic))))

@@ -39,14 +39,14 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
     {
     }
 
-    protected sealed override bool Knows(GatewayRequest r, TRequest request) => base.Knows(r, request) && r.KnowsCoordinator(IsTransaction, ClusterKey(r, request));
+    protected sealed override bool Knows(GatewayRequest r, TRequest request) => base.Knows(r, request) && CoordinatorCalls.Knows(r, IsTransaction, ClusterKey(r, request));
 
     protected sealed override async ValueTask LookUpAsync(GatewayRequest r, TRequest request)
     {
         await base.LookUpAsync(r, request).ConfigureAwait(false);
-        if (ClusterKey(r, request) is { } key && !r.KnowsCoordinator(IsTransaction, key))
+        if (ClusterKey(r, request) is { } key && !CoordinatorCalls.Knows(r, IsTransaction, key))
         {
-            await r.LookUpCoordinatorsAsync(IsTransaction, [key]).ConfigureAwait(false);
+            await CoordinatorCalls.LookUpAsync(r, IsTransaction, [key]).ConfigureAwait(false);
         }
     }
 
@@ -67,7 +67,7 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
         var response = reply?.Message ?? Refused(r, request, ErrorCode.NotCoordinator);
         if (key is not null && CoordinatorTable.IsElsewhere(ErrorOf(response)))
         {
-            r.Cluster.Coordinators.Forget(IsTransaction, key);
+            CoordinatorCalls.Forget(r, IsTransaction, key);
         }
 
         Change(r, request, response);

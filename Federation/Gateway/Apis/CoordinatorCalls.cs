@@ -1,17 +1,60 @@
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Apis;
 
-/// <summary>Finds and calls the coordinator of a group or a transaction. Keys are the cluster's names.</summary>
+/// <summary>Finds and calls the coordinator of a group or a transaction, in this region's cluster or in the home of its bundle. Keys are the cluster's names.</summary>
 internal static class CoordinatorCalls
 {
+    // Every cluster that a region may use supports this version.
+    private const short FindCoordinatorVersion = 4;
+    private const sbyte TransactionKey = 1;
+
     /// <summary>The coordinator, or null if it is unknown. In a cluster with one broker, that broker. Any broker refuses the empty key.</summary>
     public static UpstreamBroker? Find(GatewayRequest r, bool isTransaction, string key) =>
-        r.Cluster.Routes.IsSingle || key.Length == 0 ? r.Connection.AnyBroker()
-        : r.Cluster.Coordinators.TryFind(isTransaction, key, out var node) ? r.Cluster.Broker(node)
+        ClusterOf(r, key) is not { } cluster ? null
+        : cluster.Routes.IsSingle || key.Length == 0 ? BundleRoutes.AnyBroker(r, cluster)
+        : cluster.Coordinators.TryFind(isTransaction, key, out var node) ? cluster.Broker(node)
         : null;
+
+    /// <summary>Whether <see cref="LookUpAsync"/> would find out nothing new about a key.</summary>
+    public static bool Knows(GatewayRequest r, bool isTransaction, string? key) =>
+        string.IsNullOrEmpty(key) || ClusterOf(r, key) is not { } cluster
+        || ((cluster == r.Cluster || cluster.Apis is not null) && (cluster.Routes.IsSingle || cluster.Coordinators.TryFind(isTransaction, key, out _)));
+
+    /// <summary>Whether a key's cluster is this region's and has one broker, so that there is no other coordinator to find.</summary>
+    public static bool IsFixed(GatewayRequest r, string key) => r.Cluster.Routes.IsSingle && ClusterOf(r, key) == r.Cluster;
+
+    /// <summary>Forgets a coordinator. The next request looks up the new one.</summary>
+    public static void Forget(GatewayRequest r, bool isTransaction, string key) => ClusterOf(r, key)?.Coordinators.Forget(isTransaction, key);
+
+    /// <summary>Asks a broker of each key's cluster for the coordinators.</summary>
+    public static async ValueTask LookUpAsync(GatewayRequest r, bool isTransaction, List<string> keys)
+    {
+        foreach (var part in keys.GroupBy(key => ClusterOf(r, key)))
+        {
+            if (await BundleRoutes.ReachAsync(r, part.Key).ConfigureAwait(false) is not { } broker || part.Key!.Routes.IsSingle)
+            {
+                continue;
+            }
+
+            try
+            {
+                var question = new FindCoordinatorRequest { KeyType = isTransaction ? TransactionKey : (sbyte)0, CoordinatorKeys = [.. part] };
+                using var reply = await r.AskFirstAsync<FindCoordinatorResponse>(broker, question, FindCoordinatorVersion).ConfigureAwait(false);
+                foreach (var coordinator in reply?.Message.Coordinators.Where(static c => c.ErrorCode == 0) ?? [])
+                {
+                    part.Key.Coordinators.Learn(isTransaction, coordinator.Key, coordinator.NodeId);
+                }
+            }
+            catch (IOException)
+            {
+                // The broker is gone. If the coordinators stay unknown, the client gets NOT_COORDINATOR and tries again.
+            }
+        }
+    }
 
     /// <summary>
     /// Calls the coordinator. If the broker that the gateway remembers is unreachable or no longer the coordinator, looks up the new one and calls that, once. The
@@ -24,14 +67,17 @@ internal static class CoordinatorCalls
     {
         var first = Find(r, isTransaction, key);
         var reply = first is null ? null : await ask(first).ConfigureAwait(false);
-        if (r.Cluster.Routes.IsSingle || (reply is not null && !CoordinatorTable.IsElsewhere(errorOf(reply.Message))))
+        if (IsFixed(r, key) || (reply is not null && !CoordinatorTable.IsElsewhere(errorOf(reply.Message))))
         {
             return reply;
         }
 
         reply?.Dispose();
-        r.Cluster.Coordinators.Forget(isTransaction, key);
-        await r.LookUpCoordinatorsAsync(isTransaction, [key]).ConfigureAwait(false);
+        Forget(r, isTransaction, key);
+        await LookUpAsync(r, isTransaction, [key]).ConfigureAwait(false);
         return Find(r, isTransaction, key) is { } second && second != first ? await ask(second).ConfigureAwait(false) : null;
     }
+
+    private static UpstreamCluster? ClusterOf(GatewayRequest r, string key) =>
+        BundleRoutes.Exist(r) && r.Tenant.Names.Owns(key) ? BundleRoutes.ClusterOf(r, BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(key))) : r.Cluster;
 }

@@ -25,6 +25,7 @@ internal sealed class CreateTopicsApi : GatewayApi<CreateTopicsRequest, CreateTo
             refused.AddRange(TakeOverQuota(r.Tenant.Names, request, budget));
         }
 
+        refused.AddRange(await BundleTopics.TakeAndCreateAsync(r, request, said.Contains).ConfigureAwait(false));
         if (refused.Count > 0 && request.Topics.Count == 0)
         {
             return r.Write(new CreateTopicsResponse { Topics = refused });

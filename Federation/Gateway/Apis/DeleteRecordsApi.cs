@@ -19,17 +19,10 @@ internal sealed class DeleteRecordsApi : LeaderApi<DeleteRecordsRequest, DeleteR
 
     protected override bool Knows(GatewayRequest r, DeleteRecordsRequest request) => base.Knows(r, request) && !RemoteTopics(r, request).Any();
 
-    /// <summary>Producers repeat a write until the gateway knows the leaders in the home. Not all admin clients repeat this request, so it waits for them.</summary>
     protected override async ValueTask LookUpAsync(GatewayRequest r, DeleteRecordsRequest request)
     {
         await base.LookUpAsync(r, request).ConfigureAwait(false);
-        foreach (var topics in RemoteTopics(r, request).GroupBy(static topic => topic.Home, static topic => topic.ClusterName).ToList())
-        {
-            if (r.Connection.Homes.Find(topics.Key) is { } home)
-            {
-                await r.LookUpLeadersAsync(home, topics.Distinct()).ConfigureAwait(false);
-            }
-        }
+        await LookUpInHomesAsync(r, RemoteTopics(r, request)).ConfigureAwait(false);
     }
 
     /// <summary>While a topic moves, neither home deletes records. With this error, the client tries again.</summary>

@@ -54,12 +54,12 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
 
     protected virtual void ToTenant(GatewayRequest r, TResponse response) => r.ToTenant(response);
 
-    protected sealed override bool Knows(GatewayRequest r, TRequest request) => base.Knows(r, request) && (r.Cluster.Routes.IsSingle || UnknownGroups(r, request).Count == 0);
+    protected sealed override bool Knows(GatewayRequest r, TRequest request) => base.Knows(r, request) && (HasOneCoordinator(r) || UnknownGroups(r, request).Count == 0);
 
     protected sealed override async ValueTask LookUpAsync(GatewayRequest r, TRequest request)
     {
         await base.LookUpAsync(r, request).ConfigureAwait(false);
-        await r.LookUpCoordinatorsAsync(IsTransaction, UnknownGroups(r, request)).ConfigureAwait(false);
+        await CoordinatorCalls.LookUpAsync(r, IsTransaction, UnknownGroups(r, request)).ConfigureAwait(false);
     }
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
@@ -76,9 +76,9 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
         for (var i = 0; i < replies.Length; i++)
         {
             var response = replies[i]?.Message ?? Refused(r, parts[i].Request, ErrorCode.NotCoordinator, reason: null);
-            if ((replies[i] is null || !r.Cluster.Routes.IsSingle) && IsElsewhere(response))
+            if ((replies[i] is null || !HasOneCoordinator(r)) && IsElsewhere(response))
             {
-                Groups(r, parts[i].Request).ForEach(group => r.Cluster.Coordinators.Forget(IsTransaction, GroupId(group)));
+                Groups(r, parts[i].Request).ForEach(group => CoordinatorCalls.Forget(r, IsTransaction, GroupId(group)));
                 OnCoordinatorLost(response);
             }
 
@@ -104,15 +104,17 @@ internal abstract class GroupsApi<TRequest, TResponse, TGroup, TGroupAnswer> : G
         return r.Write(merged!, [.. replies.OfType<IDisposable>()]);
     }
 
+    private static bool HasOneCoordinator(GatewayRequest r) => r.Cluster.Routes.IsSingle && !BundleRoutes.Exist(r);
+
     /// <summary>The groups without a known coordinator, by the cluster's names. The request has the tenant's.</summary>
     private List<string> UnknownGroups(GatewayRequest r, TRequest request) =>
         [.. Groups(r, request).Select(GroupId).Distinct().Select(id => IsTransaction ? r.Tenant.Names.TransactionalIdToCluster(id) : r.Tenant.Names.GroupToCluster(id))
-            .Where(key => !r.KnowsCoordinator(IsTransaction, key))];
+            .Where(key => !CoordinatorCalls.Knows(r, IsTransaction, key))];
 
     private List<(UpstreamBroker? Broker, TRequest Request)> Split(GatewayRequest r, TRequest request)
     {
         var groups = Groups(r, request);
-        if (r.Cluster.Routes.IsSingle || groups.Count == 0)
+        if (HasOneCoordinator(r) || groups.Count == 0)
         {
             return [(r.Connection.AnyBroker(), request)];
         }

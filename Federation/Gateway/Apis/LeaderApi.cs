@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -54,6 +55,9 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <summary>Whether the request changes its topics' records. Then topics whose home is another region are handled by that region's cluster.</summary>
     protected virtual bool GoesToHome => false;
 
+    /// <summary>Whether a topic whose home is another region is handled there. It has the cluster's name.</summary>
+    protected virtual bool IsForHome(GatewayRequest r, TTopic topic) => GoesToHome;
+
     /// <summary>Called for each part just before it is sent; it has the cluster's names. False: nothing of the part is left to send.</summary>
     /// <param name="broker">Null if no broker can be reached.</param>
     protected virtual bool Sends(GatewayRequest r, UpstreamBroker? broker, TRequest part) => true;
@@ -70,13 +74,13 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     protected List<(UpstreamBroker? Broker, TRequest Request)>? TakeElsewhere(GatewayRequest r, TRequest request)
     {
         var homes = r.Connection.Homes;
-        if (!GoesToHome || homes.Topics is not { IsEmpty: false } remote)
+        if (homes.Topics is not { IsEmpty: false } remote || !(GoesToHome || BundleRoutes.Exist(r)))
         {
             return null;
         }
 
         List<(UpstreamBroker? Broker, TRequest Request)>? parts = null;
-        foreach (var topics in Topics(request).GroupBy(topic => remote.HomeOf(Name(topic), Id(topic))).Where(topics => topics.Key is not null).ToList())
+        foreach (var topics in Topics(request).GroupBy(topic => IsForHome(r, topic) ? remote.HomeOf(Name(topic), Id(topic)) : null).Where(topics => topics.Key is not null).ToList())
         {
             var part = With(request, [.. topics]);
             Topics(request).RemoveAll(Topics(part).Contains);
@@ -93,6 +97,18 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
 
     protected override ValueTask LookUpAsync(GatewayRequest r, TRequest request) =>
         r.LookUpTopicsAsync([.. Topics(request).Where(topic => !Knows(r, topic)).Select(topic => (Name(topic), Id(topic)))]);
+
+    /// <summary>Asks the homes for the leaders of topics. Producers repeat a request until the gateway knows them, but not all admin clients do.</summary>
+    protected static async ValueTask LookUpInHomesAsync(GatewayRequest r, IEnumerable<FederatedTopic> remote)
+    {
+        foreach (var topics in remote.GroupBy(static topic => topic.Home, static topic => topic.ClusterName).ToList())
+        {
+            if (r.Connection.Homes.Find(topics.Key) is { } home)
+            {
+                await r.LookUpLeadersAsync(home, topics.Distinct()).ConfigureAwait(false);
+            }
+        }
+    }
 
     /// <summary>Whether an error of a partition says that the broker does not lead it, or does not know it yet.</summary>
     protected static bool IsElsewhere(short error) => (ErrorCode)error

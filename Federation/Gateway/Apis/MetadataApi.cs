@@ -35,7 +35,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         // If no topic is left, a request of version 0 asks for all topics.
         var isNone = internals is not null && request.Topics!.Count == 0;
-        var federated = isAll ? null : TakeFederated(r, request);
+        var federated = isAll ? null : await TakeFederatedAsync(r, request).ConfigureAwait(false);
         using var reply = await AskClusterAsync(r, request, isAll).ConfigureAwait(false);
         using var others = federated is null ? null : await AskClusterAsync(r, federated, isAll: false).ConfigureAwait(false);
         if (reply is null || (federated is not null && others is null))
@@ -90,13 +90,18 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             : AskWithoutCreationAsync(r, request, isAll);
 
     /// <summary>
-    /// The cluster must not create topics that the federation has. If the request also has other topics, which it may create, the federation's topics are moved to another
-    /// request, which is returned.
+    /// The cluster must not create topics that the federation has, or that belong in the home of a bundle. If the request also has other topics, which it may create, the
+    /// former are moved to another request, which is returned.
     /// </summary>
-    private static MetadataRequest? TakeFederated(GatewayRequest r, MetadataRequest request)
+    private static async ValueTask<MetadataRequest?> TakeFederatedAsync(GatewayRequest r, MetadataRequest request)
     {
         var topics = request.Topics!;
-        var federated = request.AllowAutoTopicCreation ? topics.FindAll(topic => r.WhyTaken(topic.Name) is not null) : [];
+        var federated = request.AllowAutoTopicCreation ? topics.FindAll(topic => r.WhyTaken(topic.Name) is not null || BundleTopics.IsElsewhere(r, topic.Name)) : [];
+        if (federated.Count > 0 && BundleRoutes.Exist(r))
+        {
+            await BundleTopics.AutoCreateAsync(r, [.. federated.Select(static topic => topic.Name!).Where(name => r.WhyTaken(name) is null)]).ConfigureAwait(false);
+        }
+
         if (federated.Count == 0 || federated.Count == topics.Count)
         {
             request.AllowAutoTopicCreation &= federated.Count == 0;

@@ -38,14 +38,19 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     /// Writes also wait while the home of one of their topics moves. The operator's policies need the names of the topics, and can need a check of the records that takes long.
     /// </summary>
     protected override bool Knows(GatewayRequest r, ProduceRequest request) =>
-        base.Knows(r, request) && NextStep(r, request) is null && (!TopicPolicies.Exist(r) || (KnowsNames(r, request) && ProducedRecords.TryCheck(r, request)));
+        base.Knows(r, request) && NextStep(r, request) is null && (!NeedsNames(r, request) || KnowsNames(r, request))
+        && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request));
 
     protected override async ValueTask LookUpAsync(GatewayRequest r, ProduceRequest request)
     {
         await base.LookUpAsync(r, request).ConfigureAwait(false);
-        if (TopicPolicies.Exist(r))
+        if (NeedsNames(r, request))
         {
             await r.LookUpTopicsAsync([.. request.TopicData.Where(topic => !r.KnowsName(topic.TopicId)).Select(static topic => ("", topic.TopicId))]).ConfigureAwait(false);
+        }
+
+        if (TopicPolicies.Exist(r))
+        {
             await ProducedRecords.CheckAsync(r, request).ConfigureAwait(false);
         }
 
@@ -188,7 +193,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         {
             foreach (var partition in topic.PartitionData)
             {
-                if (TopicPolicies.WhyProducerRefused(r, topic, partition.Records.Memory.Span) is not null)
+                if (TopicPolicies.WhyProducerRefused(r, request, topic, partition.Records.Memory.Span) is not null)
                 {
                     return true;
                 }
@@ -197,6 +202,8 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
 
         return false;
     }
+
+    private static bool NeedsNames(GatewayRequest r, ProduceRequest request) => TopicPolicies.Exist(r) || (request.TransactionalId is not null && BundleRoutes.Exist(r));
 
     private static bool KnowsNames(GatewayRequest r, ProduceRequest request) => request.TopicData.TrueForAll(topic => r.KnowsName(topic.TopicId));
 

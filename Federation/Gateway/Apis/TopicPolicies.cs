@@ -50,7 +50,7 @@ internal static class TopicPolicies
             var answer = new Written { Name = topic.Name, TopicId = topic.TopicId };
             topic.PartitionData.RemoveAll(partition =>
             {
-                var refusal = WhyProducerRefused(r, topic, partition.Records.Memory.Span) is var (code, why) ? Refuse(partition, code, why)
+                var refusal = WhyProducerRefused(r, request, topic, partition.Records.Memory.Span) is var (code, why) ? Refuse(partition, code, why)
                     : policy?.WhyRefused(r.Tenant.Names.Tenant.Name, name, request.Acks, partition.Records.Memory.Span) is var (error, reason) ? Refuse(partition, error, reason)
                     : r.RecordRefusals?.GetValueOrDefault(partition);
                 if (refusal is null)
@@ -74,8 +74,8 @@ internal static class TopicPolicies
         return refused.Count > 0 ? refused : null;
     }
 
-    /// <summary>Refuses a batch with another tenant's producer id, and a transactional batch for a topic whose home is elsewhere. Null for any other batch.</summary>
-    public static (ErrorCode Error, string Reason)? WhyProducerRefused(GatewayRequest r, Topic topic, ReadOnlySpan<byte> batch)
+    /// <summary>Refuses a batch with another tenant's producer id, and a transactional batch that <see cref="TransactionHomes"/> does not allow. Null for any other batch.</summary>
+    public static (ErrorCode Error, string Reason)? WhyProducerRefused(GatewayRequest r, ProduceRequest request, Topic topic, ReadOnlySpan<byte> batch)
     {
         if (r.Tenant.ProducerIds.WhyRefused(batch) is { } foreign)
         {
@@ -83,7 +83,7 @@ internal static class TopicPolicies
         }
 
         var isTransactional = batch.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(batch) is { Magic: RecordBatchHeader.CurrentMagic, IsTransactional: true };
-        return isTransactional && TransactionHomes.WhyRefused(r, topic.Name, topic.TopicId) is { } elsewhere ? (ErrorCode.PolicyViolation, elsewhere) : null;
+        return isTransactional ? TransactionHomes.WhyRefused(r, request.TransactionalId, topic.Name, topic.TopicId) : null;
     }
 
     /// <summary>The answer for a record batch that is not written.</summary>

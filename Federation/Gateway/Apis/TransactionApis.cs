@@ -22,7 +22,7 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
     {
-        var errors = request.V3AndBelowTopics.ConvertAll(topic => Refusal(r, topic.Name));
+        var errors = request.V3AndBelowTopics.ConvertAll(topic => Refusal(r, request.V3AndBelowTransactionalId, topic.Name));
         if (errors.TrueForAll(static error => error == ErrorCode.None))
         {
             return base.ServeAsync(r, request);
@@ -33,12 +33,12 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
     }
 
     /// <summary>The answer has no field for the reason, so only the access log has it.</summary>
-    private static ErrorCode Refusal(GatewayRequest r, string topic)
+    private static ErrorCode Refusal(GatewayRequest r, string transactionalId, string topic)
     {
-        if (TransactionHomes.WhyRefused(r, topic) is { } why)
+        if (TransactionHomes.WhyRefused(r, transactionalId, topic) is var (error, why))
         {
             r.Refusal ??= why;
-            return ErrorCode.PolicyViolation;
+            return error;
         }
 
         return TenantNames.IsInternalTopic(topic) ? ErrorCode.InvalidTopicException : ErrorCode.None;
@@ -62,11 +62,18 @@ internal sealed class AddOffsetsToTxnApi : CoordinatorApi<AddOffsetsToTxnRequest
     protected override short ErrorOf(AddOffsetsToTxnResponse response) => response.ErrorCode;
 
     protected override AddOffsetsToTxnResponse Refused(GatewayRequest r, AddOffsetsToTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
+
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddOffsetsToTxnRequest request) =>
+        (r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)) is null
+            ? base.ServeAsync(r, request)
+            : new(r.Write(Refused(r, request, ErrorCode.PolicyViolation)));
 }
 
 /// <summary>EndTxn.</summary>
 internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
 {
+    private const short FirstWithProducerFenced = 2;
+
     protected override bool IsTransaction => true;
 
     protected override string CoordinatorKey(EndTxnRequest request) => request.TransactionalId;
@@ -74,4 +81,17 @@ internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
     protected override short ErrorOf(EndTxnResponse response) => response.ErrorCode;
 
     protected override EndTxnResponse Refused(GatewayRequest r, EndTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
+
+    /// <summary>
+    /// The new home of a bundle does not know the producers of the old one, which may have committed this transaction. After INVALID_PRODUCER_ID_MAPPING, some clients
+    /// would report it as aborted.
+    /// </summary>
+    protected override void Change(GatewayRequest r, EndTxnRequest request, EndTxnResponse response)
+    {
+        if (response.ErrorCode == (short)ErrorCode.InvalidProducerIdMapping && r.Tenant.Names.Owns(request.TransactionalId)
+            && BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(request.TransactionalId)) is not null)
+        {
+            response.ErrorCode = (short)(r.Version >= FirstWithProducerFenced ? ErrorCode.ProducerFenced : ErrorCode.InvalidProducerEpoch);
+        }
+    }
 }

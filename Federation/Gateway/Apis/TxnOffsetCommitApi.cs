@@ -33,6 +33,11 @@ internal sealed class TxnOffsetCommitApi : CoordinatorApi<TxnOffsetCommitRequest
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TxnOffsetCommitRequest request)
     {
+        if ((r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)) is not null)
+        {
+            return r.Write(Refused(r, request, ErrorCode.PolicyViolation));
+        }
+
         if (r.Connection.CheckedProducer != (request.TransactionalId, request.ProducerId))
         {
             if (await CheckProducerAsync(r, request).ConfigureAwait(false) is var error and not ErrorCode.None)

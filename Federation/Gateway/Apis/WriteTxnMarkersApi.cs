@@ -58,7 +58,7 @@ internal sealed class WriteTxnMarkersApi : GatewayApi<WriteTxnMarkersRequest, Wr
         marker.TransactionResult ? (ErrorCode.ClusterAuthorizationFailed, "Clients may write markers only to abort a transaction.")
         : TenantNames.IsInternalTopic(topic) ? (ErrorCode.UnknownTopicOrPartition, null)
         : marker.ProducerId < 0 || r.Tenant.ProducerIds.IsForeign(marker.ProducerId) ? (ErrorCode.InvalidProducerIdMapping, null)
-        : TransactionHomes.WhyRefused(r, topic) is { } why ? (ErrorCode.PolicyViolation, why)
+        : TransactionHomes.WhyElsewhere(r, topic) is { } why ? (ErrorCode.PolicyViolation, why)
         : (ErrorCode.None, null);
 
     private static async ValueTask<short> AbortAsync(GatewayRequest r, Marker marker, string topic, int partition)

@@ -24,10 +24,8 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
 {
     private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(20);
 
-    // Every cluster that a region may use supports these versions.
+    // Every cluster that a region may use supports this version.
     private const short MetadataVersion = 12;
-    private const short FindCoordinatorVersion = 4;
-    private const sbyte TransactionKey = 1;
 
     // Only replica assignments name brokers, and the cluster's errors may repeat them.
     private readonly UnknownBrokers? _unknownBrokers = (ApiKey)header.ApiKey is ApiKey.CreateTopics or ApiKey.CreatePartitions ? new() : null;
@@ -263,33 +261,6 @@ internal sealed class GatewayRequest(TenantConnection connection, RequestHeader 
         catch (IOException)
         {
             // The broker is gone. The request finds another one, or reports it.
-        }
-    }
-
-    /// <summary>Whether the gateway knows which broker coordinates a group or a transaction, by the cluster's name. With one broker, it need not.</summary>
-    public bool KnowsCoordinator(bool isTransaction, string? key) =>
-        string.IsNullOrEmpty(key) || Cluster.Routes.IsSingle || Cluster.Coordinators.TryFind(isTransaction, key, out _);
-
-    /// <summary>Asks a broker for the coordinators of groups or transactions, by the cluster's names.</summary>
-    public async ValueTask LookUpCoordinatorsAsync(bool isTransaction, List<string> keys)
-    {
-        if (keys.Count == 0 || connection.AnyBroker() is not { } broker)
-        {
-            return;
-        }
-
-        try
-        {
-            var question = new FindCoordinatorRequest { KeyType = isTransaction ? TransactionKey : (sbyte)0, CoordinatorKeys = keys };
-            using var reply = await AskFirstAsync<FindCoordinatorResponse>(broker, question, FindCoordinatorVersion).ConfigureAwait(false);
-            foreach (var coordinator in reply?.Message.Coordinators.Where(static c => c.ErrorCode == 0) ?? [])
-            {
-                Cluster.Coordinators.Learn(isTransaction, coordinator.Key, coordinator.NodeId);
-            }
-        }
-        catch (IOException)
-        {
-            // The broker is gone. If the coordinators stay unknown, the client gets NOT_COORDINATOR and tries again.
         }
     }
 

@@ -1,0 +1,139 @@
+using System.Net;
+using Federation.Core.Homes;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using Tests.Unit.Tenancy;
+
+namespace Tests.Unit.Gateway;
+
+/// <summary>The gateway of eu, and a bundle with the prefix "billing-" and the topic "orders" whose home is us.</summary>
+public sealed class BundleRoutesTests : IAsyncLifetime
+{
+    private const string Log = "__bundle_commits.billing-";
+    private readonly LedgerView _ledger = new(Accounts.Ledger());
+    private readonly FakeBroker _local = new() { Answer = static r => new(Accept(r)) };
+    private readonly FakeBroker _home = new() { Answer = static r => new(Accept(r)) };
+    private Door _door = null!;
+    private FrameClient _client = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "orders", Guid.NewGuid()));
+        _ledger.Do(new FederationCommand.CreateBundle("demo", "billing", "billing-", ["orders"], "us", ["eu"]));
+        _ledger.Do(new FederationCommand.NoteHome("demo", Log, Guid.NewGuid()));
+        _home.GrowTo(3);
+        _door = await Door.OpenAsync(_local, directory: _ledger, clusterOf: _ => [new DnsEndPoint("127.0.0.1", _home.EndPoint.Port)]);
+        _client = await _door.ConnectAsync();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync();
+        await _door.DisposeAsync();
+        await _local.DisposeAsync();
+        await _home.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task Groups_of_the_bundle_are_coordinated_in_its_home_from_the_first_request_on()
+    {
+        Assert.Equal(ErrorCode.None, await HeartbeatAsync("billing-app"));
+        Assert.Equal(ErrorCode.None, await HeartbeatAsync("other"));
+        Assert.Equal(["demo.billing-app"], Sent<HeartbeatRequest>(_home).Select(static request => request.GroupId));
+        Assert.Equal(["demo.other"], Sent<HeartbeatRequest>(_local).Select(static request => request.GroupId));
+
+        await Door.CallAsync<DescribeGroupsResponse>(_client, 5, new DescribeGroupsRequest { Groups = ["other", "billing-new"] });
+        Assert.Equal(["demo.billing-new"], Sent<DescribeGroupsRequest>(_home).SelectMany(static request => request.Groups));
+        Assert.Equal(["demo.other"], Sent<DescribeGroupsRequest>(_local).SelectMany(static request => request.Groups));
+    }
+
+    [Fact]
+    public async Task While_the_bundle_moves_no_cluster_gets_its_requests()
+    {
+        _ledger.Do(new FederationCommand.MoveTopic("demo", Log, "eu"));
+        Assert.Equal(ErrorCode.NotCoordinator, await HeartbeatAsync("billing-app"));
+        Assert.Equal([("billing-x", ErrorCode.RequestTimedOut)], await CreateAsync("billing-x"));
+        Assert.Empty(_local.Requests.Concat(_home.Requests).Where(static r => r.Key is ApiKey.Heartbeat or ApiKey.CreateTopics).Select(static r => r.Key));
+    }
+
+    [Theory]
+    [InlineData("billing-1", "orders", ErrorCode.None)]
+    [InlineData("billing-1", "billing-new", ErrorCode.None)]
+    [InlineData("billing-1", "other", ErrorCode.PolicyViolation)]
+    [InlineData("shipping-1", "orders", ErrorCode.PolicyViolation)]
+    [InlineData("shipping-1", "billing-new", ErrorCode.PolicyViolation)]
+    public async Task A_transaction_stays_within_the_bundle_or_outside_it(string id, string topic, ErrorCode expected)
+    {
+        var request = new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = id, V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }] };
+        var answer = await Door.CallAsync<AddPartitionsToTxnResponse>(_client, 3, request);
+        Assert.Equal(expected, (ErrorCode)answer.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
+        Assert.Equal(expected == ErrorCode.None ? 1 : 0, Sent<AddPartitionsToTxnRequest>(_home).Count());
+        Assert.Empty(Sent<AddPartitionsToTxnRequest>(_local));
+    }
+
+    [Theory]
+    [InlineData("billing-1", "billing-app", ErrorCode.None)]
+    [InlineData("shipping-1", "shipping", ErrorCode.None)]
+    [InlineData("billing-1", "shipping", ErrorCode.PolicyViolation)]
+    [InlineData("shipping-1", "billing-app", ErrorCode.PolicyViolation)]
+    public async Task So_do_its_offsets(string id, string group, ErrorCode expected)
+    {
+        var answer = await Door.CallAsync<AddOffsetsToTxnResponse>(_client, 3, new AddOffsetsToTxnRequest { TransactionalId = id, GroupId = group });
+        Assert.Equal(expected, (ErrorCode)answer.ErrorCode);
+    }
+
+    [Fact]
+    public async Task A_producer_that_the_home_does_not_know_is_fenced_and_not_told_to_abort()
+    {
+        _home.Answer = static _ => new(new EndTxnResponse { ErrorCode = (short)ErrorCode.InvalidProducerIdMapping });
+        var answer = await Door.CallAsync<EndTxnResponse>(_client, 3, new EndTxnRequest { TransactionalId = "billing-1", Committed = true });
+        Assert.Equal(ErrorCode.ProducerFenced, (ErrorCode)answer.ErrorCode);
+    }
+
+    [Fact]
+    public async Task Topics_with_the_prefix_are_created_only_in_the_home()
+    {
+        Assert.Equal([("billing-x", ErrorCode.None), ("other", ErrorCode.None)], (await CreateAsync("other", "billing-x")).Order());
+        Assert.Equal(["demo.billing-x"], Sent<CreateTopicsRequest>(_home).SelectMany(static request => request.Topics).Select(static topic => topic.Name));
+        Assert.Equal(["demo.other"], Sent<CreateTopicsRequest>(_local).SelectMany(static request => request.Topics).Select(static topic => topic.Name));
+
+        await Door.CallAsync<MetadataResponse>(_client, 12, new MetadataRequest { Topics = [new() { Name = "billing-y" }], AllowAutoTopicCreation = true });
+        Assert.Equal(["demo.billing-y"], Sent<MetadataRequest>(_home).Where(static request => request.AllowAutoTopicCreation).SelectMany(Names));
+        Assert.Empty(Sent<MetadataRequest>(_local).Where(static request => request.AllowAutoTopicCreation).SelectMany(Names));
+
+        static IEnumerable<string?> Names(MetadataRequest request) => (request.Topics ?? []).Select(static topic => topic.Name);
+    }
+
+    [Theory]
+    [InlineData(-1, true)]
+    [InlineData(-2, false)]
+    public async Task The_latest_offset_is_that_of_the_home(long timestamp, bool isFromHome)
+    {
+        var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = "orders", Partitions = [new() { Timestamp = timestamp, CurrentLeaderEpoch = 3 }] }] };
+        var answer = (await Door.CallAsync<ListOffsetsResponse>(_client, 7, request)).Topics[0].Partitions[0];
+        Assert.Equal((ErrorCode.None, isFromHome ? -1 : 9), ((ErrorCode)answer.ErrorCode, answer.LeaderEpoch));
+        Assert.Equal(isFromHome ? -1 : 3, Assert.Single(Sent<ListOffsetsRequest>(isFromHome ? _home : _local)).Topics[0].Partitions[0].CurrentLeaderEpoch);
+    }
+
+    private static IEnumerable<T> Sent<T>(FakeBroker broker) => broker.Requests.Select(static r => r.Message).OfType<T>();
+
+    private static IWireMessage Accept(FakeBroker.Received received) => received.Message switch
+    {
+        CreateTopicsRequest create => new CreateTopicsResponse { Topics = [new() { Name = create.Topics[0].Name }] },
+        ListOffsetsRequest list => new ListOffsetsResponse { Topics = [new() { Name = list.Topics[0].Name, Partitions = [new() { LeaderEpoch = 9 }] }] },
+        AddPartitionsToTxnRequest add => new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [new() { Name = add.V3AndBelowTopics[0].Name, ResultsByPartition = [new()] }] },
+        _ => WireTypes.NewResponse(received.Key),
+    };
+
+    private async Task<ErrorCode> HeartbeatAsync(string group) =>
+        (ErrorCode)(await Door.CallAsync<HeartbeatResponse>(_client, 4, new HeartbeatRequest { GroupId = group })).ErrorCode;
+
+    private async Task<List<(string, ErrorCode)>> CreateAsync(params string[] names)
+    {
+        var request = new CreateTopicsRequest { Topics = [.. names.Select(static name => new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = 1 })] };
+        return (await Door.CallAsync<CreateTopicsResponse>(_client, 7, request)).Topics.ConvertAll(static topic => (topic.Name, (ErrorCode)topic.ErrorCode));
+    }
+}

@@ -125,4 +125,13 @@ public enum ApiKey : short
 
     /// <summary>Private: sends a metadata change to the controller. See <see cref="Messages.ForwardCommandRequest"/>.</summary>
     ForwardCommand = 20011,
+
+    /// <summary>Private: where the records of transactions are. See <see cref="Messages.DescribeRangesRequest"/>.</summary>
+    DescribeRanges = 20020,
+
+    /// <summary>Private: appends a record to a bundle's commit log. See <see cref="Messages.AppendCommitRequest"/>.</summary>
+    AppendCommit = 20021,
+
+    /// <summary>Private: tells a broker which records of a bundle it must keep. See <see cref="Messages.HoldRecordsRequest"/>.</summary>
+    HoldRecords = 20022,
 }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
 
@@ -80,16 +81,8 @@ public sealed partial class ClusterLedger
             : new ClusterReply.HomeAltered(ErrorCode.UnknownTopicId, "The mirror is deleted.", -1));
     }
 
-    /// <summary>
-    /// The lowest leader epoch that a home with this fencing epoch may use. Every home gets a range of its own, so that (leader epoch, offset) identifies one
-    /// record across all regions, even if an earlier home has records that no other region has. A range has 65,536 epochs. From the 16,384th home on it has
-    /// only 256, so that the epochs of two million homes fit into an Int32. All versions must use the same ranges.
-    /// </summary>
-    public static int FirstLeaderEpochOf(long fencingEpoch)
-    {
-        const int Large = 1 << 14;
-        return fencingEpoch <= Large ? (int)fencingEpoch << 16 : (Large << 16) + ((int)Math.Min(fencingEpoch - Large, 1 << 21) << 8);
-    }
+    /// <inheritdoc cref="HomeEpochs.FirstLeaderEpochOf"/>
+    public static int FirstLeaderEpochOf(long fencingEpoch) => HomeEpochs.FirstLeaderEpochOf(fencingEpoch);
 
     /// <summary>
     /// A mirrored log has its source's leader epochs. Records that this cluster writes from now on get higher ones: above those in the log, and above those of

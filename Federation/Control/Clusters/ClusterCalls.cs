@@ -21,7 +21,9 @@ internal sealed class ClusterCalls(DnsEndPoint bootstrap, Clock clock, TimeSpan?
     /// <summary>The client id of all connections from control to brokers.</summary>
     public const string ClientId = "federation-control";
 
-    private const short MetadataVersion = 12;
+    /// <summary>The version of its metadata requests.</summary>
+    public const short MetadataVersion = 12;
+
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(10);
     private readonly Dictionary<DnsEndPoint, ClusterConnection> _connections = [];
 

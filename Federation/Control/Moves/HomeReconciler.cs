@@ -1,5 +1,6 @@
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.Cuts;
 using Federation.Core.RegionControl;
 using Hosting;
 using Kernel.Ids;
@@ -24,6 +25,7 @@ public sealed class HomeReconciler : IAsyncDisposable
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _tasks = new(machine, compares: peerOf is not null);
         _ = new ReplicaChecks(machine, _tasks);
+        _ = new BundleUpkeep(machine);
         _deletions = new(machine);
         _leftovers = new(machine);
         peerOf ??= static _ => null;

@@ -59,6 +59,9 @@ public interface IHomeCluster
 
     /// <summary>Appends another replica's batches at their own offsets, to a topic whose home is this cluster and that is not promoted yet.</summary>
     Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => throw new NotSupportedException();
+
+    /// <summary>Returns the result of a <see cref="BundleCall"/>.</summary>
+    Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => throw new NotSupportedException();
 }
 
 /// <summary>The cluster's answer to a change of the home.</summary>

@@ -132,6 +132,8 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
         return new AppendAnswer((ErrorCode)result.ErrorCode, result.ErrorMessage, result.LogEndOffset);
     });
 
+    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => WithCallsAsync(calls => new BundleCluster(calls, secret, cancel).CarryOutAsync(bundleCall));
+
     public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
     {
         var copy = new ForkCopy(broker, clock, topic, fork, secret);

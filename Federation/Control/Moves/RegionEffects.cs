@@ -66,7 +66,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.WhyNoMirror ask => await Mirrors.WhyNoMirrorAsync(ask.Topic, ask.To, cancel).ConfigureAwait(false),
         RegionCall.HasTopic ask => await Mirrors.HasTopicAsync(ask.Topic, ask.Region, cancel).ConfigureAwait(false),
         RegionCall.Log log => Write(log),
-        _ => throw new ArgumentException($"{call.GetType().Name} is not an effect", nameof(call)),
+        _ => await Cluster.CarryOutAsync(call, cancel).ConfigureAwait(false),
     };
 
     private IRegionPeer Peer(RegionId region) => PeerOf(region) ?? throw new IOException($"{region} does not run");

@@ -44,6 +44,9 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     /// <summary>The last failure of a procedure that was started with <see cref="Start"/>; null if there is none.</summary>
     public RegionFailure? Failure { get; private set; }
 
+    /// <summary>A bug that the procedures for bundles have. Only tests set it.</summary>
+    internal Cuts.CutBug CutBug { get; init; }
+
     public Instant? Deadline => _timers.TryPeek(out _, out var next) ? next.At : null;
 
     /// <summary>Adds a procedure. It begins in the present step, or in the next one.</summary>

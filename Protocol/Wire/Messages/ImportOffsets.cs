@@ -18,6 +18,13 @@ public sealed partial class ImportOffsetsRequest
     [Field("0+", Tag = 0, Tagged = "0+", Meaning = Meaning.Secret)]
     public ReadOnlyMemory<byte> Proof { get; set; }
 
+    /// <summary>
+    /// The offsets are those of a bundle's commit log. They replace later ones too, also in groups with members. An offset of -1 deletes the stored one, and a commit time
+    /// of -1 means now.
+    /// </summary>
+    [Field("0+", Tag = 1, Tagged = "0+")]
+    public bool Replaces { get; set; }
+
     [KafkaStruct]
     public sealed partial class ImportedGroup
     {

@@ -1,0 +1,100 @@
+using Federation.Core.Bundles;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Protocol.Wire.Messages;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.Cuts;
+
+/// <summary>
+/// Procedures that keep a <see cref="ConsistentCut"/> possible and cheap. The home of each bundle writes checkpoints, and each of its regions tells its brokers which records
+/// they must keep.
+/// </summary>
+public sealed class BundleUpkeep
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly RegionMachine _machine;
+    private readonly HashSet<Guid> _running = [];
+
+    public BundleUpkeep(RegionMachine machine)
+    {
+        _machine = machine;
+        machine.Repeat(Watch, Interval);
+    }
+
+    /// <summary>What a checkpoint that all regions have lets the brokers remove.</summary>
+    internal static List<HoldRecordsRequest.PartitionHold> HoldsOf(CommitLogValue checkpoint)
+    {
+        // Kafka Streams deletes the records that it has consumed. After a cut, it reads those again that transactions beyond the cut have consumed.
+        var consumed = checkpoint.Offsets.ToLookup(static offset => (offset.TopicId, offset.Index), static offset => offset.Offset);
+        return checkpoint.Ranges.ConvertAll(range => new HoldRecordsRequest.PartitionHold
+        {
+            TopicId = range.TopicId,
+            Index = range.Index,
+            CleanableEnd = range.First,
+            DeletableEnd = Math.Min(range.First, consumed[(range.TopicId, range.Index)].DefaultIfEmpty(range.First).Max()),
+        });
+    }
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        foreach (var log in _machine.Image.Bundles.Values.SelectMany(static bundles => bundles).Select(_machine.Image.LogOf))
+        {
+            if (log.HomeId is { } id && log.IsIn(_machine.Region) && _running.Add(id))
+            {
+                _machine.Start(Keep(log.ClusterName, id));
+            }
+        }
+
+        yield return new Pause(null, _machine.Image);
+    }
+
+    private IEnumerable<RegionCall> Keep(string name, Guid id)
+    {
+        CheckpointWriter? writer = null;
+        string? logged = null;
+        while (_machine.Image.Topics.GetValueOrDefault(name) is { } log && log.HomeId == id && log.IsIn(_machine.Region) && _machine.Image.BundleOf(log) is { } bundle)
+        {
+            List<IEnumerable<RegionCall>> work = [Hold(bundle, log)];
+            if (log.Home == _machine.Region && log.Move is null)
+            {
+                writer = writer?.HomeSince == log.HomeSince ? writer : new(_machine, log.HomeSince);
+                work.Add(writer.Run(bundle));
+            }
+
+            var round = new All(work) { MayFail = true };
+            yield return round;
+            if (round.Failure is { } failure && failure.Message != logged)
+            {
+                yield return new Log($"checkpoints of bundle {bundle.Tenant}.{bundle.Name}: this is tried again: {failure.Message}", IsWarning: true);
+            }
+
+            (writer, logged) = (round.Failure is null ? writer : null, round.Failure?.Message);
+            yield return new Pause(Interval);
+        }
+
+        _running.Remove(id);
+    }
+
+    /// <summary>The home deletes records of the commit log only up to a checkpoint that all regions have. So no cut is before the first checkpoint in the log.</summary>
+    private IEnumerable<RegionCall> Hold(FederatedBundle bundle, FederatedTopic log)
+    {
+        LoggedRecord? first = null;
+        for (var next = 0L; first is null;)
+        {
+            // For example, a new mirror has no replica yet. The brokers must still learn which topics are not in the bundle.
+            var read = new BundleCall.ReadRecords(log, 0, next) { MayFail = true };
+            yield return read;
+            if (read.Failure is not null || (read.Result.From == next && read.Result.Records.Length == 0))
+            {
+                break;
+            }
+
+            var records = CommitLogTail.Parse(read.Result.Records);
+            (first, next) = (records.Find(static record => record.IsCheckpoint), records.Count == 0 ? read.Result.From : records[^1].Offset + 1);
+        }
+
+        yield return new BundleCall.HoldRecords(log, [.. _machine.Image.IdsOf(bundle).Where(id => id != log.HomeId)], first is null ? [] : HoldsOf(first.Value));
+    }
+}

@@ -1,0 +1,176 @@
+using Federation.Core.Bundles;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.Cuts;
+
+/// <summary>
+/// The procedures that give a bundle's new home each transaction completely or not at all. They store nothing of their own: once the commit log ends at the
+/// <see cref="ConsistentCut"/>, it is the decision. So each of them can be repeated, also by another region.
+/// </summary>
+/// <param name="members">The commit log first.</param>
+internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IReadOnlyList<MemberState> members)
+{
+    private const int PartitionsAtOnce = 8;
+
+    private FederatedTopic Log => members[0].Topic;
+
+    private CutBug Bug => machine.CutBug;
+
+    /// <summary>
+    /// For a home that returns after a failover, before it truncates its commit log: takes back the offsets of the transactions that are removed. Otherwise a group could
+    /// continue at them when the bundle returns.
+    /// </summary>
+    public static IEnumerable<RegionCall> UndoOffsets(RegionMachine machine, FederatedTopic log, OffsetRange removed)
+    {
+        if (machine.Image.BundleOf(log) is not { } bundle || machine.CutBug == CutBug.OffsetsNotUndone)
+        {
+            yield break;
+        }
+
+        var tail = new CommitLogTail(log, removed.To);
+        yield return All.One(tail.ReadFrom(removed.From));
+        if (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), machine.CutBug).Before(tail.Records).ToList() is { Count: > 0 } before)
+        {
+            yield return new BundleCall.ReplaceOffsets(before);
+        }
+    }
+
+    /// <summary>After a failover, before the ledger notes where the members start: removes the commit markers and the records of the commit log that are beyond the cut.</summary>
+    public IEnumerable<RegionCall> Truncate()
+    {
+        var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
+        var replica = new BundleReplica(bundle, members.ToDictionary(static member => member.Topic.HomeId!.Value, static member => member.Ends)) { Bug = Bug };
+        yield return All.One(tail.ReadUntil(() => ConsistentCut.Find(tail, replica) is not null));
+        if (ConsistentCut.Find(tail, replica) is not { } cut)
+        {
+            yield return new Log($"bundle {bundle.Tenant}.{bundle.Name}: the mirror in {machine.Region} has never been complete, so it may have parts of transactions", IsWarning: true);
+            yield break;
+        }
+
+        var searches = members.Skip(1).SelectMany(member => member.Ends.Select((_, index) => (Member: member, Index: index, Search: cut.Search(member.Topic.HomeId!.Value, index)))).ToList();
+        yield return new All(searches.Select(partition => Read(partition.Member, partition.Index, partition.Search)), PartitionsAtOnce);
+        var removals = searches.Where(partition => partition.Search.Found is not null && Bug != CutBug.MarkersKept)
+            .Select(static partition => (partition.Member, partition.Index, From: partition.Search.Found!.Value)).ToList();
+        if (cut.LogEnd < tail.End && Bug != CutBug.LogKept)
+        {
+            removals.Add((members[0], 0, cut.LogEnd));
+        }
+
+        yield return new All(
+            removals.GroupBy(static removal => removal.Member, static removal => new OffsetRange(removal.Index, removal.From, removal.Member.Ends[removal.Index]))
+                .Select(ranges => Remove(ranges.Key, [.. ranges])),
+            PartitionsAtOnce);
+    }
+
+    /// <summary>
+    /// Before any member accepts writes: commits the open transactions that the commit log has, and gives the groups their offsets. The brokers abort the other open transactions
+    /// when they begin to accept writes.
+    /// </summary>
+    public IEnumerable<RegionCall> Commit()
+    {
+        var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
+        if (tail.End == 0)
+        {
+            yield break;
+        }
+
+        var states = new ReadReplicas(null, [.. members.Select(static member => member.Topic.HomeId!.Value)]);
+        yield return states;
+        if (members.Any(member => states.Result?.Any(state => state.TopicId == member.Topic.HomeId && state.Source is null && state.FencingEpoch >= member.Topic.FencingEpoch) == true))
+        {
+            // An earlier attempt has done all of this.
+            yield break;
+        }
+
+        yield return new All(members.Select(Fence), PartitionsAtOnce);
+        yield return All.One(tail.ReadUntil(() => tail.Checkpoints.Any()));
+        var checkpoint = tail.Checkpoints.FirstOrDefault()?.Value ?? new();
+        var transactions = tail.Since(checkpoint.ReplayFrom).Where(static record => !record.IsCheckpoint).ToList();
+        var describe = new BundleCall.DescribeRanges([.. members.Skip(1).Select(static member => member.Topic)]);
+        yield return describe;
+        var committed = new CommittedRanges(transactions);
+        var open = describe.Result.Open.Where(found => committed.Contains((found.TopicId, found.Index), found.ProducerId, found.First, found.End) && Bug != CutBug.OpenNotCommitted);
+        yield return new All(open.GroupBy(static found => (found.TopicId, found.Index)).Select(same => AppendMarkers([.. same], describe.Result)), PartitionsAtOnce);
+
+        var offsets = new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), Bug);
+        offsets.Add(Bug == CutBug.CheckpointOffsetsIgnored ? new() : checkpoint);
+        transactions.ForEach(transaction => offsets.Add(transaction.Value));
+        if (offsets.ToList(Log.HomeSince) is { Count: > 0 } last)
+        {
+            yield return new BundleCall.ReplaceOffsets(last.ConvertAll(static offset => (offset, -1L)));
+        }
+    }
+
+    private static IEnumerable<RegionCall> Read(MemberState member, int index, MarkerSearch search)
+    {
+        var end = member.Ends[index];
+        while (search.Found is null && search.Next < end && search.Floor < end)
+        {
+            var read = new BundleCall.ReadRecords(member.Topic, index, search.Next);
+            yield return read;
+            search.Take(read.Result.Records, read.Result.From);
+            if (search.Next == read.Offset)
+            {
+                yield return new Fail($"{member.Topic.ClusterName}-{index} has not committed its records from offset {search.Next} on yet");
+            }
+        }
+    }
+
+    private IEnumerable<RegionCall> Remove(MemberState member, List<OffsetRange> ranges)
+    {
+        var remove = new AlterHome(member.Topic.HomeId!.Value, member.Task, ranges);
+        yield return remove;
+
+        // A broker that became a partition's leader during the request has not removed the records.
+        if (remove.Result.Error != ErrorCode.None || ranges.Exists(range => remove.Result.Ends[range.Partition] > range.From))
+        {
+            yield return Refused(member.Topic, remove.Result.Message ?? $"it has not removed the records beyond the cut ({remove.Result.Error})");
+        }
+
+        foreach (var range in ranges)
+        {
+            yield return new Log($"{member.Topic.ClusterName}-{range.Partition}: the offsets {range.From} to {range.To - 1} are beyond the cut of bundle {bundle.Name}, and were removed");
+        }
+    }
+
+    /// <summary>After a planned move, the member is still a mirror of the old home.</summary>
+    private IEnumerable<RegionCall> Fence(MemberState member)
+    {
+        var fence = new AlterHome(member.Topic.HomeId!.Value, new(machine.Region, member.Topic.FencingEpoch, HomeStep.None, []), []);
+        yield return fence;
+        if (fence.Result.Error != ErrorCode.None)
+        {
+            yield return Refused(member.Topic, fence.Result.Message ?? fence.Result.Error.ToString());
+        }
+    }
+
+    /// <summary>The markers come after the start offset in the ledger and have the new home's leader epoch, like any record that it writes.</summary>
+    private IEnumerable<RegionCall> AppendMarkers(List<DescribeRangesResponse.OpenTransaction> open, DescribeRangesResponse described)
+    {
+        var (topic, index) = (members.First(member => member.Topic.HomeId == open[0].TopicId).Topic, open[0].Index);
+        var end = described.Ranges.First(range => range.TopicId == topic.HomeId && range.Index == index).End;
+        var markers = new List<byte>();
+        foreach (var (i, transaction) in open.Index())
+        {
+            var epoch = (short)Math.Min(transaction.ProducerEpoch + 1, short.MaxValue);
+            var batch = new TransactionMarker(IsCommit: true, Math.Max(0, transaction.CoordinatorEpoch)).ToBatch(transaction.ProducerId, epoch, described.ClockMs);
+            RecordBatch.PatchOffsets(batch, end + i, HomeEpochs.FirstLeaderEpochOf(topic.FencingEpoch));
+            markers.AddRange(batch);
+        }
+
+        var append = new AppendRecords(topic, index, markers.ToArray(), LogStart: 0, CompleteFrom: end);
+        yield return append;
+        if (append.Result.Error != ErrorCode.None || append.Result.LogEnd < end + open.Count)
+        {
+            yield return Refused(topic, append.Result.Message ?? $"it has not stored the commit markers ({append.Result.Error})");
+        }
+    }
+
+    private Fail Refused(FederatedTopic topic, string why) => new($"the cluster of {machine.Region} refuses topic {topic.Name}: {why}");
+}

@@ -1,0 +1,40 @@
+using Federation.Core.Bundles;
+using Protocol.Wire.Messages;
+using GroupOffset = Protocol.Wire.Messages.CommitLogValue.GroupOffset;
+
+namespace Federation.Core.Cuts;
+
+/// <summary>The offsets that the transactions in a commit log have committed for the bundle's groups and topics. Pure.</summary>
+/// <param name="members">The ids of the bundle's topics.</param>
+internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> members, CutBug bug)
+{
+    private readonly Dictionary<(string Group, Guid TopicId, int Index), (long HomeSince, GroupOffset Offset)> _offsets = [];
+
+    /// <summary>Adds the offsets of a checkpoint or of a transaction.</summary>
+    public void Add(CommitLogValue value)
+    {
+        foreach (var offset in value.Offsets.Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)))
+        {
+            var key = (offset.Group, offset.TopicId, offset.Index);
+            if (!_offsets.TryGetValue(key, out var known) || (value.HomeSince, offset.Position).CompareTo((known.HomeSince, known.Offset.Position)) > 0 || bug == CutBug.LastRecordWins)
+            {
+                _offsets[key] = (value.HomeSince, offset);
+            }
+        }
+    }
+
+    /// <summary>The last offset of each group and partition, as a checkpoint of a home has it. The positions of other homes mean nothing there.</summary>
+    public List<GroupOffset> ToList(long homeSince) =>
+        [.. _offsets.Values.Select(last => Copy(last.Offset, last.HomeSince == homeSince ? last.Offset.Position : -1))];
+
+    /// <summary>The offsets that the groups had before the first of some transactions, each with the time of its commit.</summary>
+    public IEnumerable<(GroupOffset Offset, long CommittedMs)> Before(IEnumerable<LoggedRecord> records) =>
+        records.Where(static record => !record.IsCheckpoint).SelectMany(static record => record.Value.Offsets)
+            .Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)).DistinctBy(static offset => (offset.Group, offset.TopicId, offset.Index))
+            .Select(static first => (new GroupOffset { Group = first.Group, Topic = first.Topic, TopicId = first.TopicId, Index = first.Index, Offset = first.PreviousOffset }, first.PreviousMs));
+
+    private static GroupOffset Copy(GroupOffset from, long position) => new()
+    {
+        Group = from.Group, Topic = from.Topic, TopicId = from.TopicId, Index = from.Index, Offset = from.Offset, LeaderEpoch = from.LeaderEpoch, Metadata = from.Metadata, Position = position,
+    };
+}

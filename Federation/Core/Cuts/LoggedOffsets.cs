@@ -16,16 +16,16 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
         foreach (var offset in value.Offsets.Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)))
         {
             var key = (offset.Group, offset.TopicId, offset.Index);
-            if (!_offsets.TryGetValue(key, out var known) || (value.HomeSince, offset.Position).CompareTo((known.HomeSince, known.Offset.Position)) > 0 || bug == CutBug.LastRecordWins)
+            if (!_offsets.TryGetValue(key, out var known) || (value.HomeSince, offset.CommittedMs).CompareTo((known.HomeSince, known.Offset.CommittedMs)) > 0 || bug == CutBug.LastRecordWins)
             {
                 _offsets[key] = (value.HomeSince, offset);
             }
         }
     }
 
-    /// <summary>The last offset of each group and partition, as a checkpoint of a home has it. The positions of other homes mean nothing there.</summary>
+    /// <summary>The last offset of each group and partition, as a checkpoint of a home has it. The timestamps of other homes mean nothing there.</summary>
     public List<GroupOffset> ToList(long homeSince) =>
-        [.. _offsets.Values.Select(last => Copy(last.Offset, last.HomeSince == homeSince ? last.Offset.Position : -1))];
+        [.. _offsets.Values.Select(last => Copy(last.Offset, last.HomeSince == homeSince ? last.Offset.CommittedMs : -1))];
 
     /// <summary>The offsets that the groups had before the first of some transactions, each with the time of its commit.</summary>
     public IEnumerable<(GroupOffset Offset, long CommittedMs)> Before(IEnumerable<LoggedRecord> records) =>
@@ -33,8 +33,8 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
             .Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)).DistinctBy(static offset => (offset.Group, offset.TopicId, offset.Index))
             .Select(static first => (new GroupOffset { Group = first.Group, Topic = first.Topic, TopicId = first.TopicId, Index = first.Index, Offset = first.PreviousOffset }, first.PreviousMs));
 
-    private static GroupOffset Copy(GroupOffset from, long position) => new()
+    private static GroupOffset Copy(GroupOffset from, long committedMs) => new()
     {
-        Group = from.Group, Topic = from.Topic, TopicId = from.TopicId, Index = from.Index, Offset = from.Offset, LeaderEpoch = from.LeaderEpoch, Metadata = from.Metadata, Position = position,
+        Group = from.Group, Topic = from.Topic, TopicId = from.TopicId, Index = from.Index, Offset = from.Offset, LeaderEpoch = from.LeaderEpoch, Metadata = from.Metadata, CommittedMs = committedMs,
     };
 }

@@ -19,7 +19,7 @@ internal struct RequestOrder
     /// <summary>How a request may run alongside others.</summary>
     public static RequestCourse CourseOf(ApiKey key) => key switch
     {
-        ApiKey.Produce or ApiKey.MirrorAppend or ApiKey.OffsetCommit or ApiKey.WriteTxnMarkers => RequestCourse.Append,
+        ApiKey.Produce or ApiKey.MirrorAppend or ApiKey.OffsetCommit or ApiKey.WriteTxnMarkers or ApiKey.DescribeRanges or ApiKey.AppendCommit => RequestCourse.Append,
         ApiKey.Fetch or ApiKey.JoinGroup or ApiKey.SyncGroup => RequestCourse.LongPoll,
         ApiKey.ApiVersions or ApiKey.ClusterPeer or ApiKey.ForwardCommand => RequestCourse.Free,
         _ => RequestCourse.Alone,

@@ -78,9 +78,9 @@ public sealed partial class CommitLogValue
         [Field("0+", Meaning = Meaning.Opaque)]
         public string Metadata { get; set; } = "";
 
-        /// <summary>Where the commit is in the home's __consumer_offsets. A coordinator may repeat a record late, so this decides which commit is the later one.</summary>
+        /// <summary>The commit's timestamp, which rises with each commit in one home. A coordinator may repeat a record late, so this decides which one is the later.</summary>
         [Field("0+")]
-        public long Position { get; set; }
+        public long CommittedMs { get; set; }
 
         /// <summary>The group's offset before the transaction; -1 if it had none.</summary>
         [Field("0+")]

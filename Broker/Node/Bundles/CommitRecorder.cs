@@ -1,0 +1,150 @@
+using Broker.Core.Bundles;
+using Broker.Core.Metadata;
+using Broker.Core.Transactions;
+using Broker.Node.Cluster;
+using Broker.Node.Metadata;
+using Microsoft.Extensions.Logging;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using AskedPartition = Protocol.Wire.Messages.DescribeRangesRequest.AskedPartition;
+
+namespace Broker.Node.Bundles;
+
+/// <summary>
+/// Appends the transactions of bundles to their commit logs. A coordinator does this before it writes commit markers. It may do it again after an election: the second record
+/// names the same records or fewer. One for each broker. Thread-safe.
+/// </summary>
+internal sealed partial class CommitRecorder : IAsyncDisposable
+{
+    private const int FirstPauseMs = 5;
+    private const int LongestPauseMs = 500;
+    private const int AttemptsBeforeWarning = 30;
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly BrokerOptions _options;
+    private readonly MetadataStore _metadata;
+    private readonly BundleHolds _bundles;
+    private readonly CommitParts _local;
+
+    // A slow response delays those behind it. So requests that have failed, or that wait for other regions, have their own connections.
+    private readonly NodeConnections _fast;
+    private readonly NodeConnections _slow;
+
+    public CommitRecorder(BrokerOptions options, MetadataStore metadata, BundleHolds bundles, CommitParts local)
+    {
+        (_options, _metadata, _bundles, _local) = (options, metadata, bundles, local);
+        (_fast, _slow) = (new($"broker-{options.NodeId}-commits", Find), new($"broker-{options.NodeId}-commits", Find));
+
+        NodeAddress? Find(int nodeId) => metadata.Image.Brokers.GetValueOrDefault(nodeId)?.EndPointFor(null) is { } at ? new(nodeId, at.Host, at.Port) : null;
+    }
+
+    /// <summary>See <see cref="TransactionCommand.HomeSince"/>.</summary>
+    public long? HomeSince(string transactionalId) => _bundles.Logs.WithPrefixOf(transactionalId) is { } log ? CommitLogs.HomeSince(log) : null;
+
+    /// <summary>
+    /// Returns NONE when the commit markers may be written, and PRODUCER_FENCED if another home has decided about the transaction. While the bundle is elsewhere, it waits: a
+    /// move may be cancelled.
+    /// </summary>
+    /// <param name="homeSince">See <see cref="TransactionMetadata.HomeSince"/>.</param>
+    /// <param name="isAbandoned">Whether the coordinator has stopped. Then the result is NOT_COORDINATOR.</param>
+    public async Task<ErrorCode> RecordAsync(TransactionMarkers markers, long homeSince, Func<bool> isAbandoned)
+    {
+        for (var (attempt, pauseMs) = (1, FirstPauseMs); !isAbandoned(); attempt++, pauseMs = Math.Min(2 * pauseMs, LongestPauseMs))
+        {
+            if (_bundles.Logs.WithPrefixOf(markers.TransactionalId) is not { } log)
+            {
+                return ErrorCode.None;
+            }
+
+            var error = log.Mirror is not null ? ErrorCode.NotLeaderOrFollower
+                : CommitLogs.HomeSince(log) != homeSince ? ErrorCode.ProducerFenced
+                : await TryAsync(markers, log, attempt > 1 || log.Configs.ContainsKey("rpo.max") ? _slow : _fast).ConfigureAwait(false);
+            if (error is ErrorCode.None or ErrorCode.ProducerFenced)
+            {
+                return error;
+            }
+
+            if (attempt == AttemptsBeforeWarning && log.Mirror is null)
+            {
+                LogDelayed(_options.Logger, markers.TransactionalId, log.Name, error);
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _options.Clock.Provider).ConfigureAwait(false);
+        }
+
+        return ErrorCode.NotCoordinator;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _fast.DisposeAsync().ConfigureAwait(false);
+        await _slow.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<ErrorCode> TryAsync(TransactionMarkers markers, TopicImage log, NodeConnections connections)
+    {
+        // The shard that calls must not wait for the partitions' locks.
+        await Task.Yield();
+        try
+        {
+            var record = new CommitLogValue { HomeSince = CommitLogs.HomeSince(log), ProducerId = markers.Producer.Id };
+            var error = await DescribeAsync(markers, markers.Partitions.Select(static written => new AskedPartition { Topic = written.Topic, Index = written.Partition }), record, connections)
+                .ConfigureAwait(false);
+            List<AskedPartition> read = [.. record.Offsets.Where(static offset => offset.Offset >= 0)
+                .Select(static offset => new AskedPartition { Topic = offset.Topic, Index = offset.Index, ReadTo = offset.Offset })];
+            error = error == ErrorCode.None ? await DescribeAsync(markers, read, record, connections).ConfigureAwait(false) : error;
+            if (error != ErrorCode.None)
+            {
+                return error;
+            }
+
+            var request = new AppendCommitRequest
+            {
+                TopicId = log.Id,
+                HomeSince = record.HomeSince,
+                Value = CommitLog.Encode(record),
+                Proof = LinkProof.Of((_options.FederationSecret?.Invoke() ?? default).Span, ApiKey.AppendCommit),
+            };
+            return (ErrorCode)(await CallAsync(log.Partitions[0].Leader, request, _local.AppendAsync, connections).ConfigureAwait(false)).ErrorCode;
+        }
+        catch (Exception)
+        {
+            // Whatever the failure is: if the attempts ended here, the transaction would stay open.
+            return ErrorCode.NetworkException;
+        }
+    }
+
+    /// <summary>Asks the leaders of the partitions that still exist, and adds their answers to the record.</summary>
+    private async Task<ErrorCode> DescribeAsync(TransactionMarkers markers, IEnumerable<AskedPartition> partitions, CommitLogValue record, NodeConnections connections)
+    {
+        var image = _metadata.Image;
+        var answers = await Task.WhenAll(partitions.GroupBy(asked => image.Find(asked.Topic)?.Find(asked.Index)?.Leader).Where(static led => led.Key is not null).Select(led => CallAsync(
+            led.Key!.Value,
+            new DescribeRangesRequest { ProducerId = markers.Producer.Id, CoordinatorEpoch = markers.Marker.CoordinatorEpoch, Partitions = [.. led] },
+            _local.DescribeAsync,
+            connections))).ConfigureAwait(false);
+        record.Ranges.AddRange(answers.SelectMany(static answer => answer.Ranges));
+        record.Offsets.AddRange(answers.SelectMany(static answer => answer.Offsets));
+        return (ErrorCode)(Array.Find(answers, static answer => answer.ErrorCode != 0)?.ErrorCode ?? 0);
+    }
+
+    private async Task<TResponse> CallAsync<TRequest, TResponse>(int leader, TRequest request, Func<TRequest, Task<TResponse>> local, NodeConnections connections)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : IWireMessage<TResponse>, new()
+    {
+        if (leader == _options.NodeId)
+        {
+            return await local(request).ConfigureAwait(false);
+        }
+
+        using var limit = new CancellationTokenSource(RequestTimeout, _options.Clock.Provider);
+        using var reply = await connections.CallAsync<TRequest, TResponse>(leader, ConnectionUse.Commands, request, version: 0, limit.Token).ConfigureAwait(false);
+        return reply.Message;
+    }
+
+    [LoggerMessage(LogLevel.Warning, "The transaction of {TransactionalId} cannot be committed yet: the attempt to add it to {CommitLog} ends with {Error}")]
+    private static partial void LogDelayed(ILogger logger, string transactionalId, string commitLog, ErrorCode error);
+}

@@ -48,9 +48,8 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     /// Returns NONE when the commit markers may be written, and PRODUCER_FENCED if another home has decided about the transaction. While the bundle is elsewhere, it waits: a
     /// move may be cancelled.
     /// </summary>
-    /// <param name="homeSince">See <see cref="TransactionMetadata.HomeSince"/>.</param>
     /// <param name="isAbandoned">Whether the coordinator has stopped. Then the result is NOT_COORDINATOR.</param>
-    public async Task<ErrorCode> RecordAsync(TransactionMarkers markers, long homeSince, Func<bool> isAbandoned)
+    public async Task<ErrorCode> RecordAsync(TransactionMarkers markers, Func<bool> isAbandoned)
     {
         for (var (attempt, pauseMs) = (1, FirstPauseMs); !isAbandoned(); attempt++, pauseMs = Math.Min(2 * pauseMs, LongestPauseMs))
         {
@@ -60,7 +59,7 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
             }
 
             var error = log.Mirror is not null ? ErrorCode.NotLeaderOrFollower
-                : CommitLogs.HomeSince(log) != homeSince ? ErrorCode.ProducerFenced
+                : CommitLogs.HomeSince(log) != markers.HomeSince ? ErrorCode.ProducerFenced
                 : await TryAsync(markers, log, attempt > 1 || log.Configs.ContainsKey("rpo.max") ? _slow : _fast).ConfigureAwait(false);
             if (error is ErrorCode.None or ErrorCode.ProducerFenced)
             {

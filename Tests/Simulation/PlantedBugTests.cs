@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Tests.Simulation.Bundles;
 using Tests.Simulation.Consensus;
 using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
@@ -58,6 +59,11 @@ public class PlantedBugTests
         foreach (var bug in HomeSimulationTests.BugNames)
         {
             yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug, firstSeed: 1));
+        }
+
+        foreach (var bug in BundleSimulationTests.BugNames)
+        {
+            yield return ($"bundles: {bug}", () => BundleSimulationTests.FindBug(bug));
         }
 
         foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))

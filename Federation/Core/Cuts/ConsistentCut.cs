@@ -32,11 +32,12 @@ internal sealed class ConsistentCut
     public long LogEnd { get; }
 
     /// <summary>Finds the prefix, from the last checkpoint in it on. Returns null if the records that were read have no such checkpoint.</summary>
-    public static ConsistentCut? Find(CommitLogTail tail, BundleReplica replica)
+    /// <param name="tail">The last records of the commit log, without a gap.</param>
+    public static ConsistentCut? Find(IReadOnlyList<LoggedRecord> tail, BundleReplica replica)
     {
-        foreach (var (offset, checkpoint) in tail.Checkpoints.Where(record => replica.Has(record.Value, record.Value)))
+        foreach (var (offset, checkpoint) in tail.Reverse().Where(record => record.IsCheckpoint && record.Value.ReplayFrom >= tail[0].Offset && replica.Has(record.Value, record.Value)))
         {
-            var prefix = tail.Since(checkpoint.ReplayFrom).TakeWhile(record => replica.Has(record.Value, checkpoint)).ToList();
+            var prefix = tail.Skip((int)(checkpoint.ReplayFrom - tail[0].Offset)).TakeWhile(record => replica.Has(record.Value, checkpoint)).ToList();
             if (prefix.Count > 0 && prefix[^1].Offset >= offset)
             {
                 return new(checkpoint, prefix, replica.Bug);

@@ -46,8 +46,8 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     {
         var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
         var replica = new BundleReplica(bundle, members.ToDictionary(static member => member.Topic.HomeId!.Value, static member => member.Ends)) { Bug = Bug };
-        yield return All.One(tail.ReadUntil(() => ConsistentCut.Find(tail, replica) is not null));
-        if (ConsistentCut.Find(tail, replica) is not { } cut)
+        yield return All.One(tail.ReadUntil(() => ConsistentCut.Find(tail.Records, replica) is not null));
+        if (ConsistentCut.Find(tail.Records, replica) is not { } cut)
         {
             yield return new Log($"bundle {bundle.Tenant}.{bundle.Name}: the mirror in {machine.Region} has never been complete, so it may have parts of transactions", IsWarning: true);
             yield break;

@@ -1,3 +1,5 @@
+using Federation.Core.Bundles;
+using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Kernel.Ids;
 
@@ -6,13 +8,17 @@ namespace Federation.Core.Groups;
 /// <summary>Decides which committed offsets a region sends to other regions, and when these import them. Pure.</summary>
 public static class CommitRules
 {
-    /// <summary>Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic.</summary>
+    /// <summary>
+    /// Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic. Also leaves out those that a
+    /// bundle's commit log has: a new home must get them only together with their transactions.
+    /// </summary>
     public static IEnumerable<GroupCommit> ForPresentTopics(IEnumerable<GroupCommit> commits, FederationImage image)
     {
         foreach (var commit in commits)
         {
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
-            if (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName)
+            var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic)?.HasIdOnCluster(commit.Group) == true;
+            if (!isLogged && (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName))
             {
                 yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId };
             }

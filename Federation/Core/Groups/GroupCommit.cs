@@ -18,6 +18,9 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
     /// <summary>The record is a tombstone: the offset expired, or it or its group was deleted. Only the group, topic and partition are set.</summary>
     public bool IsRemoval { get; init; }
 
+    /// <summary>It was committed in a transaction. Only the region that has read the record knows this.</summary>
+    public bool IsTransactional { get; init; }
+
     /// <summary>This region's cluster has stored a lower offset for this commit, because its replica is shorter.</summary>
     public bool IsStored { get; init; }
 

@@ -218,7 +218,7 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
                 {
                     if (reader.Offset >= next && !reader.Key.IsNull && ReadCommit(reader.Key.Span, reader.Value) is { } commit && IsNew(commit, reader.Timestamp, position))
                     {
-                        commits.Add(commit);
+                        commits.Add(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit);
                     }
                 }
             }

@@ -31,10 +31,10 @@ internal enum BundleHostBug
 /// </summary>
 internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
 {
-    public const string Group = "acme.app-group";
-    public const string CommitLogName = "acme." + CommitLog.NamePrefix + "app-";
+    public const string Group = "demo.app-group";
+    public const string CommitLogName = "demo." + CommitLog.NamePrefix + "app-";
 
-    private const string Tenant = "acme";
+    private const string Tenant = "demo";
     private const int FaultsMs = 25_000;
     private static readonly string[] Topics = ["orders", "app-middle", "app-results", "app-accounts"];
 
@@ -141,9 +141,9 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         Spawn(Produce());
         for (var i = 0; i < 2; i++)
         {
-            Spawn(new ModelClient(this, $"acme.app-first-{i}", new("acme.orders", i), "acme.app-middle").Supervise());
-            Spawn(new ModelClient(this, $"acme.app-second-{i}", new("acme.app-middle", i), "acme.app-results").Supervise());
-            Spawn(new ModelClient(this, $"acme.app-transfer-{i}", null, "acme.app-accounts").Supervise());
+            Spawn(new ModelClient(this, $"demo.app-first-{i}", new("demo.orders", i), "demo.app-middle").Supervise());
+            Spawn(new ModelClient(this, $"demo.app-second-{i}", new("demo.app-middle", i), "demo.app-results").Supervise());
+            Spawn(new ModelClient(this, $"demo.app-transfer-{i}", null, "demo.app-accounts").Supervise());
         }
 
         (_crashes, CallFailures) = (Random.Next(3) * 0.005, Random.Next(2) * 0.003);
@@ -212,11 +212,11 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
     {
         while (!IsStopping)
         {
-            foreach (var region in _regions.Where(static region => region.Cluster["acme.orders"].Source is null))
+            foreach (var region in _regions.Where(static region => region.Cluster["demo.orders"].Source is null))
             {
                 var batch = new RecordBatchBuilder();
                 batch.Append(NextId(), NullableBytes.Null, NullableBytes.Null);
-                region.Cluster["acme.orders"].Logs[Random.Next(2)].Write(batch.Build());
+                region.Cluster["demo.orders"].Logs[Random.Next(2)].Write(batch.Build());
             }
 
             yield return Random.Next(ThinkMs);

@@ -1,0 +1,101 @@
+using System.Collections.Immutable;
+using Broker.Core.Metadata;
+using Broker.Node.Bundles;
+using Federation.Core.Bundles;
+using Federation.Core.Cuts;
+using Federation.Core.Groups;
+using Federation.Core.Homes;
+using Kernel.Machines;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+using Xunit;
+
+namespace Tests.Unit.Homes;
+
+/// <summary>The cases of a bundle's cut that its simulation does not have: topics that come and go, deletions, and damaged records.</summary>
+public sealed class ConsistentCutTests
+{
+    private static readonly FederatedBundle Bundle = new(new("demo"), "app", "app-", ["orders"]);
+    private static readonly Guid Member = new(1, 0, 0, new byte[8]);
+    private static readonly Guid Other = new(2, 0, 0, new byte[8]);
+    private static readonly BundleReplica Replica = new(Bundle, new Dictionary<Guid, IReadOnlyList<long>> { [Member] = [10] });
+
+    [Theory]
+    [InlineData("demo.app-new", false, 2)]
+    [InlineData("demo.app-deleted", true, 4)]
+    [InlineData("demo.elsewhere", false, 4)]
+    public void Only_a_topic_that_has_no_mirror_yet_ends_the_prefix(string topic, bool isInCheckpoint, long end)
+    {
+        var checkpoint = new CommitLogValue { Ranges = [Range(Member, "demo.orders", 0, 0), .. isInCheckpoint ? new[] { Range(Other, topic, 0, 5) } : []] };
+        LoggedRecord[] records = [new(0, checkpoint), Commit(1, Range(Member, "demo.orders", 0, 2)), Commit(2, Range(Other, topic, 5, 6)), Commit(3, Range(Member, "demo.orders", 3, 4))];
+        Assert.Equal(end, ConsistentCut.Find(records, Replica)?.LogEnd);
+    }
+
+    [Fact]
+    public void A_mirror_that_lacks_the_records_of_every_checkpoint_has_no_cut() =>
+        Assert.Null(ConsistentCut.Find([new(0, new() { Ranges = [Range(Member, "demo.orders", 11, 11)] })], Replica));
+
+    [Theory]
+    [InlineData(1_000, null)]
+    [InlineData(100_001, 1L)]
+    public void A_topic_that_joins_is_not_truncated_at_its_earlier_transactions(long markerMs, long? found)
+    {
+        var search = ConsistentCut.Find([new(0, new() { SampledMs = 100_000 })], Replica)!.Search(Member, 0);
+        var data = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        data.Append(0, NullableBytes.Null, NullableBytes.Null);
+        var marker = new TransactionMarker(IsCommit: true, 0).ToBatch(7, 0, markerMs);
+        RecordBatch.PatchOffsets(marker, 1, 0);
+        search.Take([.. data.Build(), .. marker], 0);
+        Assert.Equal(found, search.Found);
+    }
+
+    [Fact]
+    public void Brokers_keep_the_records_that_a_cut_may_need_again()
+    {
+        var log = new TopicImage(new Guid(3, 0, 0, new byte[8]), Bundle.LogClusterName, 1, ImmutableSortedDictionary<string, string>.Empty);
+        var image = ClusterImage.Empty with { Topics = ClusterImage.Empty.Topics.Add(log.Name, log), TopicsById = ClusterImage.Empty.TopicsById.Add(log.Id, log) };
+        var holds = new BundleHolds(() => image);
+        Assert.Equal((0, long.MaxValue), (holds.CleanableEnd(Other, "demo.elsewhere", 0), holds.CleanableEnd(Other, "acme.orders", 0)));
+
+        var checkpoint = new CommitLogValue { Ranges = [Range(Member, "demo.orders", 8, 9)], Offsets = [new() { TopicId = Member, Offset = 5 }] };
+        holds.Take(new() { LogId = log.Id, Topics = [Member], Partitions = BundleUpkeep.HoldsOf(checkpoint) });
+        Assert.Equal((8, 5), (holds.CleanableEnd(Member, "demo.orders", 0), holds.DeletableEnd(Member, "demo.orders", 0)));
+        Assert.Equal((0, 0), (holds.CleanableEnd(Member, "demo.orders", 1), holds.DeletableEnd(Other, "demo.app-new", 0)));
+        Assert.Equal((long.MaxValue, long.MaxValue), (holds.DeletableEnd(Other, "demo.elsewhere", 0), holds.DeletableEnd(log.Id, log.Name, 0)));
+    }
+
+    [Fact]
+    public void The_offsets_of_a_bundles_transactions_are_not_copied_to_other_regions()
+    {
+        var ledger = new FederationLedger();
+        FederationCommand[] commands =
+        [
+            new FederationCommand.JoinRegion("eu"),
+            new FederationCommand.CreateTopic("demo", "orders", 1, "eu", [], new Dictionary<string, string>()),
+            new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", []),
+        ];
+        Array.ForEach(commands, command => ledger.Decide(command, default).Records.ToList().ForEach(ledger.Apply));
+        var plain = new GroupCommit("demo.app-group", "demo.orders", 0, 1, -1, "", 0);
+        var outside = plain with { Group = "demo.group", IsTransactional = true };
+        Assert.Equal([plain, outside], CommitRules.ForPresentTopics([plain, plain with { IsTransactional = true }, outside], ledger.Image));
+    }
+
+    [Fact]
+    public void A_damaged_record_is_read_or_refused_as_malformed()
+    {
+        var value = CommitLog.Encode(new() { ProducerId = 7, Ranges = [Range(Member, "demo.orders", 1, 2)], Offsets = [new() { Group = "demo.app-group", Offset = 3 }] });
+        Assert.Equal(value, CommitLog.Encode(CommitLog.Read(CommitLog.ToBatch(value, 0))));
+        var random = new Prng(1);
+        for (var i = 0; i < 5000; i++)
+        {
+            var damaged = value[..(1 + random.Next(value.Length))];
+            damaged[random.Next(damaged.Length)] = (byte)random.Next(256);
+            Assert.True(Record.Exception(() => CommitLog.Read(CommitLog.ToBatch(damaged, 0))) is null or WireFormatException);
+        }
+    }
+
+    private static CommitLogValue.PartitionRange Range(Guid id, string topic, long first, long end) => new() { TopicId = id, Topic = topic, First = first, End = end };
+
+    private static LoggedRecord Commit(long offset, CommitLogValue.PartitionRange range) => new(offset, new() { ProducerId = 7, Ranges = [range] });
+}

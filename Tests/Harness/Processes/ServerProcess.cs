@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Tests.Harness;
 
-/// <summary>One of the product's programs, as a process that runs until it is ended. Dispose kills it.</summary>
+/// <summary>A program, usually one of the product's, as a process that runs until it is ended. Dispose kills it.</summary>
 internal sealed class ServerProcess : IAsyncDisposable
 {
     /// <summary>
@@ -23,8 +23,14 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <param name="within">A command that starts the program and becomes its process, for example to enter a network namespace.</param>
     public ServerProcess(
         string program, IEnumerable<string> arguments, IReadOnlyDictionary<string, string>? environment = null, IReadOnlyList<string>? within = null)
+        : this([.. within ?? [], "dotnet", Path.Combine(AppContext.BaseDirectory, program), .. arguments], environment)
     {
-        string[] command = [.. within ?? [], "dotnet", Path.Combine(AppContext.BaseDirectory, program), .. arguments];
+    }
+
+    /// <param name="command">Any program, and its arguments.</param>
+    /// <param name="environment">Environment variables.</param>
+    public ServerProcess(string[] command, IReadOnlyDictionary<string, string>? environment = null)
+    {
         var start = new ProcessStartInfo(command[0], command[1..])
         {
             RedirectStandardOutput = true,

@@ -1,0 +1,109 @@
+using System.Globalization;
+using Confluent.Kafka;
+using Confluent.Kafka.Admin;
+using Tests.World.Harness;
+using Xunit;
+
+namespace Tests.World;
+
+/// <summary>Runs Samples/CountOrders.java, a Kafka Streams application with exactly_once_v2, in a bundle.</summary>
+public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
+{
+    private const string Orders = "orders";
+    private const string Totals = "billing-totals";
+    private const int Partitions = 3;
+    private const int Customers = 20;
+    private readonly TestFederation _federation = new(RegionPlan.Single("us"), RegionPlan.Of("eu"));
+    private readonly string _folder = Directory.CreateTempSubdirectory("federation-streams-").FullName;
+    private TestTenant _tenant = null!;
+
+    [Fact]
+    public async Task An_application_that_starts_in_another_region_counts_each_record_there_once()
+    {
+        RealParts.Program("javac");
+        var libraries = Path.Combine(Path.GetDirectoryName(RealParts.SharedFile("peers/kafka/README.md"))!, "libs", "*");
+        await _federation.StartAsync();
+        _tenant = await _federation.NewTenantAsync();
+        await _tenant.FedAsync("us", "topic", "create", Orders, "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us");
+        await _tenant.FedAsync("us", "bundle", "create", "billing", "--prefix", "billing-", "--topic", Orders, "--home", "eu", "--mirror", "us");
+        using (var admin = new AdminClientBuilder(_tenant.Client("eu")).Build())
+        {
+            await admin.CreateTopicsAsync([new TopicSpecification { Name = Totals, NumPartitions = Partitions }]);
+        }
+
+        // The region is lost while the application has orders to count, and has counted many.
+        await using (var application = await StartAsync("eu", libraries))
+        {
+            using var producer = NewProducer("eu");
+            using var mirrored = new CommittedRecords(_tenant.Client("us"), Totals, Partitions);
+            await Wait.UntilClientSeesAsync(
+                () =>
+                {
+                    Write(producer, "eu");
+                    return mirrored.Read().Count > 10 * Customers;
+                },
+                () => $"nothing is counted:\n{application}\n{_federation.Output}");
+            await _federation["eu"].KillAsync();
+        }
+
+        output.WriteLine(await _federation.FedAsync("us", "failover", "--region", "eu", "--accept-loss"));
+        await using var again = await StartAsync("us", libraries);
+        using (var producer = NewProducer("us"))
+        {
+            Write(producer, "us");
+            Assert.Equal(0, producer.Flush(Wait.Limit));
+        }
+
+        using var orders = new CommittedRecords(_tenant.Client("us"), Orders, Partitions);
+        await Wait.UntilClientSeesAsync(() => orders.Read().Count(static order => order.Message.Key == "us") == Customers, () => _federation.Output);
+        var expected = Describe(orders.Read().CountBy(static order => order.Message.Value));
+        using var totals = new CommittedRecords(_tenant.Client("us"), Totals, Partitions);
+        var counted = "";
+        await Wait.UntilClientSeesAsync(
+            () => expected == (counted = Describe(totals.Read().GroupBy(static total => total.Message.Key!).Select(static all => KeyValuePair.Create(all.Key, Count(all.Last()))))),
+            () => $"the orders are {expected}, but the counts {counted}\n{again}\n{_federation.Output}");
+
+        // A count that was too high and then corrected, or the reverse, would show here.
+        Assert.All(totals.Read().GroupBy(static total => total.Message.Key), static all => Assert.Equal(all.Select(Count).Distinct().Order(), all.Select(Count)));
+        output.WriteLine($"{orders.Read().Count} orders, {totals.Read().Count} updates of their counts");
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _federation.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static int Count(ConsumeResult<string?, string> total) => int.Parse(total.Message.Value, CultureInfo.InvariantCulture);
+
+    private static string Describe(IEnumerable<KeyValuePair<string, int>> counts) => string.Join(' ', counts.Select(static count => $"{count.Key}={count.Value}").Order());
+
+    /// <summary>One order of each customer, in all partitions.</summary>
+    private static void Write(IProducer<string, string> producer, string region)
+    {
+        for (var i = 0; i < Customers; i++)
+        {
+            producer.Produce(new TopicPartition(Orders, i % Partitions), new() { Key = region, Value = $"customer{i}" });
+        }
+    }
+
+    private IProducer<string, string> NewProducer(string region) =>
+        new ProducerBuilder<string, string>(new ProducerConfig(_tenant.Client(region)) { EnableIdempotence = true }).SetLogHandler(static (_, _) => { }).Build();
+
+    /// <summary>Starts the application without local state, as on a new machine.</summary>
+    private async Task<ServerProcess> StartAsync(string region, string libraries)
+    {
+        var settings = Path.Combine(_folder, $"{region}.properties");
+        await File.WriteAllTextAsync(settings, $"""
+            security.protocol=SASL_SSL
+            sasl.mechanism=SCRAM-SHA-512
+            sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="{_tenant.Credential.Username}" password="{_tenant.Credential.Password}";
+            ssl.truststore.type=PEM
+            ssl.truststore.location={Path.Combine(_federation.Certificates!, "authority.pem")}
+            state.dir={Path.Combine(_folder, region)}
+            """);
+        return new([
+            "java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", $"-Djava.io.tmpdir={_folder}", "-Dlog4j2.level=WARN", "-cp", libraries,
+            Path.Combine(SourceTree.Root, "Samples", "CountOrders.java"), _federation[region].TenantBootstrap, settings]);
+    }
+}

@@ -4,6 +4,7 @@ using Broker.Core.Configs;
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node.Apis;
+using Broker.Node.Bundles;
 using Broker.Node.Cleaning;
 using Broker.Node.Cluster;
 using Broker.Node.Fetching;
@@ -13,6 +14,7 @@ using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Node.Producing;
 using Broker.Node.Replication;
+using Broker.Node.Transactions;
 using Broker.Node.Waiting;
 using Hosting;
 using Hosting.Durability;
@@ -33,6 +35,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
     private readonly DirectoryLock _lock;
     private readonly Lock _stopGate = new();
     private readonly IsrCounts _isrCounts;
+    private readonly TransactionVerifier _verifier;
     private readonly TaskCompletionSource<string> _stoppedItself = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _stop;
     private long _failedLogs;
@@ -55,6 +58,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             {
                 Replication.OnAssigned(partition);
                 Groups!.OnAssigned(partition);
+                Transactions!.OnAssigned(partition);
             },
             OnIsrChange = Replication.OnIsrChange,
             HoldsWrites = options.HoldsWrites,
@@ -64,13 +68,17 @@ public sealed partial class BrokerNode : IAsyncDisposable
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),
         });
         ProducerIds = new ProducerIds(metadata, options.RegionSlot);
-        Cleaner = new LogCleaner(Partitions, metadata, options);
+        Bundles = new BundleHolds(() => metadata.Image);
+        Cleaner = new LogCleaner(Partitions, metadata, options, Bundles);
         Wheel = new TimingWheel(options.Clock);
         FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
         _isrCounts = new IsrCounts(options.NodeId);
         Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger);
-        Markers = new MarkerWriter(Partitions, completeOffsets: null);
-        TransactionCheck = new TransactionCheck(verifier: null);
+        Markers = new MarkerWriter(Partitions, Groups.WriteMarkerAsync);
+        CommitParts = new CommitParts(Partitions, Groups);
+        Transactions = new TransactionCoordinator(options, Partitions, metadata, ProducerIds, Wheel, Markers, new CommitRecorder(options, metadata, Bundles, CommitParts));
+        _verifier = new TransactionVerifier(options, metadata, Transactions);
+        TransactionCheck = new TransactionCheck(_verifier);
     }
 
     public BrokerOptions Options { get; }
@@ -99,6 +107,15 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>Asks coordinators before the first batch of a transaction is appended to a partition.</summary>
     internal TransactionCheck TransactionCheck { get; }
+
+    /// <summary>Coordinates transactions.</summary>
+    internal TransactionCoordinator Transactions { get; }
+
+    /// <summary>The bundles, and the records that their failovers may need.</summary>
+    internal BundleHolds Bundles { get; }
+
+    /// <summary>Describes and appends what the commit logs of bundles need from this broker's partitions.</summary>
+    internal CommitParts CommitParts { get; }
 
     /// <summary>The incremental fetch sessions.</summary>
     internal FetchSessions FetchSessions { get; }
@@ -295,6 +312,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_has_controller", "gauge", "1 while the broker reaches a controller. Otherwise its metrics of replicas are out of date.", HasController ? 1 : 0);
         Cleaner.Metrics.Write(metrics);
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
+        Transactions.WriteMetrics(metrics);
         TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
         metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
         metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", _isrCounts.Expands);
@@ -371,6 +389,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         cancel.ThrowIfCancellationRequested();
 
         Groups.Start();
+        Transactions.Start();
         Apis.Complete(ApiList.Create(this));
         if (Cluster is null)
         {
@@ -433,6 +452,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
     {
         await (Cluster?.LeaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         await _listeners.CloseAsync(Drain).ConfigureAwait(false);
+        await _verifier.DisposeAsync().ConfigureAwait(false);
+        await Transactions.DisposeAsync().ConfigureAwait(false);
         Groups.Dispose();
         await Replication.DisposeAsync().ConfigureAwait(false);
         Cleaner.Dispose();

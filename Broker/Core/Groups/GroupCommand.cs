@@ -24,6 +24,9 @@ public abstract record GroupCommand
     /// </summary>
     public sealed record ImportOffsets(string GroupId, IReadOnlyList<ImportedOffset> Offsets) : GroupCommand;
 
+    /// <summary>Stores the offsets of a bundle's commit log, also instead of newer ones. See <see cref="Protocol.Wire.Messages.ImportOffsetsRequest.Replaces"/>.</summary>
+    public sealed record ReplaceOffsets(string GroupId, IReadOnlyList<ImportedOffset> Offsets) : GroupCommand;
+
     /// <summary>Removes positions; those that are not there are passed over.</summary>
     public sealed record DeleteOffsets(string GroupId, IReadOnlyList<OffsetKey> Offsets) : GroupCommand;
 

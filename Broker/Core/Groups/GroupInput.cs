@@ -80,7 +80,14 @@ public abstract record GroupInput
     /// because they commit its offsets.
     /// </summary>
     /// <param name="Offsets">If empty: the group has members in the other region, so its offsets must not expire here.</param>
-    public sealed record ImportOffsets(long Request, string GroupId, IReadOnlyList<ImportedOffset> Offsets) : GroupInput;
+    public sealed record ImportOffsets(long Request, string GroupId, IReadOnlyList<ImportedOffset> Offsets) : GroupInput
+    {
+        /// <inheritdoc cref="Protocol.Wire.Messages.ImportOffsetsRequest.Replaces"/>
+        public bool Replaces { get; init; }
+    }
+
+    /// <summary>The offsets of a producer's open transaction, for a bundle's commit log. Answer: <see cref="GroupReply.Pending"/>.</summary>
+    public sealed record ReadPending(long Request, long ProducerId) : GroupInput;
 
     /// <summary>OffsetFetch. Answer: <see cref="GroupReply.Fetched"/>, once everything it shows is committed.</summary>
     /// <param name="Keys">Null: all.</param>

@@ -1,6 +1,7 @@
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
 namespace Broker.Core.Groups;
 
@@ -35,6 +36,25 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// <summary>One position, or null.</summary>
     public CommittedOffset? FindOffset(string groupId, string topic, int partition)
         => _groups.TryGetValue(groupId, out var group) ? group.Offsets.GetValueOrDefault(new OffsetKey(topic, partition)) : null;
+
+    /// <summary>The offsets of a producer's open transaction, with those that they replace.</summary>
+    public List<CommitLogValue.GroupOffset> DescribePending(long producerId) =>
+    [
+        .. Pending.OfProducer(producerId).Select(pending => (Pending: pending, Previous: FindOffset(pending.GroupId, pending.Topic, pending.Partition)))
+            .Select(static both => new CommitLogValue.GroupOffset
+            {
+                Group = both.Pending.GroupId,
+                Topic = both.Pending.Topic,
+                TopicId = both.Pending.Value.TopicId,
+                Index = both.Pending.Partition,
+                Offset = both.Pending.Value.Offset,
+                LeaderEpoch = both.Pending.Value.LeaderEpoch,
+                Metadata = both.Pending.Value.Metadata,
+                CommittedMs = both.Pending.Value.CommitTimestampMs,
+                PreviousOffset = both.Previous?.Offset ?? -1,
+                PreviousMs = both.Previous?.CommitTimestampMs ?? 0,
+            }),
+    ];
 
     /// <summary>The topics of the committed offsets.</summary>
     public IReadOnlySet<TopicKey> Topics()
@@ -74,6 +94,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
         GroupCommand.StoreGroup c => DecideStore(c),
         GroupCommand.CommitOffsets c => DecideCommit(c, now),
         GroupCommand.ImportOffsets c => DecideImport(c),
+        GroupCommand.ReplaceOffsets c => DecideReplace(c, now),
         GroupCommand.DeleteOffsets c => DecideDeleteOffsets(c),
         GroupCommand.DeleteGroup c => DecideDeleteGroup(c),
         GroupCommand.ExpireOffsets c => DecideExpire(c, now),
@@ -189,6 +210,26 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
         }
 
         return new(records, new LedgerReply(ErrorCode.None, errors));
+    }
+
+    private Decision<GroupRecord, LedgerReply> DecideReplace(GroupCommand.ReplaceOffsets command, Now now)
+    {
+        var records = new List<GroupRecord>();
+        foreach (var (offset, committedMs, _) in GroupStrings.Fits(command.GroupId) ? command.Offsets : [])
+        {
+            var present = Newest(command.GroupId, new OffsetKey(offset.Topic, offset.Partition));
+            if (offset.Offset >= 0)
+            {
+                var value = new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs < 0 ? TimeOfCommit(present, now) : committedMs, -1, offset.TopicId);
+                records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value));
+            }
+            else if (present is not null)
+            {
+                records.Add(new GroupRecord.OffsetRemoved(command.GroupId, offset.Topic, offset.Partition));
+            }
+        }
+
+        return new(records, new LedgerReply(ErrorCode.None, new ErrorCode[command.Offsets.Count]));
     }
 
     private Decision<GroupRecord, LedgerReply> DecideDeleteOffsets(GroupCommand.DeleteOffsets command)

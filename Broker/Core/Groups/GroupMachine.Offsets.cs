@@ -47,13 +47,14 @@ public sealed partial class GroupMachine
 
     private void ImportOffsets(GroupInput.ImportOffsets input)
     {
-        if (_groups.TryGetValue(input.GroupId, out var group) && group.State != GroupState.Empty)
+        if (_groups.TryGetValue(input.GroupId, out var group) && group.State != GroupState.Empty && !input.Replaces)
         {
             Answer(input.Request, new GroupReply.Offsets(ErrorCode.NonEmptyGroup, []));
             return;
         }
 
-        var decision = _ledger.Decide(new GroupCommand.ImportOffsets(input.GroupId, input.Offsets), _now);
+        var decision = _ledger.Decide(
+            input.Replaces ? new GroupCommand.ReplaceOffsets(input.GroupId, input.Offsets) : new GroupCommand.ImportOffsets(input.GroupId, input.Offsets), _now);
         var records = decision.Records;
         var reply = new GroupReply.Offsets(ErrorCode.None, decision.Reply.Partitions);
         if (group is null)
@@ -71,7 +72,7 @@ public sealed partial class GroupMachine
         Append(group, records);
 
         // A group without a protocol type has no members in the other region, or they were not reported yet. Then each offset expires by its own commit time.
-        if (input.Offsets.Count == 0 || (records.Count > 0 && group.ProtocolType is not null))
+        if (group.State == GroupState.Empty && (input.Offsets.Count == 0 || (records.Count > 0 && group.ProtocolType is not null)))
         {
             RestartRetention(group);
         }

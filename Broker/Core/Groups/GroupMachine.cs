@@ -108,6 +108,9 @@ public sealed partial class GroupMachine : IReactor<GroupInput, GroupEffect>
             case GroupInput.ImportOffsets i:
                 ImportOffsets(i);
                 break;
+            case GroupInput.ReadPending i:
+                AnswerAfter(_appended, i.Request, new GroupReply.Pending(_ledger.DescribePending(i.ProducerId)));
+                break;
             case GroupInput.FetchOffsets i:
                 FetchOffsets(i);
                 break;

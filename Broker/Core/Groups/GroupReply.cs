@@ -1,4 +1,5 @@
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
 namespace Broker.Core.Groups;
 
@@ -53,6 +54,9 @@ public abstract record GroupReply(ErrorCode Error)
 
     /// <summary>To <see cref="GroupInput.List"/>.</summary>
     public sealed record Listed(ErrorCode Error, IReadOnlyList<GroupListing> Groups) : GroupReply(Error);
+
+    /// <summary>The offsets of an open transaction.</summary>
+    public sealed record Pending(IReadOnlyList<CommitLogValue.GroupOffset> Found) : GroupReply(ErrorCode.None);
 }
 
 /// <summary>A member as its leader sees it.</summary>

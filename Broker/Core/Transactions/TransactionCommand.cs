@@ -13,6 +13,9 @@ public abstract record TransactionCommand
     /// <summary>A producer id that no one has had, or -1. The host adds one if the reply is <see cref="TransactionReply.NeedsProducerId"/>.</summary>
     public long NewProducerId { get; init; } = -1;
 
+    /// <summary>If the id belongs to a bundle: the fencing epoch with which this cluster last took it over, or 0. Otherwise null. The host adds it.</summary>
+    public long? HomeSince { get; init; }
+
     /// <summary>InitProducerId. The host has checked the timeout, which every broker does.</summary>
     /// <param name="Producer">The id and epoch of a producer that recovers from an error (KIP-360); <see cref="ProducerSession.None"/> for a new instance.</param>
     public sealed record Init(string TransactionalId, int TimeoutMs, ProducerSession Producer) : TransactionCommand(TransactionalId);
@@ -35,6 +38,9 @@ public abstract record TransactionCommand
 
     /// <summary>The ongoing transaction has taken longer than its timeout.</summary>
     public sealed record TimeOut(string TransactionalId) : TransactionCommand(TransactionalId);
+
+    /// <summary>The prepared commit is not to be completed: its bundle has had another home, which has committed or aborted it.</summary>
+    public sealed record Abandon(string TransactionalId) : TransactionCommand(TransactionalId);
 
     /// <summary>All partitions of the prepared transaction have their marker.</summary>
     public sealed record Complete(string TransactionalId) : TransactionCommand(TransactionalId);

@@ -20,6 +20,9 @@ public abstract record TransactionInput
     /// <summary>Each of these markers is committed in its partition, or is not needed there.</summary>
     public sealed record MarkersWritten(TransactionMarkers Markers) : TransactionInput;
 
+    /// <summary>These commit markers must not be written, because the bundle of the transaction has had another home.</summary>
+    public sealed record MarkersRefused(TransactionMarkers Markers) : TransactionInput;
+
     /// <summary>The machine's deadline has passed.</summary>
     /// <param name="ExpiryMs">The time by which ids expire, see <see cref="Expiry.ExpiryTime"/>.</param>
     public sealed record Tick(long ExpiryMs) : TransactionInput;

@@ -36,19 +36,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         }
 
         var present = _transactions.GetValueOrDefault(command.TransactionalId);
-        return (command, present) switch
-        {
-            (TransactionCommand.Init init, _) => Init(init, present, now.WallMs),
-            (TransactionCommand.Describe, null) => Refuse(ErrorCode.TransactionalIdNotFound),
-            (_, null) => Refuse(ErrorCode.InvalidProducerIdMapping),
-            (TransactionCommand.Describe, _) => new([], new TransactionReply.Found([new(command.TransactionalId, present)])),
-            (TransactionCommand.Add add, _) => Add(add, present, now.WallMs),
-            (TransactionCommand.Verify verify, _) => Verify(verify, present),
-            (TransactionCommand.EndTransaction end, _) => End(end, present, now.WallMs),
-            (TransactionCommand.TimeOut, { State: TransactionState.Ongoing }) => Store(command, Fence(present, isReplaced: false, now.WallMs), Done),
-            (TransactionCommand.Complete, { IsPrepared: true }) => Store(command, Complete(present, now.WallMs), Done),
-            _ => Refuse(ErrorCode.InvalidTxnState),
-        };
+        return command.HomeSince is { } homeSince ? DecideInBundle(command, present, homeSince, now) : Decide(command, present, now);
     }
 
     public void Apply(TransactionRecord record)
@@ -81,9 +69,40 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
             .Select(static entry => new TransactionRecord(entry.Key, null)),
     ];
 
+    /// <summary>Another home may have committed or aborted any transaction of a bundle. So only the end of the markers shows that a commit has succeeded.</summary>
+    private Decision DecideInBundle(TransactionCommand command, TransactionMetadata? present, long homeSince, Now now)
+    {
+        // A client that got INVALID_PRODUCER_ID_MAPPING could take its commit for aborted, and continue.
+        var isOfProducer = command is TransactionCommand.Init init ? init.Producer != ProducerSession.None : command is not TransactionCommand.Describe;
+        var decision = Decide(command, present, now);
+        if (isOfProducer && ((present?.HomeSince ?? 0) != homeSince || (homeSince > 0 && decision.Reply.Error == ErrorCode.InvalidProducerIdMapping)))
+        {
+            return Refuse(ErrorCode.ProducerFenced);
+        }
+
+        var next = decision.Records is [var stored] ? stored.Metadata : present;
+        return command is TransactionCommand.EndTransaction && decision.Reply is TransactionReply.Granted && next?.State == TransactionState.PrepareCommit
+            ? new(decision.Records, Later) : decision;
+    }
+
+    private Decision Decide(TransactionCommand command, TransactionMetadata? present, Now now) => (command, present) switch
+    {
+        (TransactionCommand.Init init, _) => Init(init, present, now.WallMs),
+        (TransactionCommand.Describe, null) => Refuse(ErrorCode.TransactionalIdNotFound),
+        (_, null) => Refuse(ErrorCode.InvalidProducerIdMapping),
+        (TransactionCommand.Describe, _) => new([], new TransactionReply.Found([new(command.TransactionalId, present)])),
+        (TransactionCommand.Add add, _) => Add(add, present, now.WallMs),
+        (TransactionCommand.Verify verify, _) => Verify(verify, present),
+        (TransactionCommand.EndTransaction end, _) => End(end, present, now.WallMs),
+        (TransactionCommand.TimeOut, { State: TransactionState.Ongoing }) => Store(command, Fence(present, isReplaced: false, now.WallMs), Done),
+        (TransactionCommand.Complete, { IsPrepared: true }) => Store(command, Complete(present, now.WallMs), Done),
+        (TransactionCommand.Abandon, { State: TransactionState.PrepareCommit }) => Store(command, Abandon(present, now.WallMs), Done),
+        _ => Refuse(ErrorCode.InvalidTxnState),
+    };
+
     private Decision Init(TransactionCommand.Init init, TransactionMetadata? present, long nowMs)
     {
-        var fresh = new TransactionMetadata(ProducerSession.None, init.TimeoutMs, TransactionState.Empty, nowMs);
+        var fresh = new TransactionMetadata(ProducerSession.None, init.TimeoutMs, TransactionState.Empty, nowMs) { HomeSince = init.HomeSince ?? 0 };
         if (present is null)
         {
             return _idsByTenant.GetValueOrDefault(TenantOf(init.TransactionalId)) >= settings.MaxIdsPerTenant
@@ -146,6 +165,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var next = new TransactionMetadata(present.Producer, present.TimeoutMs, TransactionState.Ongoing, nowMs)
         {
             Partitions = partitions,
+            HomeSince = present.HomeSince,
             StartedMs = isOngoing ? present.StartedMs : nowMs,
         };
         return Store(add, next, Done);
@@ -217,6 +237,10 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var aborted = Prepare(present, isCommit: false, nowMs);
         return Bug == TransactionBug.AbortWithoutFencing ? aborted : Bump(aborted, isReplaced ? -1 : present.Producer.Id);
     }
+
+    /// <summary>The topics have the result of the other home. So the abort markers only remove the pending offsets, which that home has replaced.</summary>
+    private static TransactionMetadata Abandon(TransactionMetadata prepared, long nowMs) =>
+        Prepare(prepared, isCommit: false, nowMs) with { PreviousProducerId = -1 };
 
     private static TransactionMetadata Bump(TransactionMetadata ended, long previousProducerId)
         => ended with { Producer = ended.Producer.Bumped, PreviousProducerId = previousProducerId, TransactionVersion = BumpingVersion };

@@ -70,7 +70,10 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
                 OnCommitted(committed.Sequence);
                 break;
             case TransactionInput.MarkersWritten written:
-                OnWritten(written.Markers, now, outbox);
+                EndPrepared(written.Markers, new TransactionCommand.Complete(written.Markers.TransactionalId), now, outbox);
+                break;
+            case TransactionInput.MarkersRefused refused:
+                EndPrepared(refused.Markers, new TransactionCommand.Abandon(refused.Markers.TransactionalId), now, outbox);
                 break;
             case TransactionInput.Tick tick:
                 OnTick(tick.ExpiryMs, now, outbox);
@@ -98,6 +101,13 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         }
 
         Write(decision.Records, now, outbox);
+        if (submit.Command is TransactionCommand.EndTransaction { HomeSince: not null } && decision is { Records.Count: > 0, Reply.Error: ErrorCode.ConcurrentTransactions })
+        {
+            // The request waits for the markers that it has started.
+            Handle(submit, now, outbox);
+            return;
+        }
+
         var answer = new TransactionEffect.Answer(submit.Request, decision.Reply);
         if (_uncommitted.ContainsKey(id) && Ledger.Bug != TransactionBug.AnsweredBeforeCommit)
         {
@@ -141,7 +151,7 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         if (metadata is { IsPrepared: true })
         {
             var marker = new TransactionMarker(metadata.State == TransactionState.PrepareCommit, _coordinatorEpoch);
-            var markers = new TransactionMarkers(id, metadata.Producer, marker, metadata.TransactionVersion, metadata.Partitions);
+            var markers = new TransactionMarkers(id, metadata.Producer, marker, metadata.TransactionVersion, metadata.Partitions) { HomeSince = metadata.HomeSince };
             _prepared[id] = new Prepared(markers, []);
             _held.Enqueue((Ledger.Bug == TransactionBug.MarkersBeforePrepare ? 0 : _sequence, new TransactionEffect.WriteMarkers(markers)));
         }
@@ -160,7 +170,7 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         }
     }
 
-    private void OnWritten(TransactionMarkers markers, Now now, Outbox<TransactionEffect> outbox)
+    private void EndPrepared(TransactionMarkers markers, TransactionCommand next, Now now, Outbox<TransactionEffect> outbox)
     {
         // Two transactions of version 1 can have equal markers.
         var id = markers.TransactionalId;
@@ -171,7 +181,7 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
 
         _prepared.Remove(id);
         _waits.Remove(id);
-        Write(Ledger.Decide(new TransactionCommand.Complete(id), now).Records, now, outbox);
+        Write(Ledger.Decide(next, now).Records, now, outbox);
         foreach (var submit in prepared.Waiting)
         {
             Handle(submit, now, outbox);

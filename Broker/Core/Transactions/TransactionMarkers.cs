@@ -9,6 +9,9 @@ namespace Broker.Core.Transactions;
 public sealed record TransactionMarkers(
     string TransactionalId, ProducerSession Producer, TransactionMarker Marker, short TransactionVersion, IReadOnlyCollection<TopicPartition> Partitions)
 {
+    /// <summary>See <see cref="TransactionMetadata.HomeSince"/>.</summary>
+    public long HomeSince { get; init; }
+
     /// <summary>
     /// Whether a partition needs no further attempt after this answer. If it knows a later epoch of the producer, the transaction has ended there already. All other
     /// errors pass, or another coordinator takes over.

@@ -39,6 +39,9 @@ public sealed record TransactionMetadata(ProducerSession Producer, int TimeoutMs
     /// <summary>2 if the epoch was raised when the transaction ended (KIP-890). Partitions can then tell its markers from those of the next one.</summary>
     public short TransactionVersion { get; init; }
 
+    /// <summary>The <see cref="TransactionCommand.HomeSince"/> with which the producer has started; 0 outside bundles. With any other, it is fenced.</summary>
+    public long HomeSince { get; init; }
+
     /// <summary>The result is decided, and markers are being written.</summary>
     public bool IsPrepared => State is TransactionState.PrepareCommit or TransactionState.PrepareAbort;
 

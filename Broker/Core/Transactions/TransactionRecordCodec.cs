@@ -54,6 +54,7 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
             TransactionLastUpdateTimestampMs = metadata.UpdatedMs,
             TransactionStartTimestampMs = metadata.StartedMs,
             ClientTransactionVersion = metadata.TransactionVersion,
+            HomeSince = metadata.HomeSince,
         }.Write(to, ValueVersion);
         return true;
     }
@@ -96,6 +97,7 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
             StartedMs = message.TransactionStartTimestampMs,
             PreviousProducerId = message.PreviousProducerId,
             TransactionVersion = message.ClientTransactionVersion,
+            HomeSince = message.HomeSince,
         });
     }
 }

@@ -50,7 +50,7 @@ public static class ApiList
             ReplicationThrottle.OfLeader(node.Metadata.Configs, () => node.Metadata.Image, node.Options.Clock)),
         new ListOffsetsApi(node.Partitions),
         new OffsetForLeaderEpochApi(node.Partitions),
-        new DeleteRecordsApi(node.Partitions),
+        new DeleteRecordsApi(node.Partitions) { Holds = node.Bundles },
         new DescribeProducersApi(node.Partitions),
         new WriteTxnMarkersApi(node.Markers),
         new DescribeLogDirsApi(node.Partitions),
@@ -70,5 +70,8 @@ public static class ApiList
         new GrantLeaseApi(node.Partitions, new ApiProofs(node.Options)),
         new NoteCopiesApi(node.Partitions, new ApiProofs(node.Options)),
         new DescribeHomesApi(node.Metadata, node.Partitions),
+        new DescribeRangesApi(node.CommitParts),
+        new AppendCommitApi(node.CommitParts, new ApiProofs(node.Options)),
+        new HoldRecordsApi(node.Bundles, new ApiProofs(node.Options)),
     ];
 }

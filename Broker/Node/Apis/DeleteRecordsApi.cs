@@ -1,4 +1,5 @@
 using Broker.Core.Metadata;
+using Broker.Node.Bundles;
 using Broker.Node.Partitions;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -14,6 +15,9 @@ namespace Broker.Node.Apis;
 public sealed class DeleteRecordsApi(PartitionTable partitions) : Api<DeleteRecordsRequest, DeleteRecordsResponse>
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>The records of bundles that are kept, whatever a request asks for. Null: none.</summary>
+    internal BundleHolds? Holds { get; init; }
 
     /// <summary>
     /// Raises the log starts before it returns, so that -1 does not include records that the same connection appends later. Then writes them to disk
@@ -97,7 +101,9 @@ public sealed class DeleteRecordsApi(PartitionTable partitions) : Api<DeleteReco
             return Refused(index, ErrorCode.PolicyViolation);
         }
 
-        var (error, logStart) = partition.RaiseLogStartTo(offset);
+        // An offset beyond the high watermark stays an error.
+        var (held, end) = (Holds?.DeletableEnd(topic.Id, name, index) ?? long.MaxValue, partition.HighWatermark);
+        var (error, logStart) = partition.RaiseLogStartTo(held < end && (offset == -1 || (offset > held && offset <= end)) ? held : offset);
         if (error != ErrorCode.None)
         {
             return Refused(index, error);

@@ -30,11 +30,11 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         }
 
         var ends = await FindEndsAsync(request, context.Closed).ConfigureAwait(false);
-        var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends))).ConfigureAwait(false);
+        var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends, request.Replaces))).ConfigureAwait(false);
         return new ImportOffsetsResponse { Groups = [.. results] };
     }
 
-    private async Task<ImportOffsetsResponse.GroupResult> ImportAsync(ImportOffsetsRequest.ImportedGroup group, Dictionary<TopicPartition, long> ends)
+    private async Task<ImportOffsetsResponse.GroupResult> ImportAsync(ImportOffsetsRequest.ImportedGroup group, Dictionary<TopicPartition, long> ends, bool replaces)
     {
         var result = new ImportOffsetsResponse.GroupResult();
         var offsets = new List<ImportedOffset>(group.Offsets.Count);
@@ -43,8 +43,11 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         {
             var topic = TopicOf(image, asked.Topic, asked.TopicId);
             var reached = topic is not null && ends.TryGetValue(new(asked.Topic, asked.Partition), out var end) ? Math.Min(asked.Offset, end) : -1;
+
+            // The offsets of a commit log are not sent again.
+            reached = replaces && reached < 0 && topic is not null ? asked.Offset : reached;
             result.Reached.Add(reached);
-            if (reached >= 0)
+            if (reached >= 0 || (replaces && topic is not null))
             {
                 // The epoch belongs to the last record that the group read. If the log is shorter, its last record is another one, so the epoch is left out.
                 offsets.Add(new(
@@ -57,7 +60,8 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         if (offsets.Count > 0 || group.Offsets.Count == 0)
         {
             var number = coordinator.NextRequest();
-            var reply = await coordinator.SubmitAsync(group.GroupId, new GroupInput.ImportOffsets(number, group.GroupId, offsets), number).ConfigureAwait(false);
+            var input = new GroupInput.ImportOffsets(number, group.GroupId, offsets) { Replaces = replaces };
+            var reply = await coordinator.SubmitAsync(group.GroupId, input, number).ConfigureAwait(false);
             result.ErrorCode = (short)reply.Error;
             if (reply is GroupReply.Offsets { Partitions: { Count: > 0 } errors })
             {

@@ -2,6 +2,7 @@ using Broker.Core.Append;
 using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Broker.Core.Metadata;
+using Broker.Node.Apis;
 using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Protocol.Wire;

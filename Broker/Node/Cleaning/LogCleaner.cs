@@ -1,5 +1,6 @@
 using System.Globalization;
 using Broker.Core.Cleaning;
+using Broker.Node.Bundles;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Hosting;
@@ -12,7 +13,7 @@ namespace Broker.Node.Cleaning;
 /// Compacts the broker's replicas of topics with cleanup.policy=compact, on a thread of its own. Each round cleans the logs that are due, the dirtiest first. If a log
 /// cannot be cleaned, it is left out for some time.
 /// </summary>
-internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStore metadata, BrokerOptions options) : IDisposable
+internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStore metadata, BrokerOptions options, BundleHolds bundles) : IDisposable
 {
     private const int MinBufferBytes = 4096;
     private const int MaxBufferBytes = 64 * 1024 * 1024;
@@ -109,10 +110,12 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
     /// <summary>Returns false if the broker stops.</summary>
     private bool Wait(TimeSpan time) => !_stop.Token.WaitHandle.WaitOne(TimeSpan.FromTicks(Math.Clamp(time.Ticks, MinBackoff.Ticks, LongestWait.Ticks)));
 
-    private long LimitOf(Partition partition) => CleaningLimit.Of(
-        partition.Topic.Image,
-        isFederated: options.FederationSecret is not null,
-        options.CleanableEnd is { } ask ? () => ask(partition.Topic.Id, partition.Topic.Name, partition.Index) : null);
+    private long LimitOf(Partition partition)
+    {
+        var (topic, index) = (partition.Topic, partition.Index);
+        var mirrored = CleaningLimit.Of(topic.Image, isFederated: options.FederationSecret is not null, options.CleanableEnd is { } ask ? () => ask(topic.Id, topic.Name, index) : null);
+        return Math.Min(mirrored, bundles.CleanableEnd(topic.Id, topic.Name, index));
+    }
 
     /// <summary>Returns whether the log needs another pass at once.</summary>
     private bool Clean(Partition partition)

@@ -130,6 +130,13 @@ public sealed class GroupCoordinator : IDisposable
         return reply.Error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress ? ErrorCode.NotLeaderOrFollower : reply.Error;
     }
 
+    /// <summary>The offsets of a producer's open transaction in a partition of __consumer_offsets.</summary>
+    internal ValueTask<GroupReply> ReadPendingAsync(int partition, long producerId)
+    {
+        var request = NextRequest();
+        return SubmitAsync(_runtime.FindAsync(partition), new GroupInput.ReadPending(request, producerId), request);
+    }
+
     /// <summary>The group's partition of __consumer_offsets, or why this broker does not serve the group now.</summary>
     internal async ValueTask<(Partition? Partition, ErrorCode Error)> FindPartitionAsync(string groupId)
     {

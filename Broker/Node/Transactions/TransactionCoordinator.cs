@@ -1,5 +1,6 @@
 using Broker.Core.Metadata;
 using Broker.Core.Transactions;
+using Broker.Node.Bundles;
 using Broker.Node.Coordinators;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
@@ -25,6 +26,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     private readonly CoordinatorRuntime<TransactionShard> _runtime;
     private readonly TransactionCounts _metrics = new();
     private readonly MarkerSender _sender;
+    private readonly CommitRecorder _recorder;
     private readonly MetadataStore _metadata;
     private readonly ProducerIds _producerIds;
     private readonly Clock _clock;
@@ -32,10 +34,12 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     private long _nextWarningTicks = long.MinValue;
 
     /// <param name="markers">Writes the markers of the partitions that this broker leads.</param>
+    /// <param name="recorder">Appends the transactions of bundles to their commit logs. The coordinator disposes it.</param>
     public TransactionCoordinator(
-        BrokerOptions options, PartitionTable partitions, MetadataStore metadata, ProducerIds producerIds, TimingWheel wheel, MarkerWriter markers)
+        BrokerOptions options, PartitionTable partitions, MetadataStore metadata, ProducerIds producerIds, TimingWheel wheel, MarkerWriter markers, CommitRecorder recorder)
     {
         (_metadata, _producerIds, _clock, _logger) = (metadata, producerIds, options.Clock, options.Logger);
+        _recorder = recorder;
         _sender = new MarkerSender(options, metadata, markers, _metrics);
         _runtime = new CoordinatorRuntime<TransactionShard>(
             TopicNames.TransactionState, () => TransactionTopic.Wanted(metadata), CreateShard, partitions, metadata, wheel, _clock, _logger);
@@ -43,7 +47,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
         TransactionShard CreateShard(ShardContext context)
         {
             var count = partitions.FindTopic(TopicNames.TransactionState)?.Image.PartitionCount ?? 1;
-            return new(context, TransactionSettings.Of(metadata.Settings, count), _sender, _metrics, partitions.ExpiryClock);
+            return new(context, TransactionSettings.Of(metadata.Settings, count), _sender, recorder, _metrics, partitions.ExpiryClock);
         }
     }
 
@@ -74,6 +78,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
             return new TransactionReply.Plain(error);
         }
 
+        command = _recorder.HomeSince(command.TransactionalId) is { } homeSince ? command with { HomeSince = homeSince } : command;
         var reply = await SubmitAsync(shard, command).ConfigureAwait(false);
         if (reply is TransactionReply.NeedsProducerId)
         {
@@ -138,10 +143,11 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     public void WriteMetrics(MetricWriter metrics) => _metrics.Write(metrics, _runtime.Shards);
 
     /// <summary>Stops. The next coordinator sends the markers that are missing.</summary>
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _runtime.Dispose();
-        return _sender.DisposeAsync();
+        await _recorder.DisposeAsync().ConfigureAwait(false);
+        await _sender.DisposeAsync().ConfigureAwait(false);
     }
 
     private ValueTask<TransactionReply> SubmitAsync(TransactionShard shard, TransactionCommand command)

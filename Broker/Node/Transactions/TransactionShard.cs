@@ -1,4 +1,5 @@
 using Broker.Core.Transactions;
+using Broker.Node.Bundles;
 using Broker.Node.Coordinators;
 using Broker.Node.Partitions;
 using Kernel.Machines;
@@ -11,7 +12,7 @@ namespace Broker.Node.Transactions;
 /// <summary>Runs the <see cref="TransactionMachine"/> of one partition of __transaction_state during one leader epoch, and has its markers sent.</summary>
 /// <param name="expiryClock">The clock by which transactional ids expire.</param>
 internal sealed partial class TransactionShard(
-    ShardContext context, TransactionSettings settings, MarkerSender sender, TransactionCounts metrics, ExpiryClock expiryClock)
+    ShardContext context, TransactionSettings settings, MarkerSender sender, CommitRecorder recorder, TransactionCounts metrics, ExpiryClock expiryClock)
     : CoordinatorShard<TransactionInput, TransactionRecord, TransactionReply>(context, TransactionRecordCodec.Instance)
 {
     private readonly Outbox<TransactionEffect> _outbox = new();
@@ -72,7 +73,12 @@ internal sealed partial class TransactionShard(
 
     private async Task WriteAsync(TransactionMarkers markers)
     {
-        if (await sender.SendAsync(markers, () => HasStopped).ConfigureAwait(false))
+        var recorded = markers.Marker.IsCommit ? await recorder.RecordAsync(markers, () => HasStopped).ConfigureAwait(false) : ErrorCode.None;
+        if (recorded == ErrorCode.ProducerFenced)
+        {
+            Post(new TransactionInput.MarkersRefused(markers));
+        }
+        else if (recorded == ErrorCode.None && await sender.SendAsync(markers, () => HasStopped).ConfigureAwait(false))
         {
             metrics.CountCompleted(markers.Marker.IsCommit);
             Post(new TransactionInput.MarkersWritten(markers));

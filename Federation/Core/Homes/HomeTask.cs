@@ -49,7 +49,9 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
     public static HomeTask OfHome(FederatedTopic topic) => new(null, topic.FencingEpoch, HomeStep.Promoted, [])
     {
         NeedsLease = topic.Failover == FailoverMode.Auto && topic.Bug != PlantedBug.HomeWithoutLease,
-        LastFailover = topic.LastFailover,
+
+        // Brokers fence the producers of a bundle after every change of its home.
+        LastFailover = topic.IsCommitLog ? topic.HomeSince : topic.LastFailover,
     };
 
     /// <summary>The command that reports the step to the ledger; null if there is nothing to report.</summary>

@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Protocol.Wire;
 using static Federation.Core.RegionControl.RegionCall;
@@ -61,7 +62,10 @@ internal sealed class BundleHandOver(RegionMachine machine)
             yield return Each(members, member => Alter(member, mayBeMissing: true));
             yield return new All(members.Select(Gather));
 
-            // All members have what the other mirrors have, and refuse writes. Their end offsets after this point are where the new home starts.
+            yield return Each(members, member => Alter(member, mayBeMissing: false));
+            yield return All.One(new CutSteps(machine, bundle, members).Truncate());
+
+            // The end offsets after this point are where the new home starts.
             yield return Each(members, member => Alter(member, mayBeMissing: false));
         }
         else
@@ -69,6 +73,7 @@ internal sealed class BundleHandOver(RegionMachine machine)
             yield return All.One(CheckDisks(members));
 
             // The ledger knows where all members start. Unless this attempt repeats one that was interrupted, none accepts writes yet.
+            yield return All.One(new CutSteps(machine, bundle, members).Commit());
             yield return Each(members, member => Alter(member, mayBeMissing: false));
         }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
+using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -111,6 +112,13 @@ public sealed class HomeTasks
         var (task, id, region) = (attempts.Task, topic.HomeId!.Value, _machine.Region);
         if (topic.Move is { Phase: MovePhase.Fencing } && topic.Home == region)
         {
+            // The other members of a bundle wait for their transactions to end, and commits need the commit log.
+            if (_machine.Image.LedBy(topic).Skip(1).Any(static member => member.Move is { Phase: MovePhase.Fencing }))
+            {
+                yield return new Pause(RetryAfter, _machine.Image);
+                yield break;
+            }
+
             // A cluster adds no partitions to a fenced topic.
             var present = new CountPartitions(id);
             yield return present;
@@ -243,6 +251,11 @@ public sealed class HomeTasks
         {
             var records = ranges.Sum(static range => range.To - range.From);
             yield return new Log($"{topic.ClusterName}: {records} records of {region} are not in its home's log; {region} keeps them as topic {fork.Topic}", IsWarning: true);
+        }
+
+        if (topic.IsCommitLog)
+        {
+            yield return All.One(CutSteps.UndoOffsets(_machine, topic, ranges[0]));
         }
 
         var remove = new AlterHome(topic.HomeId!.Value, task, ranges);

@@ -39,6 +39,10 @@ public sealed partial class TransactionLogValue
     [Field("1+", Tag = 2, Tagged = "1+")]
     public short ClientTransactionVersion { get; set; }
 
+    /// <summary>For an id of a bundle: the fencing epoch with which this cluster had taken the bundle over when the producer started.</summary>
+    [Field("1+", Tag = FieldAttribute.FirstOwnTag, Tagged = "1+")]
+    public long HomeSince { get; set; }
+
     [KafkaStruct]
     public sealed partial class PartitionsSchema
     {

@@ -1,8 +1,11 @@
 using System.Buffers;
 using System.Net;
+using Broker.Core.Groups;
 using Broker.Core.Metadata;
 using Broker.Node;
 using Broker.Node.Apis;
+using Broker.Node.Bundles;
+using Broker.Node.Groups;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
 using Broker.Node.Partitions;
@@ -39,6 +42,8 @@ internal sealed class ClusterApis : IDisposable
         Partitions = new PartitionTable(new PartitionTableOptions(directory, FlushMode.Batch, Clock.System, NullLogger.Instance));
         var brokers = new ClusterBrokers(metadata, options);
         var ids = new ProducerIds(metadata, 2);
+        var groups = new GroupCoordinator(Partitions, metadata, _wheel, Clock.System, new GroupSettings(), NullLogger.Instance);
+        var recorder = new CommitRecorder(options, metadata, new BundleHolds(() => metadata.Image), new CommitParts(Partitions, groups));
         ApiTable? table = null;
         table = new ApiTable(
         [
@@ -54,7 +59,7 @@ internal sealed class ClusterApis : IDisposable
             new ListConfigResourcesApi(metadata),
             new DescribeTopicPartitionsApi(metadata, Partitions, brokers),
             new UpdateFeaturesApi(metadata),
-            new InitProducerIdApi(metadata, ids, new TransactionCoordinator(options, Partitions, metadata, ids, _wheel, new MarkerWriter(Partitions, null))),
+            new InitProducerIdApi(metadata, ids, new TransactionCoordinator(options, Partitions, metadata, ids, _wheel, new MarkerWriter(Partitions, null), recorder)),
             new SaslHandshakeApi(),
             new SaslAuthenticateApi(),
             new MirrorOpenApi(metadata, Partitions, () => secret),

@@ -1,6 +1,5 @@
 using Federation.Core.Homes;
 using Kernel;
-using Kernel.Machines;
 using static Federation.Core.Homes.MoveRules;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
 
@@ -11,7 +10,7 @@ namespace Federation.Core.Bundles;
 /// commit log applies to all members, or to none. Create one for each command. Pure.
 /// </summary>
 /// <param name="decideAlone">Decides a command as if there were no bundles.</param>
-internal sealed class MemberRules(FederationImage image, Now now, Func<FederationCommand, Decision> decideAlone)
+internal sealed class MemberRules(FederationImage image, Func<FederationCommand, Decision> decideAlone)
 {
     public Decision Decide(FederationCommand command)
     {

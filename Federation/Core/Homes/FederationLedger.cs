@@ -42,7 +42,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Decides a command. Never changes anything.</summary>
     public Decision<FederationRecord, FederationReply> Decide(FederationCommand command, Now now)
     {
-        var members = new MemberRules(Image, now, one => DecideOnce(one, now));
+        var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.

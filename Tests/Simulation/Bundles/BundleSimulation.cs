@@ -165,7 +165,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         _regions.AddRange(new[] { "eu", "us", "ap" }.Take(2 + Random.Next(2)).Select(name => new ModelRegion(this, name)));
         List<string> mirrors = [.. _regions.Skip(1).Select(static region => region.Id.Name)];
         var configs = HasRpo ? new Dictionary<string, string> { ["rpo.max"] = "0" } : [];
-        _regions.ForEach(region => Execute(new FederationCommand.JoinRegion(region.Id.Name)));
+        _regions.ForEach(region => Execute(new FederationCommand.JoinRegion(region.Id)));
         Array.ForEach(Topics, name => Execute(new FederationCommand.CreateTopic(Tenant, name, 2, "eu", mirrors, configs)));
         var created = Execute(new FederationCommand.CreateBundle(Tenant, "app", "app-", ["orders"], "eu", mirrors));
         Invariant.Require("B7", created.Error == FederationError.None, $"{created.Message}");

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
+using Kernel;
 using Protocol.Wire.Records;
 using Tests.Unit.Metadata;
 
@@ -13,7 +14,7 @@ public partial class LogSettingsTests
     public void A_coordinators_topic_has_small_segments_so_that_it_loads_quickly()
     {
         var topic = new TopicImage(Guid.NewGuid(), TopicNames.ConsumerOffsets, 1, ImmutableSortedDictionary<string, string>.Empty);
-        Assert.Equal(Kernel.Limits.MaxCoordinatorSegmentBytes, LogSettings.Of(topic, new BrokerConfigView(Ledgers.Configs(), ClusterImage.Empty)).SegmentBytes);
+        Assert.Equal(Limits.MaxCoordinatorSegmentBytes, LogSettings.Of(topic, new BrokerConfigView(Ledgers.Configs(), ClusterImage.Empty)).SegmentBytes);
     }
 
     private static LogSettings Of((string Name, string Value)[] properties, params (string Name, string? Value)[] own)

@@ -71,7 +71,7 @@ public sealed class ConsistentCutTests
         var ledger = new FederationLedger();
         FederationCommand[] commands =
         [
-            new FederationCommand.JoinRegion("eu"),
+            new FederationCommand.JoinRegion(new("eu")),
             new FederationCommand.CreateTopic("demo", "orders", 1, "eu", [], new Dictionary<string, string>()),
             new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", []),
         ];

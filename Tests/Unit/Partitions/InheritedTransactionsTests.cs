@@ -13,7 +13,7 @@ public class InheritedTransactionsTests
     [Fact]
     public async Task A_mirror_that_is_upgraded_within_transactions_shows_the_committed_ones_only()
     {
-        using var before = new PartitionWorld(mirror: new("eu", 1));
+        await using var before = new PartitionWorld(mirror: new("eu", 1));
         await before.MirrorAsync([.. Data(0, producer: 1), .. Marker(2, producer: 2, isCommit: false), .. Marker(3, producer: 1, isCommit: true), .. Data(4, producer: 3)], completeFrom: 0);
         Assert.Equal(4, before.Partition.LastStableOffset);
 
@@ -28,7 +28,7 @@ public class InheritedTransactionsTests
     [InlineData(true)]
     public async Task A_transaction_that_was_open_at_a_failover_is_committed_only_if_an_older_version_has_carried_it_out(bool isOlder)
     {
-        using var world = new PartitionWorld(mirror: new("eu", 1));
+        await using var world = new PartitionWorld(mirror: new("eu", 1));
         await world.MirrorAsync(Data(0, producer: 1));
         var configs = world.Image.Configs.Add("federation.failover", "2");
         var home = world.Image with { Mirror = null, HomeEpoch = 2, Configs = isOlder ? configs : configs.Add("federation.failover.aborts", "true") };
@@ -39,7 +39,7 @@ public class InheritedTransactionsTests
         world.Table.Put(home, settings, NewEpoch);
         world.Partition.AppendInternal(Data(1, producer: 2));
         world.Table.RunUpkeep();
-        var committed = new Committed();
+        var committed = new PartitionWorld.Committed();
         Assert.Equal(3, world.Partition.AwaitCommit(committed, 0).BaseOffset);
         await committed.Task;
         Assert.Equal(1, world.Partition.LastStableOffset);

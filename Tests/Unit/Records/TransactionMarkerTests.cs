@@ -13,7 +13,7 @@ public class TransactionMarkerTests
         var batch = new TransactionMarker(isCommit, coordinatorEpoch).ToBatch(producerId: 7, producerEpoch: 3, timestampMs: 1000);
 
         var header = new RecordBatchHeader(batch);
-        Assert.Equal((true, true, 7, 3, -1, 1), (header.IsControl, header.IsTransactional, header.ProducerId, header.ProducerEpoch, header.BaseSequence, header.RecordCount));
+        Assert.Equal((true, true, 7L, (short)3, -1, 1), (header.IsControl, header.IsTransactional, header.ProducerId, header.ProducerEpoch, header.BaseSequence, header.RecordCount));
         using var record = new RecordReader(batch);
         Assert.True(record.MoveNext());
         Assert.Equal((key, value), (Convert.ToHexString(record.Key.Span), Convert.ToHexString(record.Value.Span)));

@@ -36,7 +36,7 @@ internal sealed class ClientConnection : FrameConnection
     /// <summary>Completed when the connection has ended, never failed.</summary>
     public Task Ended => _ended.Task;
 
-    public bool IsOpen => Volatile.Read(ref _failure) is null;
+    public bool IsOpen => !IsClosed;
 
     /// <summary>Answers are always wanted: only those that were asked for come.</summary>
     protected override bool WantsFrames => true;

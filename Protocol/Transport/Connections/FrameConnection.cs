@@ -26,6 +26,7 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     private StreamSocket? _socket;
     private Interest _watched;
     private bool _isBlocked;
+    private volatile bool _isClosed;
     private long _lastActiveMs = Environment.TickCount64;
 
     public EventLoop Loop => loop;
@@ -42,7 +43,8 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     /// <summary>How long nothing has come or gone. Any thread may ask.</summary>
     protected long SilentMs => Environment.TickCount64 - Volatile.Read(ref _lastActiveMs);
 
-    protected bool IsClosed { get; private set; }
+    /// <summary>Any thread may ask. True before the peer can see the close.</summary>
+    protected bool IsClosed => _isClosed;
 
     /// <summary>Whether the peer has ended its side of the stream.</summary>
     protected bool IsReadEnded { get; private set; }
@@ -106,7 +108,7 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
             return;
         }
 
-        IsClosed = true;
+        _isClosed = true;
         if (_socket is { } socket)
         {
             loop.Poller.Remove(socket.Polled);

@@ -161,7 +161,7 @@ internal sealed class TransactionTrace
         _batches = _batches.Add(batch);
         Require(_isFollower ? _log.AppendFetched(batch, _epoch, _log.LogEndOffset, _highWatermark, leaderLogStart: 0)
             : isMarker ? _log.AppendMarker(new(producer, (short)(epoch + 1), marker.IsCommit, _epoch, TransactionVersion: 2))
-            : _log.Append(batch, 13));
+            : _log.Append(builder.Build(), 13));
     }
 
     private void Commit(long highWatermark)

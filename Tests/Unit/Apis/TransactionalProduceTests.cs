@@ -73,7 +73,7 @@ public class TransactionalProduceTests
     public async Task Read_committed_ends_at_the_last_stable_offset_and_waits_for_the_marker()
     {
         await using var node = new DataNode(verifier: _coordinator);
-        var topic = node.Topic("t");
+        var topic = node.Topic("t", settings: new() { SegmentAge = TimeSpan.MaxValue });
         await node.ProduceAsync(topic, 0, DataNode.Batch(timestampMs: 500));
         await ProduceAsync(node, topic, 11, (0, Batch(7)));
         await node.ProduceAsync(topic, 0, DataNode.Batch(timestampMs: 2000));

@@ -24,7 +24,7 @@ public sealed class TenantSweeperTests : IDisposable
         {
             if (received.Message is not MetadataRequest)
             {
-                return new(new ListGroupsResponse());
+                return new(received.Message is ListTransactionsRequest ? new ListTransactionsResponse() : new ListGroupsResponse());
             }
 
             var metadata = broker.DefaultMetadata();
@@ -64,7 +64,7 @@ public sealed class TenantSweeperTests : IDisposable
         {
             if (received.Message is not MetadataRequest)
             {
-                return new(new ListGroupsResponse());
+                return new(received.Message is ListTransactionsRequest ? new ListTransactionsResponse() : new ListGroupsResponse());
             }
 
             Interlocked.Increment(ref sweeps);

@@ -32,7 +32,7 @@ public class DoorTests
         {
             var answer = await Door.CallAsync<ApiVersionsResponse>(client, version, new ApiVersionsRequest { ClientSoftwareName = "test", ClientSoftwareVersion = "1" });
             Assert.Equal(
-                [((short)0, (short)0, (short)9), (1, 4, 18), (3, 0, 13), (18, 0, 5), (29, 1, 3), (30, 1, 3), (31, 1, 3), (48, 0, 1), (49, 0, 1), (50, 0, 0), (51, 0, 0)],
+                [((short)0, (short)0, (short)9), (1, 4, 18), (3, 0, 13), (18, 0, 5), (29, 1, 3), (30, 1, 3), (31, 1, 3), (48, 0, 1), (49, 0, 1), (50, 0, 0), (51, 0, 0), (61, 0, 0)],
                 answer.ApiKeys.Select(a => (a.ApiKey, a.MinVersion, a.MaxVersion)));
             Assert.Equal(-1, answer.FinalizedFeaturesEpoch);
         }

@@ -91,7 +91,7 @@ public sealed class TransactionApisTests : IAsyncDisposable
         (request.TransactionalId, request.TopicData[0].TopicId) = ("t", cipher.ToTenant(FarId));
         var answer = Assert.Single(Assert.Single((await Door.CallAsync<ProduceResponse>(client, version, request)).Responses).PartitionResponses);
         Assert.Equal(ErrorCode.PolicyViolation, (ErrorCode)answer.ErrorCode);
-        Assert.EndsWith("Connect the client to us, or move the topic: fed topic move far --tenant demo --to eu", answer.ErrorMessage, StringComparison.Ordinal);
+        Assert.EndsWith("fed bundle create NAME --tenant demo --prefix PREFIX --topic far --home us --mirror eu", answer.ErrorMessage, StringComparison.Ordinal);
         Assert.Empty(_broker.RequestsOf(ApiKey.Produce));
     }
 

@@ -94,7 +94,10 @@ public class KafkaHomeClusterTests
             {
                 MetadataRequest question => Metadata(broker, question, [0, 1]),
                 MirrorAppendRequest => new MirrorAppendResponse { Partitions = [new() { Index = 1, LogEndOffset = 13 }] },
-                FetchRequest => new FetchResponse { Responses = [new() { Topic = "demo.orders", Partitions = [new() { PartitionIndex = 1, Records = new(log) }] }] },
+                FetchRequest => new FetchResponse
+                {
+                    Responses = [new() { Topic = "demo.orders", Partitions = [new() { PartitionIndex = 1, HighWatermark = 13, LastStableOffset = 13, Records = new(log) }] }],
+                },
                 _ => null,
             });
         };

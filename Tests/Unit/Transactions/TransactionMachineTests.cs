@@ -67,7 +67,7 @@ public class TransactionMachineTests
         var second = world.Submit(new TransactionCommand.Add(Id, producer, [A]));
         world.WriteMarkers();
         Assert.Equal(ErrorCode.None, world[second]!.Error);
-        Assert.Equal([A], world.Stored!.Partitions);
+        Assert.Equal([A], world.Stored!.Partitions.ToList());
     }
 
     [Fact]
@@ -185,7 +185,7 @@ public class TransactionMachineTests
         var (world, producer) = Ongoing();
         Assert.Equal(ErrorCode.PolicyViolation, world.Add(producer, [.. Enumerable.Range(0, Limits.MaxPartitionsPerTransaction).Select(i => new TopicPartition("c", i))]).Error);
         Assert.Equal(ErrorCode.PolicyViolation, world.Add(producer, [.. Enumerable.Range(0, Limits.MaxTopicsPerTransaction).Select(i => new TopicPartition($"{i}", 0))]).Error);
-        Assert.Equal([A, B], world.Stored!.Partitions);
+        Assert.Equal([A, B], world.Stored!.Partitions.ToList());
     }
 
     private static ProducerSession Granted(TransactionReply? reply) => Assert.IsType<TransactionReply.Granted>(reply).Producer;

@@ -190,7 +190,7 @@ public class DefinitionTests
 
     private const ApiKey FirstPrivate = ApiKey.MirrorOpen;
 
-    private static bool IsPrivate(Type type) => type.GetCustomAttribute<KafkaMessageAttribute>()!.ApiKey >= FirstPrivate;
+    private static bool IsPrivate(Type type) => type == typeof(CommitLogValue) || type.GetCustomAttribute<KafkaMessageAttribute>()!.ApiKey >= FirstPrivate;
 
     private static IEnumerable<Type> MessageTypes() =>
         typeof(ProduceRequest).Assembly.GetTypes().Where(t => t.GetCustomAttribute<KafkaMessageAttribute>() is not null);

@@ -60,8 +60,9 @@ internal sealed class TransferringProducer(TransactionSimulation world, string a
         {
             End(transfer, isCommit: parts.Length == 0 && world.Random.Chance(0.9));
         }
-        else if (isVersion2)
+        else if (isVersion2 || world.Random.Chance(0.02))
         {
+            // In version 1, this is the bug of a client that KIP-890 describes: it has not added the partition.
             Produce(transfer, parts);
         }
         else

@@ -1,4 +1,3 @@
-using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Records;
 
@@ -10,17 +9,20 @@ namespace Broker.Node.Partitions;
 /// </summary>
 internal static class EmptyBatches
 {
-    private const int MaxBytes = 1024 * RecordBatchHeader.SizeBytes;
+    private const int HeaderBytes = RecordBatchHeader.SizeBytes;
 
-    /// <summary>Returns the slice, followed by the next records if it has only empty batches.</summary>
-    /// <param name="read">Reads from an offset on, with the same limits.</param>
-    public static FetchSlice Extend(FetchSlice slice, Func<long, FetchSlice> read)
+    /// <summary>As much as clients fetch of a partition by default.</summary>
+    private const int MaxBytes = 1024 * 1024;
+
+    /// <summary>See <see cref="Partition.Read"/>. If that finds only empty batches, the next records follow them.</summary>
+    public static FetchSlice ReadPast(PartitionReader reader, long offset, int maxBytes, bool minOneBatch, bool readsCommitted)
     {
+        var slice = reader.Read(offset, maxBytes, minOneBatch, isFollower: false, readsCommitted);
         byte[] head = [];
         while (slice.Records.External is { } external && TryCopy(external, MaxBytes - head.Length, out var empty, out var nextOffset))
         {
-            var next = read(nextOffset);
-            if (next.Error != ErrorCode.None || next.Records.External is null)
+            var next = reader.Read(nextOffset, Math.Max(0, maxBytes - head.Length - empty.Length), minOneBatch, isFollower: false, readsCommitted);
+            if (next.Records.External is null)
             {
                 break;
             }
@@ -32,24 +34,23 @@ internal static class EmptyBatches
         return head.Length == 0 ? slice : slice with { Records = new WireRecords(new Joined(head, slice.Records.External!)) };
     }
 
-    /// <summary>Whether a slice is small enough to have only empty batches.</summary>
-    public static bool MayBeAll(in FetchSlice slice) => slice.Records.LengthBytes is > 0 and <= MaxBytes and var length && length % RecordBatchHeader.SizeBytes == 0;
-
+    /// <summary>Copies the batches if all are empty. For most others, their length shows that they are not.</summary>
     private static bool TryCopy(IExternalBytes external, int maxBytes, out byte[] bytes, out long nextOffset)
     {
         (bytes, nextOffset) = ([], -1);
-        if (external.LengthBytes > maxBytes)
+        if (external.LengthBytes > maxBytes || external.LengthBytes % HeaderBytes != 0)
         {
             return false;
         }
 
-        bytes = new byte[external.LengthBytes];
         try
         {
-            for (var read = 0; read < bytes.Length;)
+            if (new RecordBatchHeader(Copy(external, HeaderBytes)).RecordCount != 0)
             {
-                read += external.CopyTo(read, bytes.AsSpan(read));
+                return false;
             }
+
+            bytes = Copy(external, external.LengthBytes);
         }
         catch (IOException)
         {
@@ -64,6 +65,17 @@ internal static class EmptyBatches
         }
 
         return walk.PositionBytes == bytes.Length;
+    }
+
+    private static byte[] Copy(IExternalBytes external, int length)
+    {
+        var bytes = new byte[length];
+        for (var read = 0; read < length;)
+        {
+            read += external.CopyTo(read, bytes.AsSpan(read));
+        }
+
+        return bytes;
     }
 
     private sealed class Joined(byte[] head, IExternalBytes rest) : IExternalBytes

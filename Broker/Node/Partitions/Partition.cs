@@ -229,7 +229,7 @@ public sealed class Partition : IFlushable
     /// <param name="minOneBatch">Whether to return the first batch even if it is larger than <paramref name="maxBytes"/>.</param>
     /// <param name="readsCommitted">Whether to stop at the last stable offset, and to list the aborted transactions.</param>
     public FetchSlice Read(long offset, int maxBytes, bool minOneBatch, bool readsCommitted = false) =>
-        Reader.Read(offset, maxBytes, minOneBatch, isFollower: false, readsCommitted);
+        EmptyBatches.ReadPast(Reader, offset, maxBytes, minOneBatch, readsCommitted);
 
     /// <inheritdoc cref="PartitionReader.AvailableBytes"/>
     public long AvailableBytes(long offset) => Reader.AvailableBytes(offset);

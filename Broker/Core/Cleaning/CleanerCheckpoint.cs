@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Kernel;
 
 namespace Broker.Core.Cleaning;
 
@@ -11,14 +12,19 @@ public sealed record CleanerCheckpoint(long FirstDirtyOffset, long NextExpiryMs)
     /// <summary>The checkpoint of a log that was never cleaned.</summary>
     public static CleanerCheckpoint None { get; } = new(0, long.MaxValue);
 
-    /// <summary>Reads a file. Returns <see cref="None"/> if it is missing, incomplete or of another version.</summary>
+    /// <summary>Reads a file. Returns <see cref="None"/> if it is missing, damaged or of another version.</summary>
     public static CleanerCheckpoint Read(byte[]? file) =>
-        file is not null && Encoding.ASCII.GetString(file).Split('\n') is ["0", var first, var second, ""]
+        file is not null && Encoding.ASCII.GetString(file).Split('\n') is ["0", var first, var second, _, ""]
         && long.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
         && long.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out var expiryMs)
-            ? new(offset, expiryMs)
+        && new CleanerCheckpoint(offset, expiryMs) is var read && read.ToFile().AsSpan().SequenceEqual(file)
+            ? read
             : None;
 
-    /// <summary>The file's bytes: a line with the version, and one for each number.</summary>
-    public byte[] ToFile() => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"0\n{FirstDirtyOffset}\n{Math.Max(0, NextExpiryMs)}\n"));
+    /// <summary>The file's bytes: a line with the version, one for each number, and a checksum. With too high an offset, aborted records would count as committed.</summary>
+    public byte[] ToFile()
+    {
+        var lines = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"0\n{FirstDirtyOffset}\n{Math.Max(0, NextExpiryMs)}\n"));
+        return [.. lines, .. Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Crc32C.Compute(lines):x8}\n"))];
+    }
 }

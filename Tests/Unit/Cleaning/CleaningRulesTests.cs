@@ -110,5 +110,6 @@ public class CleaningRulesTests
         var file = new CleanerCheckpoint(123, 456).ToFile();
         Assert.Equal(new CleanerCheckpoint(123, 456), CleanerCheckpoint.Read(file));
         Assert.All(Enumerable.Range(0, file.Length), length => Assert.Same(CleanerCheckpoint.None, CleanerCheckpoint.Read(file[..length])));
+        Assert.All(Enumerable.Range(0, file.Length), at => Assert.Same(CleanerCheckpoint.None, CleanerCheckpoint.Read([.. file[..at], (byte)(file[at] ^ 1), .. file[(at + 1)..]])));
     }
 }

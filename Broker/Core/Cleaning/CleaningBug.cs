@@ -23,4 +23,10 @@ public enum CleaningBug
 
     /// <summary>A segment's last batch is removed.</summary>
     LastBatchOfSegmentRemoved,
+
+    /// <summary>Records above the high watermark replace older values. This bug and the next need several replicas.</summary>
+    UncommittedRecordsReplace,
+
+    /// <summary>Tombstones expire while a replica is outside the ISR.</summary>
+    TombstonesExpireOutsideIsr,
 }

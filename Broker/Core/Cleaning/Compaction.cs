@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
+using Broker.Core.Append;
 using Broker.Core.Metadata;
 using Protocol.Wire.Records;
 
@@ -16,8 +17,8 @@ public sealed record CompactionInput(LogSettings Settings, long FirstDirtyOffset
     /// <summary>Consumers are not told of aborted transactions below this offset any more, so they need no abort markers there.</summary>
     public long AbortedForgottenTo { get; init; }
 
-    /// <summary>The last offsets of the last batch and the last marker of each known producer. A new replica learns their sequences and epochs from these.</summary>
-    public IReadOnlySet<long> ProducerOffsets { get; init; } = new HashSet<long>();
+    /// <summary>The producers that the partition knows.</summary>
+    public IReadOnlyList<ActiveProducer> Producers { get; init; } = [];
 
     /// <summary>Only simulations set this.</summary>
     public CleaningBug Bug { get; init; }
@@ -29,7 +30,8 @@ public sealed record CompactionInput(LogSettings Settings, long FirstDirtyOffset
 /// so a pass can stop after any segment. Both methods throw <see cref="InvalidDataException"/> for a damaged batch.
 /// </summary>
 /// <param name="transactions">Has seen the dirty batches.</param>
-public sealed class Compaction(CompactionInput input, TransactionScan transactions, OffsetMap map)
+/// <param name="lastBatches">Has seen them too.</param>
+public sealed class Compaction(CompactionInput input, TransactionScan transactions, LastBatches lastBatches, OffsetMap map)
 {
     private readonly long _stableEnd = input.Bug == CleaningBug.OpenTransactionsReplace ? long.MaxValue : transactions.StableEnd;
     private readonly long _newHorizonMs = input.NowMs + (long)input.Settings.DeleteRetention.TotalMilliseconds;
@@ -150,7 +152,7 @@ public sealed class Compaction(CompactionInput input, TransactionScan transactio
     }
 
     private bool IsOfProducerState(RecordBatchHeader header) =>
-        header.HasProducerId && input.ProducerOffsets.Contains(header.LastOffset) && input.Bug != CleaningBug.LastBatchOfProducerRemoved;
+        header.HasProducerId && lastBatches.MayContain(header) && input.Bug != CleaningBug.LastBatchOfProducerRemoved;
 
     // Even an empty batch begins a transaction in a replica that copies it, so its marker must follow.
     private void NoteWritten(RecordBatchHeader header)

@@ -42,9 +42,9 @@ internal sealed class CleaningPass(
     public CleaningResult Run()
     {
         var dirty = Array.FindAll(segments, segment => segment.NextOffset > input.FirstDirtyOffset);
-        var (transactions, records) = Scan(dirty);
+        var (transactions, lastBatches, records) = Scan(dirty);
         var map = new OffsetMap(budget.MapBytes, budget.LoadFactor, records, MemoryMarshal.Read<UInt128>(RandomNumberGenerator.GetBytes(16)));
-        var compaction = new Compaction(input, transactions, map);
+        var compaction = new Compaction(input, transactions, lastBatches, map);
         Walk(dirty, (ref BatchWalk walk) => compaction.Map(walk.ReadBatch()));
 
         var cleaned = Array.FindAll(segments, segment => segment.BaseOffset < compaction.MappedTo);
@@ -58,10 +58,10 @@ internal sealed class CleaningPass(
         return new(compaction.Checkpoint, cleaned.Sum(static segment => (long)segment.SizeBytes), writtenBytes, compaction.RemovedRecords, map.Count, hasMore);
     }
 
-    /// <summary>Finds the transactions of the dirty batches, and counts their records.</summary>
-    private (TransactionScan Transactions, long Records) Scan(Segment[] dirty)
+    /// <summary>Finds the transactions and producers of the dirty batches, and counts their records.</summary>
+    private (TransactionScan Transactions, LastBatches LastBatches, long Records) Scan(Segment[] dirty)
     {
-        var (transactions, records) = (new TransactionScan(), 0L);
+        var (transactions, lastBatches, records) = (new TransactionScan(), new LastBatches(input.Producers, input.FirstDirtyOffset), 0L);
         Walk(dirty, (ref BatchWalk walk) =>
         {
             if (walk.Header.NextOffset <= input.FirstDirtyOffset)
@@ -69,6 +69,7 @@ internal sealed class CleaningPass(
                 return true;
             }
 
+            lastBatches.Add(walk.Header);
             if (walk.Header.IsControl)
             {
                 transactions.AddControl(walk.ReadBatch());
@@ -81,7 +82,7 @@ internal sealed class CleaningPass(
 
             return !transactions.IsFull;
         });
-        return (transactions, records);
+        return (transactions, lastBatches, records);
     }
 
     /// <summary>Replaces the next segment, and as many further ones as fit into one, by a new segment. Returns its size.</summary>

@@ -17,15 +17,12 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
     private int _truncations;
     private int _swaps;
 
-    /// <summary>A replica outside the ISR may have a record, but not yet the tombstone or marker for it. It would never get one that the others have removed.</summary>
-    private bool MayExpire => Replication.Assignment is not { } assignment || assignment.InSync.Count >= assignment.Replicas.Count;
-
     /// <summary>
     /// What can be cleaned now; null if the log is not open or not compacted. Closes the active segment if max.compaction.lag.ms requires that. Throws
     /// <see cref="IOException"/>.
     /// </summary>
     /// <param name="limit">See <see cref="BrokerOptions.CleanableEnd"/>.</param>
-    public CleaningPlan? Plan(long limit) => Prepare(limit)?.Plan;
+    public CleaningPlan? Plan(long limit) => Prepare(limit, CleaningBug.None)?.Plan;
 
     /// <summary>
     /// Runs a pass if one is due. Returns null if none is, or if the log was truncated or deleted meanwhile. Throws <see cref="IOException"/> and
@@ -33,16 +30,16 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
     /// </summary>
     public CleaningResult? Clean(long limit, CleanerBudget budget)
     {
-        if (Prepare(limit) is not ({ IsDue: true } plan, var log, var segments))
+        if (Prepare(limit, budget.Bug) is not ({ IsDue: true } plan, var log, var segments))
         {
             return null;
         }
 
         var input = new CompactionInput(Topic.Settings, log.Cleaned.Current.FirstDirtyOffset, Services.ExpiryClock.NowMs)
         {
-            MayExpire = MayExpire,
+            MayExpire = MayExpire(budget.Bug),
             AbortedForgottenTo = _abortedForgottenTo,
-            ProducerOffsets = Partition.DescribeProducers().Producers.SelectMany(static producer => (long[])[producer.LastOffset, producer.MarkerOffset]).ToHashSet(),
+            Producers = Partition.DescribeProducers().Producers,
             Bug = budget.Bug,
         };
         var start = Log.StartOffset;
@@ -66,7 +63,11 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
         }
     }
 
-    private (CleaningPlan Plan, SegmentedLog Log, Segment[] Segments)? Prepare(long limit)
+    /// <summary>A replica outside the ISR may have a record, but not yet the tombstone or marker for it. It would never get one that the others have removed.</summary>
+    private bool MayExpire(CleaningBug bug) =>
+        Replication.Assignment is not { } assignment || assignment.InSync.Count >= assignment.Replicas.Count || bug == CleaningBug.TombstonesExpireOutsideIsr;
+
+    private (CleaningPlan Plan, SegmentedLog Log, Segment[] Segments)? Prepare(long limit, CleaningBug bug)
     {
         if (Log.Current is not { HasFolder: true } log || !Log.IsUsable || Topic.Settings is not { IsCompacted: true } settings)
         {
@@ -98,7 +99,7 @@ internal sealed class PartitionCleaning(Partition partition) : PartitionPart(par
         var facts = Array.ConvertAll(closed, segment => needsTimes && segment.NextOffset > checkpoint.FirstDirtyOffset
             ? CleaningPass.FactsOf(segment, settings)
             : new SegmentFacts(segment.BaseOffset, segment.NextOffset, segment.SizeBytes, 0, 0));
-        var plan = CleaningPlan.Of(facts, settings, checkpoint, stableEnd, _examinedTo, MayExpire, nowMs);
+        var plan = CleaningPlan.Of(facts, settings, checkpoint, bug == CleaningBug.UncommittedRecordsReplace ? limit : stableEnd, _examinedTo, MayExpire(bug), nowMs);
         return (plan, log, closed[..plan.SegmentCount]);
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Broker.Core.Cleaning;
 using Tests.Simulation.Bundles;
 using Tests.Simulation.Consensus;
 using Tests.Simulation.Homes;
@@ -69,6 +70,11 @@ public class PlantedBugTests
         foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))
         {
             yield return ($"routing: {bug}", () => RoutingSimulationTests.FindBug(bug));
+        }
+
+        foreach (var bug in Enum.GetValues<CleaningBug>().Where(bug => bug != CleaningBug.None))
+        {
+            yield return ($"cleaner: {bug}", () => CleaningSimulationTests.FindBug(bug));
         }
 
         foreach (var bug in Enum.GetValues<StorageBug>().Where(bug => bug != StorageBug.None))

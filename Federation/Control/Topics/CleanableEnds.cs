@@ -41,7 +41,7 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
             _wanted[name] = topic!;
             if (_asking.IsCompleted && !_stop.IsCancellationRequested)
             {
-                _asking = Task.Run(AskAsync);
+                _asking = AskAsync();
             }
 
             return _known.TryGetValue(name, out var known) && CleaningRules.IsSame(known.Topic, topic!) && partition < known.Ends.Length ? known.Ends[partition] : 0;

@@ -62,7 +62,7 @@ internal sealed class ClusterChecks(ClusterSimulation world)
     /// <summary>A consumer has read a batch. All consumers read the same records.</summary>
     public void Consume(int partition, ReadOnlySpan<byte> batch)
     {
-        var (key, value) = ((partition, new RecordBatchHeader(batch).BaseOffset), ValueOf(batch));
+        var (key, value) = ((partition, new RecordBatchHeader(batch).BaseOffset), ValueOf(world.Compaction?.Original(partition, batch.ToArray()) ?? batch));
         Invariant.Require("P4", _read.TryAdd(key, value) || _read[key] == value, $"consumers read batches {value} and {_read[key]} at (partition, offset) {key}");
     }
 
@@ -85,7 +85,7 @@ internal sealed class ClusterChecks(ClusterSimulation world)
                 Invariant.Require("A1", state.Leader >= 0, $"{topic.Name}-{index} has no leader although all brokers are up");
                 Invariant.Require("A3", state.InSync.Count == state.Replicas.Count, $"the ISR of {topic.Name}-{index} is {state.InSync}, the replicas are {state.Replicas}");
                 var leader = world.Brokers[state.Leader].Partitions.Find(topic.Id, index)!;
-                var log = ReadAll(leader);
+                var log = Uncompacted(leader);
                 foreach (var id in state.Replicas)
                 {
                     var replica = world.Brokers[id].Partitions.Find(topic.Id, index)!;
@@ -93,7 +93,8 @@ internal sealed class ClusterChecks(ClusterSimulation world)
                         "A3",
                         (replica.LogEndOffset, replica.HighWatermark) == (leader.LogEndOffset, leader.LogEndOffset),
                         $"{replica.Name} on broker {id} ends at {replica.LogEndOffset} and is committed up to {replica.HighWatermark}, the leader's log ends at {leader.LogEndOffset}");
-                    Invariant.Require("P4", log.AsSpan().SequenceEqual(ReadAll(replica)), $"{replica.Name} differs between brokers {id} and {state.Leader}");
+                    Invariant.Require("P4", log.AsSpan().SequenceEqual(Uncompacted(replica)), $"{replica.Name} differs between brokers {id} and {state.Leader}");
+                    world.Compaction?.CheckLatest(replica, $"broker {id}", mayMissTombstones: world.HasOldDisk);
                 }
 
                 Invariant.Require(
@@ -128,6 +129,8 @@ internal sealed class ClusterChecks(ClusterSimulation world)
 
         return [.. log];
     }
+
+    private byte[] Uncompacted(Partition log) => world.Compaction?.Restore(log, ReadAll(log)) ?? ReadAll(log);
 
     private void CheckRecords(int partition, byte[] log)
     {

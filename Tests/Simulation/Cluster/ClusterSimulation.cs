@@ -1,3 +1,4 @@
+using Broker.Core.Cleaning;
 using Broker.Core.Metadata;
 using Kernel.Machines;
 using Tests.Simulation.Storage;
@@ -43,9 +44,10 @@ internal sealed class ClusterSimulation : SimulatedWorld
 
     /// <param name="bug">A bug that all brokers have.</param>
     /// <param name="losesControllers">For <see cref="RunWithKilledControllers"/>: three brokers, which are also the controllers, and a network without faults.</param>
-    public ClusterSimulation(ulong seed, StorageBug bug = StorageBug.None, bool losesControllers = false)
+    public ClusterSimulation(ulong seed, StorageBug bug = StorageBug.None, bool losesControllers = false, bool compacts = false)
         : base(seed)
     {
+        Compaction = compacts ? new(Random) : null;
         Bug = bug;
         Times = losesControllers ? ClusterTimes.Default : ClusterTimes.Short;
         var brokers = 3 + (Random.Chance(0.2) ? 1 + Random.Next(2) : 0);
@@ -75,6 +77,14 @@ internal sealed class ClusterSimulation : SimulatedWorld
 
     /// <summary>False plants a bug: brokers that start ask to be unfenced without comparing their logs.</summary>
     public bool ComparesLogs { get; init; } = true;
+
+    /// <summary>If the records and the groups' offsets are compacted: what the cleaners have seen. Otherwise null.</summary>
+    public CompactionHistory? Compaction { get; }
+
+    public CleaningBug CleaningBug { get; init; }
+
+    /// <summary>Whether a broker has returned with an older copy of its disk.</summary>
+    public bool HasOldDisk { get; private set; }
 
     public ClusterTimes Times { get; }
 
@@ -384,6 +394,7 @@ internal sealed class ClusterSimulation : SimulatedWorld
 
             old.ForEach(static broker => broker.RestoreBackup());
             _restored = old;
+            HasOldDisk = true;
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Broker.Core.Cleaning;
 using Tests.Simulation.Storage;
 
 namespace Tests.Simulation.Cluster;
@@ -26,6 +27,22 @@ public class ClusterSimulationTests(ITestOutputHelper output)
         output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{result}, {acknowledged:N0} batches acknowledged, {consumed:N0} consumed\n\n{coverage}"));
         Assert.True(result.Failure is null, result.Failure);
         Assert.True(acknowledged > 0 && consumed > 0, "clients got answers");
+    }
+
+    /// <summary>The records and the groups' offsets are compacted, by each replica on its own.</summary>
+    [Fact]
+    public void The_latest_value_of_each_key_survives_in_every_replica()
+    {
+        var (from, count) = SeedRuns.Wanted(15);
+        var (coverage, removed) = (new Coverage(), 0L);
+        var result = SeedRuns.FindFailure(from, count, seed => TryCompacted(seed, CleaningBug.None, run =>
+        {
+            coverage.Add(run.Coverage);
+            Interlocked.Add(ref removed, run.Compaction!.RemovedRecords);
+        }));
+        output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{result}, {removed:N0} records removed\n\n{coverage}"));
+        Assert.True(result.Failure is null, result.Failure);
+        Assert.True(removed > 0, "the cleaners removed records");
     }
 
     /// <summary>The three brokers are also the controllers. SEEDS and the other variables have the same meaning. The output has the times that producers waited.</summary>
@@ -88,9 +105,16 @@ public class ClusterSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool comparesLogs = true)
+    internal static SeedRuns.Result FindBug(CleaningBug bug) => SeedRuns.FindFailure(1, 200, seed => TryCompacted(seed, bug, static _ => { }));
+
+    private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool comparesLogs = true) =>
+        Try(new(seed, bug) { ComparesLogs = comparesLogs }, seed, nameof(A_cluster_keeps_its_promises_whatever_happens), succeeded);
+
+    private static string? TryCompacted(ulong seed, CleaningBug bug, Action<ClusterSimulation> succeeded) =>
+        Try(new(seed, compacts: true) { CleaningBug = bug }, seed, nameof(The_latest_value_of_each_key_survives_in_every_replica), succeeded);
+
+    private static string? Try(ClusterSimulation simulation, ulong seed, string test, Action<ClusterSimulation> succeeded)
     {
-        var simulation = new ClusterSimulation(seed, bug) { ComparesLogs = comparesLogs };
         try
         {
             simulation.Run(FaultsForMs);
@@ -99,7 +123,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
         }
         catch (Exception e)
         {
-            return Describe(e, simulation, seed, nameof(A_cluster_keeps_its_promises_whatever_happens));
+            return Describe(e, simulation, seed, test);
         }
     }
 

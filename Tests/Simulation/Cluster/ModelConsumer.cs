@@ -131,7 +131,7 @@ internal sealed class ModelConsumer(ClusterSimulation world, int id)
             var batches = new RecordBatchReader(answer.Records.Memory.Span);
             while (batches.MoveNext())
             {
-                Invariant.Require("P9", batches.Header.BaseOffset <= position, $"{this} asked for {position} and got {batches.Header.BaseOffset}");
+                Invariant.Require("P9", batches.Header.BaseOffset <= position || world.Compaction is not null, $"{this} asked for {position} and got {batches.Header.BaseOffset}");
                 world.Checks.Consume(_partition, batches.Current);
                 position = batches.Header.NextOffset;
                 Invariant.Require("P1", position <= answer.HighWatermark, $"{this} reads up to {position}, committed is {answer.HighWatermark}");

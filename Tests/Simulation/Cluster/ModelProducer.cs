@@ -41,6 +41,12 @@ internal sealed class ModelProducer(ClusterSimulation world, int id, bool acksAl
 
         for (var i = 0; i < _count; i++)
         {
+            if (world.Compaction is { } compaction)
+            {
+                compaction.AddRecord(builder, world.Now.WallMs, _value, isFirst: i == 0);
+                continue;
+            }
+
             var value = new byte[sizeof(long) + world.Random.Next(60)];
             BitConverter.TryWriteBytes(value, _value);
             builder.Append(world.Now.WallMs, NullableBytes.Null, value);

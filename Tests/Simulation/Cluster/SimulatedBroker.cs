@@ -102,6 +102,10 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
         Every(30, FetchAll);
         Every(Math.Min(1_000, world.Times.MaxLagMs / 4), TickReplicas);
         Every(5_000, Partitions.RunUpkeep);
+        if (world.Compaction is { } compaction)
+        {
+            Every(700, () => Clean(compaction));
+        }
     }
 
     /// <summary>The process ends. With a power cut, the disk may lose what was not synced.</summary>
@@ -299,6 +303,28 @@ internal sealed partial class SimulatedBroker(ClusterSimulation world, int id) :
                 CompareLogs(comparison);
             }
         });
+    }
+
+    /// <summary>A round of the log cleaner. If the disk fails, the next round tries again.</summary>
+    private void Clean(CompactionHistory compaction)
+    {
+        foreach (var partition in AllPartitions.Where(static partition => partition.IsOpen))
+        {
+            var before = compaction.RemovedRecords;
+            try
+            {
+                compaction.Clean(partition, long.MaxValue, world.CleaningBug);
+            }
+            catch (IOException)
+            {
+                Cover("fail to compact", partition.IsLeader ? "leader" : "follower");
+            }
+
+            if (compaction.RemovedRecords > before)
+            {
+                Cover("compact", partition.IsLeader ? "leader" : "follower");
+            }
+        }
     }
 
     private void TickReplicas()

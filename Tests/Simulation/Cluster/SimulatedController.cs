@@ -4,6 +4,7 @@ using Broker.Node.Cluster;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Tests.Simulation.Storage;
 
 namespace Tests.Simulation.Cluster;
 
@@ -122,10 +123,11 @@ internal class SimulatedController(ClusterSimulation world)
         // Segments are closed every few seconds.
         KeyValuePair<string, string?>[] configs =
             [new("min.insync.replicas", $"{world.MinInSync}"), new("segment.ms", "5000"), new("index.interval.bytes", "200"), new("retention.ms", "-1")];
+        KeyValuePair<string, string?>[] keyed = world.Compaction is null ? configs : [.. configs, .. CompactionHistory.Configs!];
         var reply = Decide(new ClusterCommand.CreateTopics(
             [
-                new NewTopic(ClusterSimulation.Records, -1, -1, [.. Enumerable.Range(0, ClusterSimulation.Partitions).Select(Place)], configs),
-                new NewTopic(TopicNames.ConsumerOffsets, -1, -1, [Place(0)], configs),
+                new NewTopic(ClusterSimulation.Records, -1, -1, [.. Enumerable.Range(0, ClusterSimulation.Partitions).Select(Place)], keyed),
+                new NewTopic(TopicNames.ConsumerOffsets, -1, -1, [Place(0)], keyed),
                 new NewTopic(ClusterSimulation.Mirror, -1, -1, [Place(0)], configs, new MirrorOrigin("home", ModelLink.FencingEpoch)),
             ],
             ValidateOnly: false,

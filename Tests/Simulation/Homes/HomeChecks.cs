@@ -43,6 +43,9 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     private long _replacedMs = long.MinValue;
     private RegionId? _emptiedHome;
     private bool _isLedgerRestored;
+    private bool _hasOldDisk;
+    private bool _hasRemovedRegion;
+    private bool _hasAddedMirror;
     private bool _hasEpochGoneBack;
     private bool _hasOldHomeDiverged;
     private long _fencedEpoch;
@@ -77,6 +80,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     {
         _emptiedHome = IsHistoryIntact && subject.ReplicaIn(broker) is null && subject.Image is { Move: null } topic && topic.Home == broker.Id ? broker.Id : null;
         _replaced.Add(broker.Id);
+        _hasOldDisk |= subject.ReplicaIn(broker)?.Partitions.Any(static log => log.LogEndOffset > 0) == true;
         _replacedMs = world.NowMs;
         _compared = [.. subject.Image.Replicas().Except(subject.Image.Mirrors)];
         if (_emptiedHome is { } emptied)
@@ -136,6 +140,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             _abandoned.Remove(new(rejoined.Region));
         }
 
+        _hasAddedMirror |= topic.Mirrors.Any(region => !_before.IsIn(region));
         _before = topic;
         if (record is FederationRecord.ForkMissing)
         {
@@ -250,6 +255,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
             Invariant.Require("N3", home.Partitions.All(log => IsSame(log, mirror?.Find(log.Index))), $"the log of {region} is not that of {topic.Home}");
         }
 
+        CheckLatestValues(topic);
         foreach (var former in topic.FormerMirrors)
         {
             Invariant.Require(
@@ -288,12 +294,12 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         }
     }
 
-    public static List<long> ValuesOf(IEnumerable<Topic> topics)
+    public List<long> ValuesOf(IEnumerable<Topic> topics)
     {
         var values = new List<long>();
         foreach (var log in topics.SelectMany(static topic => topic.Partitions))
         {
-            var walk = new RecordBatchReader(ClusterChecks.ReadCommitted(log));
+            var walk = new RecordBatchReader(world.Uncompacted(log));
             while (walk.MoveNext())
             {
                 values.Add(ClusterChecks.ValueOf(walk.Current));
@@ -304,8 +310,24 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     }
 
     /// <summary>Whether two logs end at the same offset with the same batches. One of them may have deleted more.</summary>
-    private static bool IsSame(Partition log, Partition? other) => other?.LogEndOffset == log.LogEndOffset
-        && (ClusterChecks.ReadAll(log), ClusterChecks.ReadAll(other)) is var (first, second) && (first.AsSpan().EndsWith(second) || second.AsSpan().EndsWith(first));
+    private bool IsSame(Partition log, Partition? other) => other?.LogEndOffset == log.LogEndOffset
+        && (ReadAll(log), ReadAll(other)) is var (first, second) && (first.AsSpan().EndsWith(second) || second.AsSpan().EndsWith(first));
+
+    private byte[] ReadAll(Partition log) => world.Compaction?.Restore(log, ClusterChecks.ReadAll(log)) ?? ClusterChecks.ReadAll(log);
+
+    /// <summary>K1, in every region. The cleaners wait for all regions that the ledger names, so only what is behind its back may cost a key: see docs/compaction.md.</summary>
+    private void CheckLatestValues(FederatedTopic topic)
+    {
+        var mayMissTombstones = _hasOldDisk || _isLedgerRestored || _hasRemovedRegion;
+        var mayLoseReplacements = mayMissTombstones || !IsHistoryIntact || _hasAddedMirror;
+        foreach (var region in topic.Mirrors.Add(topic.Home))
+        {
+            foreach (var log in subject.ReplicaIn(world.BrokerOf(region))!.Partitions)
+            {
+                world.Compaction?.CheckLatest(log, $"{region}", mayMissTombstones, mayLoseReplacements);
+            }
+        }
+    }
 
     private bool IsExpired(Acknowledged batch) => batch.Offset < _expired.GetValueOrDefault(batch.Partition);
 
@@ -320,6 +342,8 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
     private void RegionRemoved(RegionId region)
     {
+        _hasRemovedRegion = true;
+
         // A failover that has not ended no longer copies from it.
         _changes[^1].Mirrored.RemoveAll(mirror => mirror.Region == region);
         if (LossRules.Open(_before).Any(report => report.Home!.Region == region))

@@ -1,10 +1,12 @@
 using System.Globalization;
 using System.Runtime.ExceptionServices;
+using Broker.Node.Partitions;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Tests.Simulation.Cluster;
+using Tests.Simulation.Storage;
 
 namespace Tests.Simulation.Homes;
 
@@ -39,7 +41,7 @@ internal sealed class HomeSimulation : SimulatedWorld
     private Exception? _failure;
     private long _values;
 
-    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None, HostBug hostBug = HostBug.None, bool hasBundle = false)
+    public HomeSimulation(ulong seed, bool hasIncidents, PlantedBug bug = PlantedBug.None, HostBug hostBug = HostBug.None, bool hasBundle = false, bool compacts = false)
         : base(seed)
     {
         (Bug, HostBug, _hasIncidents) = (bug, hostBug, hasIncidents);
@@ -53,7 +55,8 @@ internal sealed class HomeSimulation : SimulatedWorld
         IsLossy = Loss > 0;
         (HasRpo, IsActiveActive, HasSchemas) = (hasIncidents && Random.Chance(0.25), hasIncidents && Random.Chance(0.15), hasIncidents && Random.Chance(0.25));
         Bundle = hasBundle ? new(this) : null;
-        (IsActiveActive, HasSchemas) = (IsActiveActive && !hasBundle, HasSchemas && !hasBundle);
+        (IsActiveActive, HasSchemas) = (IsActiveActive && !hasBundle, HasSchemas && !hasBundle && !compacts);
+        Compaction = compacts ? new(Random) : null;
         _faultEveryMs = 1_500 + Random.Next(5_000);
         _commandEveryMs = 1_500 + Random.Next(8_000);
         _faults = [.. Enum.GetValues<Fault>().Where(_ => Random.Chance(0.8))];
@@ -105,6 +108,9 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     /// <summary>If the topic is in a bundle with others: its checks. Otherwise null.</summary>
     public BundleChecks? Bundle { get; }
+
+    /// <summary>If the topic is compacted: what the cleaners have seen. Otherwise null.</summary>
+    public CompactionHistory? Compaction { get; }
 
     /// <summary>Whether the first two regions write to the topic, each to a regional topic.</summary>
     public bool IsActiveActive { get; }
@@ -176,6 +182,9 @@ internal sealed class HomeSimulation : SimulatedWorld
 
     public RegionBroker BrokerOf(RegionId region) => Brokers[Array.IndexOf(Regions, region)];
 
+    /// <summary>The committed batches that a log would have without compaction.</summary>
+    public byte[] Uncompacted(Partition log) => Compaction?.Restore(log, ClusterChecks.ReadCommitted(log)) ?? ClusterChecks.ReadCommitted(log);
+
     public RegionProcess ProcessOf(int address) => Processes[address];
 
     /// <summary>Remembers an event for the message of a failed run.</summary>
@@ -218,6 +227,7 @@ internal sealed class HomeSimulation : SimulatedWorld
         string[] names = [.. Regions.Select(static region => region.Name)];
         var (partitions, last) = (1 + Random.Next(2), _hasIncidents && Random.Chance(0.3) ? 2 : 3);
         Dictionary<string, string> configs = HasRpo ? new() { ["rpo.max"] = "0" } : [];
+        configs = Compaction is null ? configs : new(configs.Concat(CompactionHistory.Configs));
         var single = new FederationCommand.CreateTopic(Tenant, TopicName, partitions, names[0], names[1..last], configs)
         {
             Failover = !IsActiveActive && Random.Chance(0.5) ? FailoverMode.Auto : FailoverMode.Manual,

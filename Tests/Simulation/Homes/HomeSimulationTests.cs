@@ -67,6 +67,18 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     [Fact]
     public void The_members_of_a_bundle_stay_together_in_incidents() => RunAll(hasIncidents: true, nameof(The_members_of_a_bundle_stay_together_in_incidents), hasBundle: true);
 
+    /// <summary>Each region compacts its replica. The topic keeps its promises, and all regions have the latest value of each key.</summary>
+    [Fact]
+    public void A_compacted_topic_keeps_its_latest_values_wherever_its_home_moves() =>
+        RunAll(hasIncidents: false, nameof(A_compacted_topic_keeps_its_latest_values_wherever_its_home_moves), compacts: true);
+
+    [Fact]
+    public void A_compacted_topic_keeps_its_latest_values_in_incidents() => RunAll(hasIncidents: true, nameof(A_compacted_topic_keeps_its_latest_values_in_incidents), compacts: true);
+
+    [Fact]
+    public void A_compacted_topic_keeps_its_latest_values_during_removals() =>
+        RunAll(hasIncidents: true, nameof(A_compacted_topic_keeps_its_latest_values_during_removals), hasRemovals: true, compacts: true);
+
     /// <summary>The search begins at a seed that is known to find the bug. After a change of the simulation it takes longer, until the seed is updated.</summary>
     [Theory]
     [MemberData(nameof(Bugs))]
@@ -102,9 +114,10 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         var hasIncidents = bug is PlantedBug.None or >= PlantedBug.ForkNotCopied;
         var losesFork = bug == PlantedBug.LostForkNotNoticed;
         var removes = bug >= PlantedBug.ReturnedMirrorIgnored;
+        var compacts = hostBug == HostBug.CompactsBeyondMirrors;
         return SeedRuns.FindFailure(firstSeed, MaxSeedsPerBug, seed =>
-            Try(new(seed, hasIncidents, bug, hostBug) { LosesFork = losesFork, HasRemovals = removes }) is { } found
-                && Try(new(seed, hasIncidents) { LosesFork = losesFork, HasRemovals = removes }) is null ? found : null);
+            Try(new(seed, hasIncidents, bug, hostBug, compacts: compacts) { LosesFork = losesFork, HasRemovals = removes }) is { } found
+                && Try(new(seed, hasIncidents, compacts: compacts) { LosesFork = losesFork, HasRemovals = removes }) is null ? found : null);
 
         static string? Try(HomeSimulation simulation)
         {
@@ -120,15 +133,16 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private void RunAll(bool hasIncidents, string test, bool hasRemovals = false, bool hasBundle = false)
+    private void RunAll(bool hasIncidents, string test, bool hasRemovals = false, bool hasBundle = false, bool compacts = false)
     {
-        var (from, count) = SeedRuns.Wanted(hasBundle ? 40 : 100);
+        var (from, count) = SeedRuns.Wanted(hasBundle || compacts ? 40 : 100);
         var gate = new Lock();
         var (written, moves, failovers, automatic, forked, producers) = (0L, 0, 0, 0, 0, 0);
+        var removed = 0L;
         var events = new SortedDictionary<string, List<ulong>>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var run = new HomeSimulation(seed, hasIncidents, hasBundle: hasBundle) { HasRemovals = hasRemovals };
+            var run = new HomeSimulation(seed, hasIncidents, hasBundle: hasBundle, compacts: compacts) { HasRemovals = hasRemovals };
             try
             {
                 run.Run();
@@ -147,6 +161,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
                     producers += topic.Producers.Sum(static producer => producer.Failures);
                 }
 
+                removed += run.Compaction?.RemovedRecords ?? 0;
                 foreach (var name in run.Events)
                 {
                     events.TryAdd(name, []);
@@ -158,10 +173,11 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
         });
         var homes = $"{moves} planned moves, {failovers} failovers by operators, {automatic} automatic ones";
         output.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{result}: {written:N0} batches acknowledged, {forked:N0} of them only in forks; {homes}; {producers} producers failed"));
+            CultureInfo.InvariantCulture, $"{result}: {written:N0} batches acknowledged, {forked:N0} of them only in forks; {homes}; {producers} producers failed; {removed:N0} records compacted"));
         output.WriteLine($"number of runs with: {string.Join(", ", events.Select(static happened => $"{happened.Key} {happened.Value.Count} (seed {happened.Value.Min()})"))}");
         Assert.True(result.Failure is null, result.Failure);
         Assert.True(written > 0, "producers got answers");
+        Assert.True(!compacts || count == 1 || removed > count, "the cleaners removed records");
     }
 
     private static string Replay(ulong seed, string test) =>

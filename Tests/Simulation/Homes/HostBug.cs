@@ -13,4 +13,7 @@ internal enum HostBug
 
     /// <summary>A mirror removes records without beginning a leader epoch.</summary>
     CutWithoutEpoch,
+
+    /// <summary>A region compacts records that other regions lack.</summary>
+    CompactsBeyondMirrors,
 }

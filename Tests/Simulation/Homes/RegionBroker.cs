@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Broker.Core.Cleaning;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 using Broker.Node;
@@ -7,6 +8,7 @@ using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Node.Storage;
 using Federation.Control.Moves;
+using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Protocol.Wire;
@@ -23,6 +25,7 @@ namespace Tests.Simulation.Homes;
 internal sealed class RegionBroker(HomeSimulation world, int region, int address) : RegionProcess(world, region, address)
 {
     private const int PollMs = 500;
+    private const int MaxCleanerPauseMs = 2_000;
     private const int MaxKeptBytes = 1_000;
 
     // The topic of a fork has only one writer, so its epoch never changes.
@@ -77,6 +80,10 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         _store = new RegionMetadata(_metadata.Image, Execute);
         _producerIds = new ProducerIds(_store, Region);
         Execute(new ClusterCommand.StartBroker($"{Id}"));
+        if (World.Compaction is { } compaction)
+        {
+            CleanLater(compaction, new CleanableEnds(Id, Ledger, new RegionCluster(this), PeerOf, Clock));
+        }
     }
 
     /// <summary>See <see cref="InitProducerIdApi"/>.</summary>
@@ -486,6 +493,18 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
 
         return reply;
     }
+
+    /// <summary>Runs the rounds of the <see cref="Broker.Node.Cleaning.LogCleaner"/>.</summary>
+    private void CleanLater(CompactionHistory compaction, CleanableEnds ends) => After(1 + World.Random.Next(MaxCleanerPauseMs), () =>
+    {
+        foreach (var log in Partitions.Topics.OrderBy(static topic => topic.Name, StringComparer.Ordinal).SelectMany(static topic => topic.Partitions).Where(static log => log.IsOpen))
+        {
+            var limit = CleaningLimit.Of(log.Topic.Image, isFederated: true, () => ends.Of(log.Topic.Id, log.Topic.Name, log.Index));
+            compaction.Clean(log, World.HostBug == HostBug.CompactsBeyondMirrors && limit > 0 ? long.MaxValue : limit);
+        }
+
+        CleanLater(compaction, ends);
+    });
 
     /// <summary>Syncs what was appended, after the time that the disk takes.</summary>
     private void FlushSoon(Partition log)

@@ -34,7 +34,8 @@ internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeas
             offset => ReadAsync(topic.ClusterName, partition, offset, maxBytes: 1),
             offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel),
             end,
-            cut.At(partition))));
+            cut.At(partition),
+            ForkSearch.IsCompacted(topic))));
         return cut with { Offsets = [.. offsets] };
     }
 

@@ -77,6 +77,13 @@ internal sealed class RegionConsumer(SimulatedTopic topic, RegionBroker broker)
         {
             var start = Math.Max(_from, log.LogStartOffset);
             var (stored, read) = (BatchesOf(ClusterChecks.ReadCommitted(log)).FindAll(batch => batch.Offset >= start), _read.FindAll(batch => batch.Offset >= start));
+            if (broker.World.Compaction is not null)
+            {
+                // It has also read batches that are compacted now.
+                var compacted = BatchesOf(broker.World.Uncompacted(log)).Except(stored).ToHashSet();
+                read.RemoveAll(compacted.Contains);
+            }
+
             Invariant.Require(
                 "N5",
                 stored.SequenceEqual(read),
@@ -84,13 +91,14 @@ internal sealed class RegionConsumer(SimulatedTopic topic, RegionBroker broker)
         }
     }
 
-    private static List<Batch> BatchesOf(ReadOnlySpan<byte> records)
+    private List<Batch> BatchesOf(ReadOnlySpan<byte> records)
     {
         var batches = new List<Batch>();
         var walk = new RecordBatchReader(records);
         while (walk.MoveNext())
         {
-            batches.Add(new(walk.Header.BaseOffset, walk.Header.NextOffset, walk.Header.PartitionLeaderEpoch, ClusterChecks.ValueOf(walk.Current)));
+            var value = ClusterChecks.ValueOf(broker.World.Compaction?.Original(partition: 0, walk.Current.ToArray()) ?? walk.Current);
+            batches.Add(new(walk.Header.BaseOffset, walk.Header.NextOffset, walk.Header.PartitionLeaderEpoch, value));
         }
 
         return batches;

@@ -67,7 +67,15 @@ internal sealed class RegionProducer(HomeSimulation world, SimulatedTopic topic,
         var builder = new RecordBatchBuilder { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence };
         for (var i = 0; i < _count; i++)
         {
-            builder.Append(world.Clock.GetUtcNow().ToUnixTimeMilliseconds(), NullableBytes.Null, BitConverter.GetBytes(_value));
+            var nowMs = world.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+            if (world.Compaction is { } compaction)
+            {
+                compaction.AddRecord(builder, nowMs, _value, isFirst: i == 0);
+            }
+            else
+            {
+                builder.Append(nowMs, NullableBytes.Null, BitConverter.GetBytes(_value));
+            }
         }
 
         return builder.Build();

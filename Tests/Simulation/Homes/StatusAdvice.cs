@@ -18,14 +18,15 @@ internal sealed class StatusAdvice(HomeSimulation world)
     public bool RepairTopics() => Findings().Where(static finding => finding is { Subject.Kind: "topic", Region: not null }).GroupBy(static finding => finding.Subject.Name)
         .Select(same => Image.Topics.TryGetValue(same.Key, out var topic) && Repair(topic, [.. same])).ToList().Contains(true);
 
-    /// <summary>Reconciles the forks, and closes the loss reports. Then no finding may remain.</summary>
+    /// <summary>Reconciles the forks, or discards those of a compacted topic, and closes the loss reports. Then no finding may remain.</summary>
     public void SettleForksAndReports()
     {
-        foreach (var (topic, words) in Commands(FindingKind.ForkWaiting, "reconcile"))
+        var (verb, settled) = world.Compaction is null ? ("reconcile", ForkState.Reconciled) : ("discard", ForkState.Discarded);
+        foreach (var (topic, words) in Commands(FindingKind.ForkWaiting, verb))
         {
-            world.Events.Add("fork reconciled");
-            Execute(new FederationCommand.SettleFork(HomeSimulation.Tenant, topic.Name, words[0], Discard: false));
-            Invariant.Require("N6", world.RunUntil(() => ForkRules.Find(Image.Topics[topic.ClusterName], words[0])!.State == ForkState.Reconciled), $"{words[0]} is not reconciled");
+            world.Events.Add($"fork {settled}");
+            Execute(new FederationCommand.SettleFork(HomeSimulation.Tenant, topic.Name, words[0], Discard: settled == ForkState.Discarded));
+            Invariant.Require("N6", world.RunUntil(() => ForkRules.Find(Image.Topics[topic.ClusterName], words[0])!.State == settled), $"{words[0]} is not {settled}");
         }
 
         foreach (var (_, words) in Commands(FindingKind.LossOpen, "close"))
@@ -35,7 +36,7 @@ internal sealed class StatusAdvice(HomeSimulation world)
         }
 
         Invariant.Require("N6", world.RunUntil(() => Findings().Count == 0), $"after the advice, {Findings()[0].Evidence}");
-        foreach (var topic in world.Topics.Where(static topic => !topic.IsForgotten))
+        foreach (var topic in world.Topics.Where(topic => !topic.IsForgotten && settled == ForkState.Reconciled))
         {
             topic.Checks.AdviceFollowed();
         }
@@ -68,7 +69,7 @@ internal sealed class StatusAdvice(HomeSimulation world)
             {
                 world.Events.Add("advice: other topic saved and deleted");
                 world.Note($"operator: delete {other.Name} at {broker}");
-                Saved.UnionWith(Says(finding, "with a consumer") ? HomeChecks.ValuesOf([other]) : []);
+                Saved.UnionWith(Says(finding, "with a consumer") ? world.Topics[0].Checks.ValuesOf([other]) : []);
                 broker.DeleteTopic(other.Id);
             }
         }

@@ -6,6 +6,8 @@ namespace Tests.Simulation.Storage;
 /// <summary>The production code of the log cleaner in random histories. SEEDS sets their number, and SEED runs one alone.</summary>
 public class CleaningSimulationTests(ITestOutputHelper output)
 {
+    private const int MaxSeedsPerBug = 3000;
+
     public static TheoryData<CleaningBug> Bugs => [.. Enum.GetValues<CleaningBug>().Where(static bug => bug != CleaningBug.None)];
 
     [Theory]
@@ -30,11 +32,14 @@ public class CleaningSimulationTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Bugs))]
-    public void A_planted_bug_is_found(CleaningBug bug) => AssertFound(seed => Run(new(seed, bug), seed, cutsPower: bug == CleaningBug.LastBatchOfSegmentRemoved));
+    public void A_planted_bug_is_found(CleaningBug bug) => AssertFound(FindBug(bug));
 
     [Fact]
     public void A_new_segment_that_is_not_synced_is_found() =>
-        AssertFound(static seed => Run(new(seed, unsyncedSuffix: LogNames.LogSuffix + LogNames.CleanedSuffix), seed, cutsPower: true));
+        AssertFound(SeedRuns.FindFailure(1, MaxSeedsPerBug, static seed => Run(new(seed, unsyncedSuffix: LogNames.LogSuffix + LogNames.CleanedSuffix), seed, cutsPower: true)));
+
+    internal static SeedRuns.Result FindBug(CleaningBug bug) => bug >= CleaningBug.UncommittedRecordsReplace ? Cluster.ClusterSimulationTests.FindBug(bug)
+        : SeedRuns.FindFailure(1, MaxSeedsPerBug, seed => Run(new(seed, bug), seed, cutsPower: bug == CleaningBug.LastBatchOfSegmentRemoved));
 
     private static string? Run(CleaningTrace trace, ulong seed, bool cutsPower)
     {
@@ -50,9 +55,8 @@ public class CleaningSimulationTests(ITestOutputHelper output)
         }
     }
 
-    private void AssertFound(Func<ulong, string?> run)
+    private void AssertFound(SeedRuns.Result result)
     {
-        var result = SeedRuns.FindFailure(1, 3000, run);
         Assert.NotNull(result.Failure);
         output.WriteLine($"{result}: {result.Failure}");
     }

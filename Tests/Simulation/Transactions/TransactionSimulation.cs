@@ -75,7 +75,8 @@ internal sealed class TransactionSimulation : SimulatedWorld
         RunUntil(NowMs + RecoveryMs);
         foreach (var id in _instances.Keys)
         {
-            Invariant.Require("A1", Transfers.Skip(before).Any(t => t.Application == id && t.IsCommitted), $"{id} commits nothing after the faults");
+            var later = Transfers.Skip(before).Where(t => t.Application == id).ToList();
+            Invariant.Require("A1", later.Exists(t => t.IsCommitted), $"{id} commits none of its {later.Count} transfers after the faults");
         }
 
         // The producers leave their transactions open, perhaps to a coordinator that has never heard from them.
@@ -90,6 +91,9 @@ internal sealed class TransactionSimulation : SimulatedWorld
         RunUntil(NowMs + TimeoutMs + 5000);
         Check();
     }
+
+    /// <summary>Whether a producer gives up or makes a mistake now. After the faults it does not, so that it has to commit.</summary>
+    public bool FaultHappens(double chance) => NowMs < FaultsForMs && Random.Chance(chance);
 
     public long NextProducerId() => ++_producerIds;
 

@@ -56,13 +56,14 @@ internal sealed class TransferringProducer(TransactionSimulation world, string a
 
     private void Continue(Transfer transfer, (SimulatedPartition Partition, int Amount)[] parts)
     {
-        if (parts.Length == 0 || (parts.Length < Transfer.Parts && world.Random.Chance(0.05)))
+        if (parts.Length == 0 || (parts.Length < Transfer.Parts && world.FaultHappens(0.05)))
         {
-            End(transfer, isCommit: parts.Length == 0 && world.Random.Chance(0.9));
+            End(transfer, isCommit: parts.Length == 0 && !world.FaultHappens(0.1));
         }
-        else if (isVersion2 || world.Random.Chance(0.02))
+        else if (isVersion2 || (!_sequences.ContainsKey(parts[0].Partition) && world.FaultHappens(0.05)))
         {
-            // In version 1, this is the bug of a client that KIP-890 describes: it has not added the partition.
+            // In version 1, this is the bug of a client that KIP-890 describes: it has not added the partition. Only version 2 can notice that while the partition
+            // still waits for the marker of the last transaction, so it happens only in the first write of an epoch.
             Produce(transfer, parts);
         }
         else

@@ -262,7 +262,7 @@ public static class Limits
     public const int AbortedTransactionsPerFile = 1024;
 
     /// <summary>How long a leader waits for the commit of a transaction marker. Then the coordinator sends the marker again.</summary>
-    public const int MarkerCommitTimeoutMs = 10_000;
+    public const int MarkerCommitTimeoutMs = 3_000;
 
     /// <summary>Markers that one WriteTxnMarkers request appends, over all its transactions and partitions. The others get a retriable error.</summary>
     public const int MaxMarkersPerRequest = 100_000;

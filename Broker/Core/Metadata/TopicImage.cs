@@ -58,6 +58,10 @@ public sealed record TopicImage(
     [JsonIgnore]
     public bool IsHandingOver => Mirror is not null && EarlierHomes is [.., null];
 
+    /// <summary>Whether another region may accept writes to the topic. That region ends the transactions that are open in it.</summary>
+    [JsonIgnore]
+    public bool HasAnotherHome => Mirror is not null && !IsHandingOver;
+
     /// <summary>
     /// Each broker accepts and acknowledges writes only while it has a lease for the topic. A home that becomes a mirror keeps this: it may still have to
     /// acknowledge earlier writes.

@@ -1,3 +1,4 @@
+using Broker.Core.Metadata;
 using Kernel.Ids;
 
 namespace Broker.Core.Transactions;
@@ -31,7 +32,11 @@ public abstract record TransactionCommand
 
     /// <summary>EndTxn.</summary>
     /// <param name="BumpsEpoch">The producer uses transaction version 2, and continues with the epoch of the reply.</param>
-    public sealed record EndTransaction(string TransactionalId, ProducerSession Producer, bool IsCommit, bool BumpsEpoch) : TransactionCommand(TransactionalId);
+    public sealed record EndTransaction(string TransactionalId, ProducerSession Producer, bool IsCommit, bool BumpsEpoch) : TransactionCommand(TransactionalId)
+    {
+        /// <summary>Shows the homes of the transaction's topics, and their rpo.max. Null: they exist only in this cluster.</summary>
+        public ClusterImage? Cluster { get; init; }
+    }
 
     /// <summary>DescribeTransactions.</summary>
     public sealed record Describe(string TransactionalId) : TransactionCommand(TransactionalId);
@@ -39,7 +44,7 @@ public abstract record TransactionCommand
     /// <summary>The ongoing transaction has taken longer than its timeout.</summary>
     public sealed record TimeOut(string TransactionalId) : TransactionCommand(TransactionalId);
 
-    /// <summary>The prepared commit is not to be completed: its bundle has had another home, which has committed or aborted it.</summary>
+    /// <summary>The prepared commit must not be reported as successful: another home has committed or aborted the transaction.</summary>
     public sealed record Abandon(string TransactionalId) : TransactionCommand(TransactionalId);
 
     /// <summary>All partitions of the prepared transaction have their marker.</summary>

@@ -20,7 +20,7 @@ public abstract record TransactionInput
     /// <summary>Each of these markers is committed in its partition, or is not needed there.</summary>
     public sealed record MarkersWritten(TransactionMarkers Markers) : TransactionInput;
 
-    /// <summary>These commit markers must not be written, because the bundle of the transaction has had another home.</summary>
+    /// <summary>Not all of these commit markers are written, because another home has decided about the transaction.</summary>
     public sealed record MarkersRefused(TransactionMarkers Markers) : TransactionInput;
 
     /// <summary>The machine's deadline has passed.</summary>

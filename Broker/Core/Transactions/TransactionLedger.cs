@@ -1,4 +1,6 @@
 using System.Runtime.InteropServices;
+using Broker.Core.Configs;
+using Broker.Core.Metadata;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -36,7 +38,9 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         }
 
         var present = _transactions.GetValueOrDefault(command.TransactionalId);
-        return command.HomeSince is { } homeSince ? DecideInBundle(command, present, homeSince, now) : Decide(command, present, now);
+        return command.HomeSince is { } homeSince ? DecideInBundle(command, present, homeSince, now)
+            : command is TransactionCommand.EndTransaction { IsCommit: true, Cluster: { } cluster } && present is not null ? DecideCommit(command, present, cluster, now)
+            : Decide(command, present, now);
     }
 
     public void Apply(TransactionRecord record)
@@ -80,10 +84,33 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
             return Refuse(ErrorCode.ProducerFenced);
         }
 
-        var next = decision.Records is [var stored] ? stored.Metadata : present;
-        return command is TransactionCommand.EndTransaction && decision.Reply is TransactionReply.Granted && next?.State == TransactionState.PrepareCommit
-            ? new(decision.Records, Later) : decision;
+        return command is TransactionCommand.EndTransaction ? AfterMarkers(decision, present) : decision;
     }
+
+    /// <summary>Outside bundles, a failover aborts a transaction in the partitions whose markers the new home lacks.</summary>
+    private Decision DecideCommit(TransactionCommand commit, TransactionMetadata present, ClusterImage cluster, Now now)
+    {
+        var decision = Decide(commit, present, now);
+        var (hasMoved, isSynchronous) = (false, false);
+        foreach (var partition in present.Partitions)
+        {
+            if (cluster.Find(partition.Topic) is { } topic)
+            {
+                hasMoved |= topic.HasAnotherHome;
+                isSynchronous |= Rpo.Of(topic.Configs)?.Max == TimeSpan.Zero;
+            }
+        }
+
+        return hasMoved && present.State == TransactionState.Ongoing && decision.Records.Count > 0
+            ? Store(commit, Fence(present, isReplaced: true, now.WallMs), new TransactionReply.Plain(ErrorCode.ProducerFenced))
+            : hasMoved || isSynchronous ? AfterMarkers(decision, present)
+            : decision;
+    }
+
+    /// <summary>Holds back the success of a commit. The request is decided again when the markers are written.</summary>
+    private static Decision AfterMarkers(Decision decision, TransactionMetadata? present) =>
+        decision.Reply is TransactionReply.Granted && (decision.Records is [var stored] ? stored.Metadata : present)?.State == TransactionState.PrepareCommit
+            ? new(decision.Records, Later) : decision;
 
     private Decision Decide(TransactionCommand command, TransactionMetadata? present, Now now) => (command, present) switch
     {

@@ -92,19 +92,12 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
     {
         var id = submit.Command.TransactionalId;
         var decision = Ledger.Decide(submit.Command, now);
-        if (decision is { Records.Count: 0, Reply.Error: ErrorCode.ConcurrentTransactions }
-            && _prepared.TryGetValue(id, out var prepared) && prepared.Waiting.Count < Limits.MaxWaitingRequestsPerTransaction)
-        {
-            prepared.Waiting.Add(submit);
-            _waits.TryAdd(id, now.Monotonic + _settings.MarkerWait);
-            return;
-        }
-
         Write(decision.Records, now, outbox);
-        if (submit.Command is TransactionCommand.EndTransaction { HomeSince: not null } && decision is { Records.Count: > 0, Reply.Error: ErrorCode.ConcurrentTransactions })
+
+        // As in Kafka, a new instance that has aborted a transaction is told to try again. EndTxn waits for the markers that it has started.
+        if (decision.Reply.Error == ErrorCode.ConcurrentTransactions && (decision.Records.Count == 0 || submit.Command is TransactionCommand.EndTransaction)
+            && TryWait(submit, now.Monotonic))
         {
-            // The request waits for the markers that it has started.
-            Handle(submit, now, outbox);
             return;
         }
 
@@ -117,6 +110,26 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         {
             outbox.Add(answer);
         }
+    }
+
+    private bool TryWait(TransactionInput.Submit submit, Instant now)
+    {
+        var id = submit.Command.TransactionalId;
+        if (!_prepared.TryGetValue(id, out var prepared) || prepared.Waiting.Count >= Limits.MaxWaitingRequestsPerTransaction)
+        {
+            return false;
+        }
+
+        // Verifications of many tenants share a request. So markers that are stuck hold one back only once.
+        var until = submit.Command is TransactionCommand.EndTransaction ? now + _settings.EndWait : prepared.Since + _settings.MarkerWait;
+        if (until <= now)
+        {
+            return false;
+        }
+
+        prepared.Waiting.Add(submit);
+        _waits.TryAdd(id, until);
+        return true;
     }
 
     private void Write(IReadOnlyList<TransactionRecord> records, Now now, Outbox<TransactionEffect> outbox)
@@ -152,7 +165,7 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         {
             var marker = new TransactionMarker(metadata.State == TransactionState.PrepareCommit, _coordinatorEpoch);
             var markers = new TransactionMarkers(id, metadata.Producer, marker, metadata.TransactionVersion, metadata.Partitions) { HomeSince = metadata.HomeSince };
-            _prepared[id] = new Prepared(markers, []);
+            _prepared[id] = new Prepared(markers, now.Monotonic, []);
             _held.Enqueue((Ledger.Bug == TransactionBug.MarkersBeforePrepare ? 0 : _sequence, new TransactionEffect.WriteMarkers(markers)));
         }
     }
@@ -214,5 +227,5 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         }
     }
 
-    private sealed record Prepared(TransactionMarkers Markers, List<TransactionInput.Submit> Waiting);
+    private sealed record Prepared(TransactionMarkers Markers, Instant Since, List<TransactionInput.Submit> Waiting);
 }

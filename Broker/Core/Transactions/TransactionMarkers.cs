@@ -13,8 +13,8 @@ public sealed record TransactionMarkers(
     public long HomeSince { get; init; }
 
     /// <summary>
-    /// Whether a partition needs no further attempt after this answer. If it knows a later epoch of the producer, the transaction has ended there already. All other
-    /// errors pass, or another coordinator takes over.
+    /// Whether a partition needs no further attempt after this answer. If it knows a later epoch of the producer, the transaction has ended there already. After
+    /// POLICY_VIOLATION, the topic's new home ends it. All other errors pass, or another coordinator takes over.
     /// </summary>
-    public static bool IsSettledBy(ErrorCode answer) => answer is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
+    public static bool IsSettledBy(ErrorCode answer) => answer is ErrorCode.None or ErrorCode.InvalidProducerEpoch or ErrorCode.PolicyViolation;
 }

@@ -16,10 +16,13 @@ public sealed record TransactionSettings
     public int MaxIdsPerTenant { get; init; } = Limits.MaxTransactionalIdsPerTenant;
 
     /// <summary>
-    /// How long a request waits for the markers of the previous transaction before it gets CONCURRENT_TRANSACTIONS. After that error, a client pauses for much longer
-    /// than markers usually take.
+    /// For how long after the end of a transaction requests wait for its markers. Then they get CONCURRENT_TRANSACTIONS. After that error, a client pauses for much
+    /// longer than markers usually take.
     /// </summary>
     public TimeSpan MarkerWait { get; init; } = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long EndTxn waits for markers. They may wait for other regions, and kafkajs does not repeat this request after CONCURRENT_TRANSACTIONS.</summary>
+    public TimeSpan EndWait { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>The settings that a broker was started with. Kafka lets none of them change while the broker runs.</summary>
     /// <param name="partitions">The number of partitions of __transaction_state, which share each tenant's limit.</param>

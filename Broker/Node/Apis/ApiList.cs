@@ -42,7 +42,7 @@ public static class ApiList
         new SaslAuthenticateApi(),
 
         // Data
-        new ProduceApi(node.Partitions, node.Wheel, (id, listener) => brokers.Find(node.Metadata.Image, id, listener), node.TransactionCheck),
+        new ProduceApi(node.Partitions, node.Wheel, node.TransactionCheck, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
         new FetchApi(
             node.Partitions, node.FetchSessions, node.Wheel, node.Options.NodeId, Math.Min(node.Settings.Int("fetch.max.bytes"), Limits.MaxFetchBytes),
             (id, listener) => brokers.Find(node.Metadata.Image, id, listener),

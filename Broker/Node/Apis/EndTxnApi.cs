@@ -5,8 +5,8 @@ using Protocol.Wire.Messages;
 namespace Broker.Node.Apis;
 
 /// <summary>
-/// EndTxn: commits or aborts a transaction. It is answered when the decision is committed, and the markers follow. From version 5 on, the producer gets a new epoch for its
-/// next transaction (KIP-890).
+/// EndTxn: commits or aborts a transaction. It is answered when the decision is committed, and the markers follow. A commit in a bundle, or in a topic with
+/// rpo.max=0, is answered after its markers. From version 5 on, the producer gets a new epoch for its next transaction (KIP-890).
 /// </summary>
 internal sealed class EndTxnApi(TransactionCoordinator coordinator) : Api<EndTxnRequest, EndTxnResponse>
 {
@@ -15,8 +15,11 @@ internal sealed class EndTxnApi(TransactionCoordinator coordinator) : Api<EndTxn
 
     protected override async ValueTask<EndTxnResponse?> HandleAsync(RequestContext context, EndTxnRequest request)
     {
-        var end = new TransactionCommand.EndTransaction(
-            request.TransactionalId, new ProducerSession(request.ProducerId, request.ProducerEpoch), request.Committed, context.Version >= FirstBumpingVersion);
+        var producer = new ProducerSession(request.ProducerId, request.ProducerEpoch);
+        var end = new TransactionCommand.EndTransaction(request.TransactionalId, producer, request.Committed, context.Version >= FirstBumpingVersion)
+        {
+            Cluster = coordinator.Metadata,
+        };
         var reply = await coordinator.ExecuteAsync(end).ConfigureAwait(false);
         var next = reply is TransactionReply.Granted granted && end.BumpsEpoch ? granted.Producer : ProducerSession.None;
         return new() { ErrorCode = TransactionApis.CodeOf(reply.Error, context.Version >= FirstFencedVersion), ProducerId = next.Id, ProducerEpoch = next.Epoch };

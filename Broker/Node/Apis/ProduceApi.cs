@@ -17,11 +17,10 @@ public sealed class ProduceApi : IApi
 
     /// <param name="partitions">Where batches go.</param>
     /// <param name="wheel">Ends waits for commits that do not come.</param>
+    /// <param name="transactions">Verifies transactional batches.</param>
     /// <param name="findBroker">Finds the addresses of other leaders for clients; null: there are no other brokers.</param>
-    /// <param name="transactions">Verifies transactional batches; null: no transactional id is known.</param>
-    internal ProduceApi(PartitionTable partitions, TimingWheel wheel, FindBroker? findBroker = null, TransactionCheck? transactions = null)
+    internal ProduceApi(PartitionTable partitions, TimingWheel wheel, TransactionCheck transactions, FindBroker? findBroker = null)
     {
-        transactions ??= new(verifier: null);
         findBroker ??= static (_, _) => null;
         _operations = new(pool => new ProduceOperation(partitions, wheel, findBroker, transactions, pool));
     }

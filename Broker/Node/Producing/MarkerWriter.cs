@@ -9,9 +9,12 @@ namespace Broker.Node.Producing;
 
 /// <summary>Appends transaction markers to the partitions that this broker leads, for its own coordinator and for WriteTxnMarkers. Thread-safe.</summary>
 /// <param name="completeOffsets">Passes a marker for a partition of <c>__consumer_offsets</c> to the group coordinator, which is its only writer.</param>
-internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWrite, Task<ErrorCode>>? completeOffsets)
+internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWrite, Task<ErrorCode>> completeOffsets)
 {
-    /// <summary>Completes when the marker is committed. After REQUEST_TIMED_OUT, it may still be committed later.</summary>
+    /// <summary>
+    /// Completes when the marker is committed. After REQUEST_TIMED_OUT, it may still be committed later. A commit marker gets POLICY_VIOLATION if the topic has another
+    /// home, which may have aborted the transaction.
+    /// </summary>
     public async Task<ErrorCode> WriteAsync(TopicPartition partition, MarkerWrite marker)
     {
         if (partitions.Find(partition.Topic, partition.Partition) is not { } found)
@@ -20,7 +23,7 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
         }
 
         var committed = !found.Topic.IsInternal ? AppendAsync(found, marker)
-            : partition.Topic == TopicNames.ConsumerOffsets && completeOffsets is not null ? completeOffsets(found.Index, marker)
+            : partition.Topic == TopicNames.ConsumerOffsets ? completeOffsets(found.Index, marker)
             : Task.FromResult(ErrorCode.InvalidTopicException);
         try
         {
@@ -35,6 +38,11 @@ internal sealed class MarkerWriter(PartitionTable partitions, Func<int, MarkerWr
     /// <summary>With rpo.max, a commit marker waits for other regions as records do: without it, a failover aborts the transaction.</summary>
     private static async Task<ErrorCode> AppendAsync(Partition partition, MarkerWrite marker)
     {
+        if (marker.IsCommit && partition.Topic.Image.HasAnotherHome)
+        {
+            return ErrorCode.PolicyViolation;
+        }
+
         var (regions, committed) = (marker.IsCommit ? partition.OtherRegionsOrNull() : null, new CommitCompletion());
         var outcome = partition.AppendMarker(marker, committed);
         var error = outcome.Error == ErrorCode.None ? await committed.Task.ConfigureAwait(false) : outcome.Error;

@@ -13,8 +13,7 @@ internal readonly record struct Verification(ErrorCode Error, VerificationGuard 
 /// Makes sure that transactional batches belong to an ongoing transaction, so that the coordinator will end them with a marker (KIP-890). It asks the coordinator once for
 /// all partitions in which the transaction is not open yet. Thread-safe.
 /// </summary>
-/// <param name="verifier">Null: there is no coordinator, so no transactional id is known.</param>
-internal sealed class TransactionCheck(ITransactionVerifier? verifier)
+internal sealed class TransactionCheck(ITransactionVerifier verifier)
 {
     // The marker of the producer's last transaction often arrives while the coordinator is asked about its next one. Then a second answer is needed.
     private const int MaxAttempts = 3;
@@ -29,9 +28,9 @@ internal sealed class TransactionCheck(ITransactionVerifier? verifier)
         string transactionalId, long producerId, short producerEpoch, IReadOnlyList<(Partition Partition, int BaseSequence)> batches, bool adds)
     {
         var results = new Verification[batches.Count];
-        Array.Fill(results, new(verifier is null ? ErrorCode.InvalidProducerIdMapping : ErrorCode.ConcurrentTransactions, default));
+        Array.Fill(results, new(ErrorCode.ConcurrentTransactions, default));
         var undecided = Enumerable.Range(0, batches.Count).ToList();
-        for (var attempt = 0; attempt < MaxAttempts && verifier is not null; attempt++)
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var asked = new List<(int At, VerificationGuard Guard)>();
             foreach (var at in undecided)

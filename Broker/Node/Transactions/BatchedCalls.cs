@@ -27,7 +27,9 @@ internal abstract class BatchedCalls<TCall, TRequest, TResponse> : IAsyncDisposa
     where TResponse : IWireMessage<TResponse>, new()
 {
     private const int ConnectionsPerBroker = 4;
-    private const int RequestTimeoutMs = 5000;
+
+    // If the request ended before the other broker gives up one marker, all markers in it would fail, again and again.
+    private const int RequestTimeoutMs = Limits.MarkerCommitTimeoutMs + 2000;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, Destination> _destinations = [];

@@ -41,9 +41,9 @@ internal sealed partial class MarkerSender : IAsyncDisposable
         metadata.Applied += (_, after, _) => _applied = after;
     }
 
-    /// <summary>Returns true when all partitions have their marker or were deleted, and false if it has given up.</summary>
-    /// <param name="isAbandoned">Whether the coordinator has stopped. Then the next one sends the markers.</param>
-    public async Task<bool> SendAsync(TransactionMarkers markers, Func<bool> isAbandoned)
+    /// <summary>Returns NONE when all partitions have their marker or were deleted, and POLICY_VIOLATION if the only exceptions have another home by now.</summary>
+    /// <param name="isAbandoned">Whether the coordinator has stopped. Then the result is NOT_COORDINATOR, and the next coordinator sends the markers.</param>
+    public async Task<ErrorCode> SendAsync(TransactionMarkers markers, Func<bool> isAbandoned)
     {
         if (markers.Partitions.Count > MaxPartitionsInline)
         {
@@ -53,12 +53,15 @@ internal sealed partial class MarkerSender : IAsyncDisposable
         var write = new MarkerWrite(
             markers.Producer.Id, markers.Producer.Epoch, markers.Marker.IsCommit, markers.Marker.CoordinatorEpoch, markers.TransactionVersion);
         IEnumerable<TopicPartition> missing = markers.Partitions;
+        var result = ErrorCode.None;
         for (var (attempt, pauseMs) = (1, FirstPauseMs); !_isClosed && !isAbandoned(); attempt++, pauseMs = Math.Min(2 * pauseMs, LongestPauseMs))
         {
             var failed = await TryAsync(write, missing, isRetry: attempt > 1, isAbandoned).ConfigureAwait(false);
+            result = failed.Exists(static failure => failure.Error == ErrorCode.PolicyViolation) ? ErrorCode.PolicyViolation : result;
+            failed.RemoveAll(static failure => TransactionMarkers.IsSettledBy(failure.Error));
             if (failed.Count == 0)
             {
-                return true;
+                return result;
             }
 
             if (attempt == AttemptsBeforeWarning)
@@ -71,7 +74,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _options.Clock.Provider).ConfigureAwait(false);
         }
 
-        return false;
+        return ErrorCode.NotCoordinator;
     }
 
     public async ValueTask DisposeAsync()
@@ -81,7 +84,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
         await _slow.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Sends each marker once, all at the same time. Returns those that have to be repeated.</summary>
+    /// <summary>Sends each marker once, all at the same time. Returns the errors.</summary>
     private async Task<List<(TopicPartition Partition, ErrorCode Error)>> TryAsync(
         MarkerWrite write, IEnumerable<TopicPartition> partitions, bool isRetry, Func<bool> isAbandoned)
     {
@@ -108,7 +111,7 @@ internal sealed partial class MarkerSender : IAsyncDisposable
         List<(TopicPartition, ErrorCode)> failed = [];
         foreach (var (asked, errors) in sent)
         {
-            failed.AddRange(asked.Zip(await errors.ConfigureAwait(false)).Where(static answer => !TransactionMarkers.IsSettledBy(answer.Second)));
+            failed.AddRange(asked.Zip(await errors.ConfigureAwait(false)).Where(static answer => answer.Second != ErrorCode.None));
         }
 
         return failed;

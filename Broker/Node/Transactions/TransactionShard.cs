@@ -73,12 +73,15 @@ internal sealed partial class TransactionShard(
 
     private async Task WriteAsync(TransactionMarkers markers)
     {
-        var recorded = markers.Marker.IsCommit ? await recorder.RecordAsync(markers, () => HasStopped).ConfigureAwait(false) : ErrorCode.None;
-        if (recorded == ErrorCode.ProducerFenced)
+        var result = markers.Marker.IsCommit ? await recorder.RecordAsync(markers, () => HasStopped).ConfigureAwait(false) : ErrorCode.None;
+        result = result == ErrorCode.None ? await sender.SendAsync(markers, () => HasStopped).ConfigureAwait(false) : result;
+
+        // The new home of a bundle needs no markers: it has the commit log.
+        if (result == ErrorCode.ProducerFenced || (result == ErrorCode.PolicyViolation && recorder.HomeSince(markers.TransactionalId) is null))
         {
             Post(new TransactionInput.MarkersRefused(markers));
         }
-        else if (recorded == ErrorCode.None && await sender.SendAsync(markers, () => HasStopped).ConfigureAwait(false))
+        else if (result is ErrorCode.None or ErrorCode.PolicyViolation)
         {
             metrics.CountCompleted(markers.Marker.IsCommit);
             Post(new TransactionInput.MarkersWritten(markers));

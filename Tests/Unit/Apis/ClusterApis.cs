@@ -59,7 +59,8 @@ internal sealed class ClusterApis : IDisposable
             new ListConfigResourcesApi(metadata),
             new DescribeTopicPartitionsApi(metadata, Partitions, brokers),
             new UpdateFeaturesApi(metadata),
-            new InitProducerIdApi(metadata, ids, new TransactionCoordinator(options, Partitions, metadata, ids, _wheel, new MarkerWriter(Partitions, null), recorder)),
+            new InitProducerIdApi(
+                metadata, ids, new TransactionCoordinator(options, Partitions, metadata, ids, _wheel, new MarkerWriter(Partitions, NoCoordinator.WriteMarkerAsync), recorder)),
             new SaslHandshakeApi(),
             new SaslAuthenticateApi(),
             new MirrorOpenApi(metadata, Partitions, () => secret),

@@ -46,7 +46,7 @@ internal sealed class DataNode : IAsyncDisposable
         Sessions = new FetchSessions(Clock.System, maxFetchSessions);
         IApi[] apis =
         [
-            new ProduceApi(Partitions, Wheel, transactions: new(verifier)), new WriteTxnMarkersApi(new MarkerWriter(Partitions, completeOffsets: null)),
+            new ProduceApi(Partitions, Wheel, new(verifier ?? new NoCoordinator())), new WriteTxnMarkersApi(new MarkerWriter(Partitions, NoCoordinator.WriteMarkerAsync)),
             new FetchApi(Partitions, Sessions, Wheel, NodeId, maxFetchBytes, throttle: throttle),
             new ListOffsetsApi(Partitions),
             new OffsetForLeaderEpochApi(Partitions), new DeleteRecordsApi(Partitions), new MirrorAppendApi(Partitions, () => secret),

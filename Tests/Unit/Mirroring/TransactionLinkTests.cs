@@ -77,10 +77,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
     [Fact]
     public async Task With_an_rpo_of_zero_a_transaction_ends_and_its_marker_waits_for_the_mirror()
     {
-        await _eu.AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(new()
-        {
-            Resources = [new() { ResourceType = 2, ResourceName = Topic, Configs = [new() { Name = "rpo.max", Value = "0" }] }],
-        });
+        await SetRpoAsync();
         _topic = _topic with { Configs = _topic.Configs.Add("rpo.max", "0") };
         await MirrorAsync();
         var producer = await BeginAsync("first");
@@ -90,6 +87,18 @@ public sealed class TransactionLinkTests : IAsyncLifetime
             await producer.EndAsync(commit: true);
             Assert.Equal(2 * i, _us.Broker.Partitions.Find(Topic, 0)!.LastStableOffset);
         }
+    }
+
+    [Fact]
+    public async Task With_an_rpo_of_zero_a_commit_whose_marker_has_missed_the_failover_is_not_acknowledged()
+    {
+        var producer = await BeginAsync("first");
+        await producer.WriteAsync("a");
+        await SetRpoAsync();
+        var commit = producer.TryEndAsync(commit: true);
+        await UntilAsync(() => ReadAsync(_eu), static values => values.Count > 0);
+        await AlterAsync(_eu, new(_us.Id, 2, HomeStep.None, []));
+        Assert.Equal(ErrorCode.ProducerFenced, await commit);
     }
 
     [Fact]
@@ -184,7 +193,8 @@ public sealed class TransactionLinkTests : IAsyncLifetime
 
         // Back as a mirror, the old home does not wait for its transactions, and its coordinator can forget them.
         Assert.Equal([12L], (await AlterAsync(_eu, new(_us.Id, 2, HomeStep.None, []))).Ends);
-        await first.EndAsync(commit: false);
+        Assert.Equal(ErrorCode.ProducerFenced, await first.TryEndAsync(commit: true));
+        await second.EndAsync(commit: false);
         await BeginAsync("first");
         var old = _eu.Broker.Partitions.Find(Topic, 0)!;
         Assert.Equal(12, old.LogEndOffset);
@@ -214,6 +224,11 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         var commits = await UntilAsync(async () => (await log.ReadAsync()).Commits, static read => read.Count > 0);
         Assert.Equal(7, Assert.Single(commits).Offset);
     }
+
+    private async Task SetRpoAsync() => await _eu.AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(new()
+    {
+        Resources = [new() { ResourceType = 2, ResourceName = Topic, Configs = [new() { Name = "rpo.max", Value = "0" }] }],
+    });
 
     private async Task MirrorAsync()
     {
@@ -288,7 +303,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         public async Task WriteAsync(string value)
         {
             var builder = new RecordBatchBuilder { ProducerId = id, ProducerEpoch = _epoch, BaseSequence = _sequence++, IsTransactional = true };
-            builder.Append(1_700_000_000_000, NullableBytes.Null, Encoding.UTF8.GetBytes(value));
+            builder.Append(Clock.System.WallMs, NullableBytes.Null, Encoding.UTF8.GetBytes(value));
             var request = new ProduceRequest
             {
                 Acks = -1, TimeoutMs = 30_000, TransactionalId = name, TopicData = [new() { TopicId = test._id, PartitionData = [new() { Records = new(builder.Build()) }] }],

@@ -64,10 +64,31 @@ public class TransactionMachineTests
         Assert.Null(world[first]);
         world.Advance(1);
         Assert.Equal(ErrorCode.ConcurrentTransactions, world[first]!.Error);
+        Assert.Equal(ErrorCode.ConcurrentTransactions, world.Add(producer, A).Error);
+
+        // With a new coordinator, the markers begin again.
+        world.Reload();
         var second = world.Submit(new TransactionCommand.Add(Id, producer, [A]));
         world.WriteMarkers();
         Assert.Equal(ErrorCode.None, world[second]!.Error);
         Assert.Equal([A], world.Stored!.Partitions.ToList());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_commit_in_a_bundle_waits_longer_for_its_markers(bool bumps)
+    {
+        var (world, producer) = Ongoing();
+        var commit = new TransactionCommand.EndTransaction(Id, producer, IsCommit: true, bumps) { HomeSince = 0 };
+        var first = world.Submit(commit);
+        world.Advance(9_999);
+        Assert.Null(world[first]);
+        world.Advance(1);
+        Assert.Equal(ErrorCode.ConcurrentTransactions, world[first]!.Error);
+        var second = world.Submit(commit);
+        world.WriteMarkers();
+        Assert.Equal(bumps ? producer.Bumped : producer, Granted(world[second]));
     }
 
     [Fact]

@@ -36,11 +36,14 @@ public sealed class TransactionRegionsTests
             Wait.Limit,
             () => $"{report}\n{regions.Output}");
 
-        await regions.FedAsync("us", "topic", "alter", Topic, "--config", "retention.ms=30d", "--delete-config", "rpo.max");
+        // With rpo.max=0, the next transaction needs the returned region.
+        await regions["eu"].StartAsync();
+        Assert.ThrowsAny<KafkaException>(() => lost.CommitTransaction(Wait.Limit));
         using var third = Begin(regions.Gateway("us"), "third", "committed in us again");
         third.CommitTransaction(Wait.Limit);
         string[] expected = ["committed in us", "committed in eu", "committed in us again"];
         Assert.Equal(expected, Read(regions.Gateway("us"), expected.Length));
+        Assert.Equal(expected, Read(regions.Gateway("eu"), expected.Length));
     }
 
     /// <summary>A producer with one acknowledged record in an open transaction.</summary>

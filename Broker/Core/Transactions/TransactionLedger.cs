@@ -248,7 +248,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
 
         var next = Bump(Prepare(present, end.IsCommit, nowMs), present.Producer.Id);
 
-        // The markers need the old id. So a producer without a further epoch gets its new id when it repeats the request.
+        // The markers need the old id. So a producer without a further epoch gets its new id when they are written.
         return Store(end, next, next.Producer.Epoch > ProducerSession.MaxEpoch ? Later : new TransactionReply.Granted(next.Producer));
     }
 

@@ -28,6 +28,7 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
             return base.ServeAsync(r, request);
         }
 
+        EndTxnApi.NoteRefusal(r, request.V3AndBelowTransactionalId);
         var results = request.V3AndBelowTopics.Zip(errors, static (topic, error) => Refused(topic, error == ErrorCode.None ? ErrorCode.OperationNotAttempted : error));
         return new(r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] }));
     }
@@ -63,10 +64,16 @@ internal sealed class AddOffsetsToTxnApi : CoordinatorApi<AddOffsetsToTxnRequest
 
     protected override AddOffsetsToTxnResponse Refused(GatewayRequest r, AddOffsetsToTxnRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
 
-    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddOffsetsToTxnRequest request) =>
-        (r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)) is null
-            ? base.ServeAsync(r, request)
-            : new(r.Write(Refused(r, request, ErrorCode.PolicyViolation)));
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddOffsetsToTxnRequest request)
+    {
+        if ((r.Refusal = TransactionHomes.WhyGroupRefused(r, request.TransactionalId, request.GroupId)) is null)
+        {
+            return base.ServeAsync(r, request);
+        }
+
+        EndTxnApi.NoteRefusal(r, request.TransactionalId);
+        return new(r.Write(Refused(r, request, ErrorCode.PolicyViolation)));
+    }
 }
 
 /// <summary>EndTxn.</summary>
@@ -75,6 +82,12 @@ internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
     private const short FirstWithProducerFenced = 2;
 
     protected override bool IsTransaction => true;
+
+    /// <summary>
+    /// The gateway has refused to add something to a transaction, so its coordinator may not know the transaction. librdkafka aborts it nevertheless, and the coordinator's
+    /// INVALID_TXN_STATE would be fatal for the producer.
+    /// </summary>
+    public static void NoteRefusal(GatewayRequest r, string transactionalId) => r.Connection.RefusedTransaction = r.Tenant.Names.TransactionalIdToCluster(transactionalId);
 
     protected override string CoordinatorKey(EndTxnRequest request) => request.TransactionalId;
 
@@ -88,6 +101,12 @@ internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
     /// </summary>
     protected override void Change(GatewayRequest r, EndTxnRequest request, EndTxnResponse response)
     {
+        if (response.ErrorCode == (short)ErrorCode.InvalidTxnState && !request.Committed && r.Connection.RefusedTransaction == request.TransactionalId)
+        {
+            response.ErrorCode = 0;
+        }
+
+        r.Connection.RefusedTransaction = null;
         if (response.ErrorCode == (short)ErrorCode.InvalidProducerIdMapping && r.Tenant.Names.Owns(request.TransactionalId)
             && BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(request.TransactionalId)) is not null)
         {

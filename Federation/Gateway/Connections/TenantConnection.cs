@@ -117,6 +117,9 @@ internal sealed class TenantConnection(
     /// <summary>The last producer id that was found to belong to its transactional id (<see cref="TxnOffsetCommitApi"/>).</summary>
     public (string? TransactionalId, long ProducerId) CheckedProducer { get; set; }
 
+    /// <summary>The transactional id, with its tenant's prefix, to which the gateway has refused to add a topic or a group since the last EndTxn.</summary>
+    public string? RefusedTransaction { get; set; }
+
     /// <summary>The order of requests that wait for a look-up.</summary>
     public LookUps LookUps { get; } = new();
 

@@ -74,6 +74,12 @@ public sealed class TransactionApisTests : IAsyncDisposable
             [("near", ErrorCode.OperationNotAttempted), ("far", ErrorCode.PolicyViolation)],
             answer.ResultsByTopicV3AndBelow.Select(topic => (topic.Name, (ErrorCode)Assert.Single(topic.ResultsByPartition).PartitionErrorCode)));
         Assert.Empty(_broker.RequestsOf(ApiKey.AddPartitionsToTxn));
+
+        // The coordinator has never heard of the transaction, but the client can abort it.
+        _broker.Answer = static _ => new(new EndTxnResponse { ErrorCode = (short)ErrorCode.InvalidTxnState });
+        var abort = new EndTxnRequest { TransactionalId = "t" };
+        Assert.Equal(ErrorCode.None, (ErrorCode)(await Door.CallAsync<EndTxnResponse>(client, 3, abort)).ErrorCode);
+        Assert.Equal(ErrorCode.InvalidTxnState, (ErrorCode)(await Door.CallAsync<EndTxnResponse>(client, 3, abort)).ErrorCode);
     }
 
     [Theory]

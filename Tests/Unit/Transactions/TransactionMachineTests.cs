@@ -162,8 +162,11 @@ public class TransactionMachineTests
         var stored = new TransactionMetadata(last, TimeoutMs, TransactionState.Empty, 0);
         var world = new TransactionWorld(stored: stored);
         world.Add(last, A);
-        Assert.Equal(ErrorCode.ConcurrentTransactions, world.End(last, isCommit: true, bumps: true).Error);
+        var end = world.Submit(new TransactionCommand.EndTransaction(Id, last, IsCommit: true, BumpsEpoch: true));
+        world.Commit();
+        Assert.Null(world[end]);
         Assert.Equal(last.Bumped, world.WriteMarkers().Producer);
+        Assert.IsType<TransactionReply.NeedsProducerId>(world[end]);
         Assert.Equal(ErrorCode.ProducerFenced, world.Add(last.Bumped, A).Error);
         var next = Granted(world.End(last, isCommit: true, bumps: true));
         Assert.True(next is { Id: not 7, Epoch: 0 });

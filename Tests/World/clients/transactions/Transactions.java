@@ -30,7 +30,7 @@ public class Transactions {
                 try {
                     first.send(new ProducerRecord<>(args[5], "far")).get();
                 } catch (ExecutionException e) {
-                    System.out.println(e.getCause().getMessage().contains("fed topic move") ? "refused" : e.getCause());
+                    System.out.println(e.getCause().getMessage().contains("fed bundle create") ? "refused" : e.getCause());
                 }
 
                 first.abortTransaction();

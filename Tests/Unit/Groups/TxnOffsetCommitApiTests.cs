@@ -108,6 +108,7 @@ public sealed class TxnOffsetCommitApiTests : IAsyncLifetime
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, await CommitAsync(3, 7, change: request => request.Topics[0].Name = "unknown"));
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, await CommitAsync(3, 7, change: request => request.Topics[0].Partitions[0].PartitionIndex = -1));
         Assert.Equal(ErrorCode.OffsetMetadataTooLarge, await CommitAsync(3, 7, change: request => request.Topics[0].Partitions[0].CommittedMetadata = new('m', 5000)));
+        Assert.Equal(ErrorCode.InvalidGroupId, await CommitAsync(3, 7, change: request => request.GroupId = ""));
         Assert.Equal(ErrorCode.IllegalGeneration, await CommitAsync(3, 7, change: request => (request.GroupId, request.GenerationId) = ("unknown", 1)));
         Assert.Equal(ErrorCode.UnknownMemberId, await CommitAsync(3, 7, change: request => (request.MemberId, request.GenerationId) = ("unknown", 1)));
         Assert.Equal(1, _world.Partition.LogEndOffset);

@@ -74,7 +74,7 @@ internal static class TopicPolicies
         return refused.Count > 0 ? refused : null;
     }
 
-    /// <summary>Refuses a batch with another tenant's producer id, and a transactional batch that <see cref="TransactionHomes"/> does not allow. Null for any other batch.</summary>
+    /// <summary>Refuses a batch with another tenant's producer id, or one that <see cref="Core.Routing.WrittenNames"/> or <see cref="TransactionHomes"/> does not allow. Null for any other batch.</summary>
     public static (ErrorCode Error, string Reason)? WhyProducerRefused(GatewayRequest r, ProduceRequest request, Topic topic, ReadOnlySpan<byte> batch)
     {
         if (r.Tenant.ProducerIds.WhyRefused(batch) is { } foreign)
@@ -82,8 +82,18 @@ internal static class TopicPolicies
             return (ErrorCode.InvalidProducerIdMapping, foreign);
         }
 
-        var isTransactional = batch.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(batch) is { Magic: RecordBatchHeader.CurrentMagic, IsTransactional: true };
-        return isTransactional ? TransactionHomes.WhyRefused(r, request.TransactionalId, topic.Name, topic.TopicId) : null;
+        if (batch.Length < RecordBatchHeader.SizeBytes || new RecordBatchHeader(batch) is not { Magic: RecordBatchHeader.CurrentMagic } header)
+        {
+            return null;
+        }
+
+        if (header.ProducerId >= 0 && r.Connection.Image is { ActiveActive.IsEmpty: false } && r.Connection.OtherNameOf(topic.Name) is not null
+            && r.Connection.WrittenNames.Note(r.Connection.View.Names.TopicToCluster(topic.Name), topic.Name, header.ProducerId) is { } twice)
+        {
+            return (ErrorCode.PolicyViolation, twice);
+        }
+
+        return header.IsTransactional ? TransactionHomes.WhyRefused(r, request.TransactionalId, topic.Name, topic.TopicId) : null;
     }
 
     /// <summary>The answer for a record batch that is not written.</summary>

@@ -70,6 +70,9 @@ internal sealed class TenantConnection(
     /// <summary>See <see cref="GatewayServices.OtherNameOf"/>.</summary>
     public string? OtherNameOf(string topic) => services.OtherNameOf(tenant.Names.Tenant, topic);
 
+    /// <summary>The names by which the client writes to active-active topics.</summary>
+    public WrittenNames WrittenNames => LazyInitializer.EnsureInitialized(ref field, static () => new());
+
     public UpstreamCluster Cluster => services.Cluster;
 
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>

@@ -3,6 +3,7 @@ using Federation.Gateway.Quotas;
 using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Tests.Unit.Quotas;
 using Tests.Unit.Tenancy;
 
@@ -174,6 +175,28 @@ public class FederatedTopicTests
         await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "new" }], AllowAutoTopicCreation = true });
         var asked = Assert.Single(broker.RequestsOf(ApiKey.Metadata), static request => request.ClientId == "test");
         Assert.Equal(mayCreate, ((MetadataRequest)asked.Message).AllowAutoTopicCreation);
+    }
+
+    /// <summary>Both batches have sequence number 0, so the broker would acknowledge the second one without storing it.</summary>
+    [Theory]
+    [InlineData("both", "both.eu")]
+    [InlineData("both.eu", "both")]
+    public async Task An_idempotent_producer_cannot_write_by_both_names_of_an_active_active_topic(string first, string second)
+    {
+        await using var broker = new FakeBroker { Answer = static _ => new(new ProduceResponse { Responses = [new() { Name = "demo.both.eu", PartitionResponses = [new()] }] }) };
+        var ledger = Accounts.Ledger();
+        ledger.Do(new FederationCommand.JoinRegions("demo", "both", ["eu", "us"], 1, [], new Dictionary<string, string>()));
+        await using var door = await Door.OpenAsync(broker, directory: new LedgerView(ledger));
+        await using var client = await door.ConnectAsync();
+        var batch = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 };
+        batch.Append(0, default, new byte[1]);
+        foreach (var (name, expected) in new[] { (first, ErrorCode.None), (second, ErrorCode.PolicyViolation) })
+        {
+            var answer = Assert.Single((await Door.CallAsync<ProduceResponse>(client, 12, PassingTests.Produce(0, batch.Build(), topic: name))).Responses);
+            Assert.Equal((name, expected), (answer.Name, (ErrorCode)answer.PartitionResponses[0].ErrorCode));
+        }
+
+        Assert.Single(broker.RequestsOf(ApiKey.Produce));
     }
 
     /// <summary>Region eu has no mirror of these topics. Its cluster would create other topics with the same names.</summary>

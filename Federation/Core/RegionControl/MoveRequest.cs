@@ -52,7 +52,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         }
 
         _moves.AddRange(TopicOutcome.Leading(_before, topics).Select(topic => (to ?? _reports.MostComplete(_before.LedBy(topic))?.Name) is { } home ? new TopicOutcome(topic, home)
-            : new(topic, "") { Refusal = $"topic {topic.Name} is replicated to no other region" }));
+            : new(topic, "") { Refusal = $"{NameOf(topic)} is replicated to no other region" }));
         if (!(IsFailover && AcceptsLoss))
         {
             yield return All.One(MoveReadiness.CheckOldHomes(MoveReadiness.ToCheck(_moves)));
@@ -74,7 +74,33 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield return new All(_moves.Select(GiveUpOldHome));
             yield return All.One(Wait(WaitLimit, stepLimit: null));
         }
+
+        Begun().ForEach(NoteOtherHome);
     }
+
+    /// <summary>While this request waits, another one can cancel a move, and a failover can choose another home.</summary>
+    private void NoteOtherHome(TopicOutcome move)
+    {
+        if (TopicOf(move) is not { Move: null or { IsCancelled: true } } topic || topic.Home.Name == move.To)
+        {
+            return;
+        }
+
+        if (topic.Home == move.Topic.Home)
+        {
+            move.Refusal = $"the move of {NameOf(move.Topic)} was cancelled, and its home is still {topic.Home}";
+        }
+        else if (to is null)
+        {
+            move.To = topic.Home.Name;
+        }
+        else
+        {
+            move.Refusal = $"meanwhile, another move or failover has made {topic.Home} the home of {NameOf(move.Topic)}";
+        }
+    }
+
+    private string NameOf(FederatedTopic topic) => topic.IsCommitLog && _before.BundleOf(topic) is { } bundle ? $"bundle {bundle.Name}" : $"topic {topic.Name}";
 
     private All ReadMirrors() => All.One(MirrorReports.Read([.. TopicOutcome.Leading(_machine.Image, topics).SelectMany(_machine.Image.LedBy)], read => _reports = read));
 
@@ -170,7 +196,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield return new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, topic.Name));
         }
 
-        move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of topic {topic.Name} yet, so it cannot become its home"
-            : $"{from} does not hand over topic {topic.Name}; records that only {from} has would be missing: accept that with --accept-loss";
+        move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of {NameOf(topic)} yet, so it cannot become its home"
+            : $"{from} does not hand over {NameOf(topic)}; records that only {from} has would be missing: accept that with --accept-loss";
     }
 }

@@ -250,6 +250,17 @@ public sealed class RegionMachineTests
         Assert.Equal((Eu, true, null), (_ledger.Orders.Home, _machine.IsIdle, _machine.Failure));
     }
 
+    [Fact]
+    public void A_request_does_not_report_success_for_a_move_that_another_one_has_cancelled()
+    {
+        var request = new MoveRequest([_ledger.Orders], "us") { AcceptsWait = true };
+        _machine.Start(request.Run(_machine));
+        Run(seconds: 5);
+        _ledger.Do(new FederationCommand.CancelMove("demo", "orders"));
+        Run(seconds: 60);
+        Assert.Equal("the move of topic orders was cancelled, and its home is still eu", Assert.Single(request.Outcomes).Refusal);
+    }
+
     /// <summary>The disk has all records of orders that the new home got, so only the other topic shows its age.</summary>
     [Theory]
     [InlineData(10, Loss.None)]

@@ -40,6 +40,8 @@ public sealed class BundleTests
         var alone = await Run.AsyncToEnd("dotnet", [Run.Fed, "topic", "move", "orders", "--to", "us", "--url", regions.Url("eu")], Run.Limit);
         Assert.Equal(Conflict, alone.ExitCode);
         Assert.Contains("`fed bundle move billing --to us`", alone.Errors, StringComparison.Ordinal);
+        var shortened = await Run.AsyncToEnd("dotnet", [Run.Fed, "topic", "alter", "__bundle_commits.billing-", "--config", "retention.ms=1", "--url", regions.Url("eu")], Run.Limit);
+        Assert.Contains("is the commit log of a bundle", shortened.Errors, StringComparison.Ordinal);
         await regions.FedAsync("eu", "bundle", "move", "billing", "--to", "us");
         await WriteAsync(regions, "us", "billing-changelog");
         Assert.Equal(2, Replicas.ReadAll(regions.Gateway("ap"), "billing-changelog", partitions: 1, atLeast: 2).Count);

@@ -76,6 +76,11 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
             return ([], new(FederationError.NotFound, $"tenant {tenant} has no federated topic {name}", null, true));
         }
 
+        if (topics[0].IsCommitLog)
+        {
+            return ([], new(FederationError.Invalid, $"{name} is the commit log of a bundle, and failovers need it as it is. It takes rpo.max and rpo.regions from the bundle's topics", null, true));
+        }
+
         if (topics.FirstOrDefault(static topic => topic.Move is { IsCancelled: false }) is { Move: { } move } moving)
         {
             return ([], new(FederationError.Conflict, $"topic {moving.Name} is moving to {move.To}; change its settings afterwards", null, true));

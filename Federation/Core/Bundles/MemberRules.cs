@@ -1,3 +1,4 @@
+using System.Text;
 using Federation.Core.Homes;
 using Kernel;
 using static Federation.Core.Homes.MoveRules;
@@ -119,9 +120,18 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
 
         var decisions = image.MembersOf(bundle).Select(member => decideAlone(commandOf(member))).ToList();
         return decisions.Select(static decision => decision.Reply).FirstOrDefault(static reply => reply.Error != FederationError.None) is { } refusal
-            ? Refuse(refusal.Error, refusal.Message!.Replace($"topic {topic.Name}", $"bundle {bundle.Name}", StringComparison.Ordinal))
+            ? Refuse(refusal.Error, AboutBundle(refusal.Message!, bundle, topic))
             : new([.. decisions.SelectMany(static decision => decision.Records)], decisions[0].Reply);
     }
+
+    /// <summary>Operators have named the bundle, so a refusal and its advice do not name the commit log.</summary>
+    private static string AboutBundle(string refusal, FederatedBundle bundle, FederatedTopic log) => new StringBuilder(refusal)
+        .Replace($"fed topic move {log.Name}", $"fed bundle move {bundle.Name}")
+        .Replace($"fed topic alter {log.Name}", $"fed bundle alter {bundle.Name}")
+        .Replace($"fed topic delete {log.Name}", $"fed bundle delete {bundle.Name}")
+        .Replace($"topic {log.Name}", $"bundle {bundle.Name}")
+        .Replace(log.ClusterName, $"bundle {bundle.Name}")
+        .ToString();
 
     /// <summary>A member whose failover mode is not confirmed may accept writes without a lease. Then only an operator can give up the home.</summary>
     private Decision FailOver(FederatedBundle bundle, FederatedTopic topic, FederationCommand.FailOverTopic failover)

@@ -54,6 +54,7 @@ public static class MissingTopicChecks
         !topic.Replicas().IsEmpty
             ? $"{CopiesBack(topic)}. If its cluster is Apache Kafka, `fed failover --region {topic.Home} --accept-loss` makes a mirror the home."
                 + Phrases.HowToUseRemovedMirror(topic) + HowToBeginAgain(topic)
+        : topic.IsCommitLog ? "It is the commit log of a bundle: if no disk of a broker has it, delete the bundle with `fed bundle delete`, and create it again"
         : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {Phrases.Arguments(topic)}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
 

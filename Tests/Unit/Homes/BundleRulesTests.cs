@@ -76,7 +76,7 @@ public sealed class BundleRulesTests
     [Fact]
     public void Bundles_and_their_topics_have_limits()
     {
-        Refuses(new CreateBundle("acme", "long", new('x', 240), [], "eu", []), "needs a prefix", FederationError.Invalid);
+        Refuses(new CreateBundle("acme", "long", new('x', 228), [], "eu", []), "at most 227 characters", FederationError.Invalid);
         Refuses(new AlterBundle("acme", "billing", [.. Enumerable.Range(0, Limits.MaxBundleTopics).Select(static i => $"t{i}")], []), "at most", FederationError.Invalid);
         for (var i = 2; i < Limits.MaxBundleTopics; i++)
         {
@@ -211,6 +211,10 @@ public sealed class BundleRulesTests
         Assert.NotEqual(Billing.LogClusterName, names.TopicToCluster(Log));
         Assert.Equal(Log, names.TopicToTenant(names.TopicToCluster(Log)));
     }
+
+    [Fact]
+    public void A_refusal_names_the_bundle_instead_of_its_commit_log() =>
+        Refuses(new RemoveMirror("acme", Log, "eu"), "eu is the home of bundle billing: move it with `fed bundle move billing --tenant acme`");
 
     private void Create(string name, params string[] mirrors)
     {

@@ -28,6 +28,13 @@ public sealed class TenantPlannerTests
     };
 
     [Fact]
+    public void A_bundle_can_name_only_topics_that_exist_or_that_the_file_has()
+    {
+        var plan = Plan(Accounts.Ledger(), Acme with { Bundles = [new() { Name = "billing", Prefix = "billing-", Topics = ["orders", "ordres"] }] });
+        Assert.Equal(new(0, "bundles/billing/topics", "there is no federated topic ordres: correct the name, or add the topic below `topics`"), Assert.Single(plan.Problems));
+    }
+
+    [Fact]
     public void What_was_done_is_not_planned_again()
     {
         var ledger = Accounts.Ledger();

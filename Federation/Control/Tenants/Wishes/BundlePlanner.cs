@@ -44,6 +44,18 @@ internal sealed class BundlePlanner(TenantDraft draft, IReadOnlyList<string> usa
         }
     }
 
+    /// <summary>Refuses a topic that joins a bundle but does not exist, because its name may be misspelt. Call this after the file's topics are planned.</summary>
+    public void CheckTopics()
+    {
+        foreach (var bundle in Planned)
+        {
+            foreach (var topic in (bundle.Create?.Topics ?? bundle.Changes.Topics ?? []).Where(topic => !draft.Image.Topics.ContainsKey($"{draft.Tenant}.{topic}")))
+            {
+                draft.Problem($"bundles/{bundle.Name}/topics", $"there is no federated topic {topic}: correct the name, or add the topic below `topics`");
+            }
+        }
+    }
+
     private void PlanNew(BundleWish wish, string name, string path, FailoverMode mode)
     {
         var home = wish.Home ?? (usable.Contains(here) ? here : usable[0]);

@@ -85,6 +85,7 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         Array.ForEach(wish.Bundles ?? [], bundles.Plan);
         var topics = new TopicPlanner(draft, usable, here, WhyNotAutomatic);
         Array.ForEach(wish.Topics ?? [], topics.Plan);
+        bundles.CheckTopics();
         PlanAcls();
         PlanPolicies("", wish.Policies, "policies");
         foreach (var topic in (wish.Topics ?? []).Where(static topic => topic?.Name is not null))

@@ -54,9 +54,10 @@ public static class CopyRules
 
     /// <summary>
     /// The offset where the emptied mirror must begin; -1 if it need not be emptied. This is the source's log start, or the start of the
-    /// batch that contains it.
+    /// batch that contains it. In a compacted log, the first batch may begin later.
     /// </summary>
-    public static long RestartOffset(ReadOnlySpan<byte> batches, long end, long sourceLogStart)
+    /// <param name="completeFrom">See <see cref="Place"/>.</param>
+    public static long RestartOffset(ReadOnlySpan<byte> batches, long end, long sourceLogStart, long completeFrom)
     {
         if (sourceLogStart <= end)
         {
@@ -69,7 +70,7 @@ public static class CopyRules
         }
 
         var first = new RecordBatchHeader(batches);
-        return first.BaseOffset > end && first.BaseOffset <= sourceLogStart ? first.BaseOffset : -1;
+        return first.BaseOffset > end && Place(first, sourceLogStart, sourceLogStart, completeFrom) != BatchPlace.AfterMissing ? Math.Min(first.BaseOffset, sourceLogStart) : -1;
     }
 
     /// <summary>Whether compaction explains why a log does not have the same bytes as its source. Either of them may be more compacted.</summary>

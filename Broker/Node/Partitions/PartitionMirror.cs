@@ -49,7 +49,8 @@ internal sealed class PartitionMirror(Partition partition) : PartitionPart(parti
             return Partition.Unavailable();
         }
 
-        if (NeedsRestart(log, batches.Span, sourceLogStartOffset, fencingEpoch) && RestartAt(log, batches.Span, fencingEpoch, sourceLogStartOffset) is { } refused)
+        if (NeedsRestart(log, batches.Span, sourceLogStartOffset, completeFrom, fencingEpoch)
+            && RestartAt(log, batches.Span, fencingEpoch, sourceLogStartOffset, completeFrom) is { } refused)
         {
             return refused;
         }
@@ -293,16 +294,16 @@ internal sealed class PartitionMirror(Partition partition) : PartitionPart(parti
     }
 
     /// <summary>Whether the source has deleted the records that this mirror needs next. Then the mirror must be emptied.</summary>
-    private bool NeedsRestart(SegmentedLog log, ReadOnlySpan<byte> batches, long sourceLogStart, long fencingEpoch)
+    private bool NeedsRestart(SegmentedLog log, ReadOnlySpan<byte> batches, long sourceLogStart, long completeFrom, long fencingEpoch)
     {
         lock (Log.Gate)
         {
-            return RefuseMirrored(fencingEpoch) is null && CopyRules.RestartOffset(batches, log.NextOffset, sourceLogStart) >= 0;
+            return RefuseMirrored(fencingEpoch) is null && CopyRules.RestartOffset(batches, log.NextOffset, sourceLogStart, completeFrom) >= 0;
         }
     }
 
     /// <summary>Empties the mirror, which then begins at the source's log start. Returns the refusal if the disk is full; then the caller may try again.</summary>
-    private AppendOutcome? RestartAt(SegmentedLog log, ReadOnlySpan<byte> batches, long fencingEpoch, long sourceLogStart)
+    private AppendOutcome? RestartAt(SegmentedLog log, ReadOnlySpan<byte> batches, long fencingEpoch, long sourceLogStart, long completeFrom)
     {
         CommitWait[]? waits;
         FailedLog? failed = null;
@@ -310,7 +311,7 @@ internal sealed class PartitionMirror(Partition partition) : PartitionPart(parti
         {
             lock (Log.Gate)
             {
-                if (RefuseMirrored(fencingEpoch) is not null || CopyRules.RestartOffset(batches, log.NextOffset, sourceLogStart) is not (>= 0 and var offset))
+                if (RefuseMirrored(fencingEpoch) is not null || CopyRules.RestartOffset(batches, log.NextOffset, sourceLogStart, completeFrom) is not (>= 0 and var offset))
                 {
                     return null;
                 }

@@ -183,6 +183,15 @@ public class CleaningTests
     }
 
     [Fact]
+    public async Task A_mirror_starts_again_although_compaction_has_removed_the_first_records_of_its_source()
+    {
+        await using var world = new PartitionWorld(settings: Settings, mirror: Origin);
+        await world.WriteAsync("a=1");
+        Assert.Equal(ErrorCode.None, world.Partition.AppendMirrored(Batch("b=1", 9), Origin.FencingEpoch, sourceLogStartOffset: 5, completeFrom: 1).Error);
+        Assert.Equal((5, 10), (world.Partition.LogStartOffset, world.Partition.LogEndOffset));
+    }
+
+    [Fact]
     public async Task Readers_see_every_key_while_segments_are_replaced()
     {
         await using var world = new PartitionWorld(settings: Settings);

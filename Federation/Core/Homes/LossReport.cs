@@ -104,9 +104,9 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
 
         if (facts.HasReturned)
         {
-            // It has returned with an empty or an old disk, or it has never had a replica.
-            return known.Any(static range => range.To > range.From) ? new(Loss.Lost, LossEvidence.Return, known)
-                : lost.AtRisk is { HadNoWrites: true } ? Nothing with { Evidence = LossEvidence.Return }
+            // It has returned with an empty or an old disk, or it has never had a replica. If it accepted no writes, the known records are in the report on an earlier home.
+            return lost.AtRisk is { HadNoWrites: true } ? Nothing with { Evidence = LossEvidence.Return }
+                : known.Any(static range => range.To > range.From) ? new(Loss.Lost, LossEvidence.Return, known)
                 : new(Loss.Possible, LossEvidence.Return, known);
         }
 

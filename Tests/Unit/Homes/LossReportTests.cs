@@ -11,6 +11,13 @@ public sealed class LossReportTests
     private static readonly ReplicaCut Cut = new(Eu, 2, [30, 39]);
 
     [Fact]
+    public void A_home_that_accepted_no_writes_has_not_lost_the_records_of_the_one_before_it()
+    {
+        var evidence = new FailoverEvidence([new(0, 468, 468)], SilentMs: -1) { HadNoWrites = true };
+        Assert.Equal(Loss.None, LossReport.Of(new LossFacts(new(new("us"), evidence), FencingEpoch: 7, Start: [464]) { HasReturned = true }).Loss);
+    }
+
+    [Fact]
     public void While_the_old_home_is_away_its_last_message_limits_the_loss()
     {
         var report = LossReport.Of(Orders(new([new(0, 28, 30), new(1, 39, 40)], SilentMs: 70)));

@@ -74,7 +74,7 @@ public class PlantedBugTests
 
         foreach (var bug in Enum.GetValues<CleaningBug>().Where(bug => bug != CleaningBug.None))
         {
-            yield return ($"cleaner: {bug}", () => CleaningSimulationTests.FindBug(bug));
+            yield return ($"cleaner: {bug}", () => CleaningSimulationTests.FindBug(bug, firstSeed: 1));
         }
 
         foreach (var bug in Enum.GetValues<StorageBug>().Where(bug => bug != StorageBug.None))

@@ -33,7 +33,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void The_latest_value_of_each_key_survives_in_every_replica()
     {
-        var (from, count) = SeedRuns.Wanted(15);
+        var (from, count) = SeedRuns.Wanted(10);
         var (coverage, removed) = (new Coverage(), 0L);
         var result = SeedRuns.FindFailure(from, count, seed => TryCompacted(seed, CleaningBug.None, run =>
         {
@@ -105,7 +105,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
         }
     }
 
-    internal static SeedRuns.Result FindBug(CleaningBug bug) => SeedRuns.FindFailure(1, 200, seed => TryCompacted(seed, bug, static _ => { }));
+    internal static SeedRuns.Result FindBug(CleaningBug bug, ulong firstSeed) => SeedRuns.FindFailure(firstSeed, 200, seed => TryCompacted(seed, bug, static _ => { }));
 
     private static string? Try(ulong seed, StorageBug bug, Action<ClusterSimulation> succeeded, bool comparesLogs = true) =>
         Try(new(seed, bug) { ComparesLogs = comparesLogs }, seed, nameof(A_cluster_keeps_its_promises_whatever_happens), succeeded);

@@ -11,6 +11,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
     private static readonly Dictionary<string, ulong> FirstSeeds = new(StringComparer.Ordinal)
     {
         [nameof(PlantedBug.CommitsByName)] = 18,
+        [nameof(HostBug.CompactsBeyondMirrors)] = 35,
         [nameof(HostBug.CutWithoutEpoch)] = 7,
         [nameof(PlantedBug.DivergedMirrorStays)] = 292,
         [nameof(PlantedBug.DivergedRegionPromoted)] = 1,

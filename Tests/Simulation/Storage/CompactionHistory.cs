@@ -1,6 +1,7 @@
 using Broker.Core.Cleaning;
 using Broker.Node.Cleaning;
 using Broker.Node.Partitions;
+using Broker.Node.Storage;
 using Kernel.Machines;
 using Protocol.Wire.Records;
 using Tests.Simulation.Cluster;
@@ -37,7 +38,7 @@ internal sealed class CompactionHistory(Prng random)
     /// <summary>Runs a pass, if one is due. Its memory may be too small for all keys. Throws <see cref="IOException"/>.</summary>
     public void Clean(Partition log, long limit, CleaningBug bug = CleaningBug.None)
     {
-        if (log.Cleaning.Plan(limit) is { IsDue: true } || bug != CleaningBug.None)
+        if (log.Cleaning.Plan(limit) is { } plan && (plan.IsDue || bug != CleaningBug.None))
         {
             Remember(log);
             RemovedRecords += log.Cleaning.Clean(limit, new CleanerBudget(OffsetMap.EntryBytes * (8 + random.Next(100)), 0.9, 4096, static _ => { }) { Bug = bug })?.RemovedRecords ?? 0;
@@ -104,6 +105,14 @@ internal sealed class CompactionHistory(Prng random)
         return batches;
     }
 
+    /// <summary>Also those below the log start, which a power failure can lower again.</summary>
+    private static List<byte[]> BatchesOf(Segment segment)
+    {
+        using var held = segment.File.Hold();
+        var bytes = new byte[segment.SizeBytes];
+        return Split(bytes.AsSpan(0, held.File.Read(bytes, 0)));
+    }
+
     private static Dictionary<string, Record> Latest(IEnumerable<byte[]> batches)
     {
         var latest = new Dictionary<string, Record>(StringComparer.Ordinal);
@@ -126,7 +135,7 @@ internal sealed class CompactionHistory(Prng random)
     private void Remember(Partition log)
     {
         BatchId? before = null;
-        foreach (var batch in Split(log.Replication.State is null ? ClusterChecks.ReadCommitted(log) : ClusterChecks.ReadAll(log)))
+        foreach (var batch in log.Log.Current!.Segments.Where(static segment => segment.SizeBytes > 0).SelectMany(BatchesOf))
         {
             var id = BatchId.Of(log, batch);
             var follows = before?.Offset + before?.LastOffsetDelta + 1 == id.Offset;

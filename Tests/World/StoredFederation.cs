@@ -20,10 +20,11 @@ internal sealed class StoredFederation(FederationProcess federation)
         await ForkAsync();
         await CreateTopicsAsync();
         await RemoveAsync();
+        await WriteTransactionsAsync();
         await RegisterSchemasAsync();
         var user = await CreateTenantsAsync();
-        string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas"];
-        return new(["readers", "local-readers"], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
+        string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas", "/v1/bundles"];
+        return new(["readers", "local-readers", "payments-app", "table-app", "billing-app"], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
     }
 
     /// <summary>A home returns with an empty disk, and copies its records back. One loss report stays open, and an operator closes the other.</summary>
@@ -103,6 +104,54 @@ internal sealed class StoredFederation(FederationProcess federation)
         await FedAsync("tenant create reused --topic old");
         await FedAsync("tenant delete reused --yes");
         await FedAsync("tenant create reused");
+    }
+
+    /// <summary>Transactions in a mirrored topic, in a compacted one, and in a bundle that moves.</summary>
+    private async Task WriteTransactionsAsync()
+    {
+        await FedAsync("topic create payments --partitions 1 --home eu --mirror us");
+        await FedAsync("topic create table --partitions 1 --home eu --mirror us --config cleanup.policy=compact --config max.compaction.lag.ms=100 "
+            + "--config file.delete.delay.ms=0 --config delete.retention.ms=3000000000000");
+        await FedAsync("topic create billing-state --partitions 1 --home eu --mirror us");
+        await FedAsync("bundle create billing --prefix billing- --home eu --mirror us");
+        Transact("eu", "payments-app", "payments");
+        Transact("eu", "table-app", "table");
+        Transact("eu", "billing-app", "billing-state");
+        await FedAsync("bundle move billing --to us");
+        Transact("us", "billing-app", "billing-state");
+
+        // The name of this file is the offset below which the cleaner has removed all aborted records.
+        using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(Client("eu")) { GroupId = "ends" }).Build();
+        await Wait.UntilClientSeesAsync(
+            () => Directory.GetFiles(federation.DataFolder, $"{consumer.QueryWatermarkOffsets(new("table", 0), Wait.Limit).High.Value:D20}.aborted-start", SearchOption.AllDirectories).Length == 2,
+            () => $"the table is not compacted in both regions\n{federation.Output}");
+    }
+
+    /// <summary>Commits and aborts transactions with values, tombstones and a group's offset.</summary>
+    private void Transact(string region, string application, string topic)
+    {
+        using var producer = new ProducerBuilder<string, string?>(new ProducerConfig(Client(region)) { TransactionalId = application }).Build();
+        using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(Client(region)) { GroupId = application }).Build();
+        producer.InitTransactions(Wait.Limit);
+        for (var round = 1; round <= 4; round++)
+        {
+            producer.BeginTransaction();
+            for (var key = round; key < round + 5; key++)
+            {
+                producer.Produce(topic, new() { Key = $"key-{key}", Value = key == round ? null : $"value-{round}" });
+            }
+
+            producer.SendOffsetsToTransaction([new(topic, 0, round)], consumer.ConsumerGroupMetadata, Wait.Limit);
+            Assert.Equal(0, producer.Flush(Wait.Limit));
+            if (round % 2 == 1)
+            {
+                producer.CommitTransaction(Wait.Limit);
+            }
+            else
+            {
+                producer.AbortTransaction(Wait.Limit);
+            }
+        }
     }
 
     private async Task RegisterSchemasAsync()

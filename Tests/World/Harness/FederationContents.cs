@@ -131,7 +131,14 @@ internal static class FederationContents
     private static void DescribeLogs(StringBuilder text, string where, Dictionary<string, string> client)
     {
         // The first fetch of each partition waits for the last fetch of the one before it.
-        var config = new ConsumerConfig(client) { GroupId = "contents", EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, FetchWaitMaxMs = 10 };
+        var config = new ConsumerConfig(client)
+        {
+            GroupId = "contents",
+            EnableAutoCommit = false,
+            EnablePartitionEof = true,
+            AutoOffsetReset = AutoOffsetReset.Earliest,
+            FetchWaitMaxMs = 10,
+        };
         using var consumer = new ConsumerBuilder<byte[], byte[]>(config).Build();
         using var admin = new DependentAdminClientBuilder(consumer.Handle).Build();
         foreach (var topic in admin.GetMetadata(TimeSpan.FromSeconds(30)).Topics.Where(t => !t.Topic.StartsWith('_')).OrderBy(t => t.Topic, StringComparer.Ordinal))
@@ -151,6 +158,13 @@ internal static class FederationContents
         for (var next = ends.Low.Value; next < ends.High.Value;)
         {
             var record = consumer.Consume(Wait.Limit) ?? throw new InvalidOperationException($"{partition} gives no record at offset {next} of {ends.High}");
+            if (record.IsPartitionEOF)
+            {
+                // A log may end with markers or aborted records.
+                next = record.Offset.Value;
+                continue;
+            }
+
             Add(hash, record.Offset.Value);
             Add(hash, record.Message.Timestamp.UnixTimestampMs);
             Add(hash, record.Message.Key);

@@ -14,6 +14,9 @@ public static class CleaningRules
     public static long? FixedEnd(Guid topicId, FederatedTopic? topic) =>
         topic is null ? long.MaxValue
         : topic.HomeId != topicId || topic.Move is not null || !topic.Cuts.IsEmpty ? 0
+
+        // The fork may have the commit marker of records that the failover has aborted. The topic has their only copy.
+        : topic.Forks.Any(static fork => fork.Waiting().Count > 0) ? 0
         : topic.Replicas().IsEmpty ? long.MaxValue
         : null;
 

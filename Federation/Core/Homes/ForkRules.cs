@@ -136,6 +136,7 @@ public static class ForkRules
     /// <summary>What an operator does with a fork of a compacted topic.</summary>
     internal static string HowToRestoreKeys(FederatedTopic topic, TopicFork fork) =>
         $"Read {fork.Topic} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
+        + "Transactions that the failover has aborted may begin before the fork: read these records in the topic, with read_uncommitted. It is not compacted while the fork waits. "
         + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
     private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) => topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);

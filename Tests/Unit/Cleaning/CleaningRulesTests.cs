@@ -48,6 +48,14 @@ public class CleaningRulesTests
     }
 
     [Fact]
+    public void Nothing_is_compacted_while_a_fork_waits()
+    {
+        var fork = new TopicFork(Us, 3, "table.fork", [new(0, 5, 6)]);
+        Assert.Equal(0, CleaningRules.FixedEnd(Id, Table with { Forks = [fork] }));
+        Assert.Null(CleaningRules.FixedEnd(Id, Table with { Forks = [fork with { State = ForkState.Discarded }, fork with { Ranges = [] }] }));
+    }
+
+    [Fact]
     public void The_limit_is_the_lowest_end_of_all_regions()
     {
         static long[] Common(params (RegionId Region, ReplicaState? Replica)[] answers) =>

@@ -1,3 +1,5 @@
+using Federation.Core.Bundles;
+using Federation.Core.Homes;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Wire;
@@ -61,6 +63,27 @@ internal static class BundleTopics
                 (await r.AskFirstAsync<MetadataResponse>(broker, request, MetadataVersion).ConfigureAwait(false))?.Dispose();
             }
         }
+    }
+
+    /// <summary>
+    /// Finds the topics that a failover has left in this region's cluster before their bundle adopted them, and whose names the bundle has given to other topics since. Clients
+    /// here see the old topic, so they mean that one. Null if the cluster cannot be asked.
+    /// </summary>
+    /// <param name="topics">The cluster's names, as are those in the result.</param>
+    public static async ValueTask<HashSet<string>?> FindLeftBehindAsync(GatewayRequest r, UpstreamBroker? broker, IEnumerable<string> topics)
+    {
+        var image = r.Connection.Image;
+        var members = topics.Distinct().Select(name => image?.Topics.GetValueOrDefault(name)).OfType<FederatedTopic>()
+            .Where(topic => topic.HomeId is not null && topic.Home != r.Tenant.View.Region && image!.BundleOf(topic) is not null).ToDictionary(static topic => topic.ClusterName);
+        if (members.Count == 0)
+        {
+            return [];
+        }
+
+        var request = new MetadataRequest { Topics = [.. members.Keys.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })], AllowAutoTopicCreation = false };
+        using var reply = broker is null ? null : await r.AskFirstAsync<MetadataResponse>(broker, request, MetadataVersion).ConfigureAwait(false);
+        return reply?.Message.Topics.Where(found => found.TopicId != Guid.Empty && members.TryGetValue(found.Name ?? "", out var member) && member.HomeId != found.TopicId)
+            .Select(static found => found.Name!).ToHashSet();
     }
 
     private static UpstreamCluster? ClusterOf(GatewayRequest r, string? topic) => BundleRoutes.ClusterOf(r, BundleRoutes.OfTopic(r, topic));

@@ -36,7 +36,13 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
             }
         }
 
-        var refused = TakeFederated(r, request, names);
+        var named = request.TopicNames.Concat(request.Topics.Select(static topic => topic.Name).OfType<string>()).Select(r.Connection.View.Names.TopicToCluster);
+        if (await BundleTopics.FindLeftBehindAsync(r, controller, named.Concat(names?.Values.AsEnumerable() ?? [])).ConfigureAwait(false) is not { } leftBehind)
+        {
+            return Answer.Close;
+        }
+
+        var refused = TakeFederated(r, request, names, leftBehind);
         await DeleteInBundlesAsync(r, refused, TimeSpan.FromMilliseconds(Math.Clamp(request.TimeoutMs, 0, MaxWait.TotalMilliseconds))).ConfigureAwait(false);
         if (refused.Count > 0 && request.Topics.Count + request.TopicNames.Count == 0)
         {
@@ -123,7 +129,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
             && !(leaving.RemovedFrom.Contains(leaving.Home) && leaving.RemovedFrom.Contains(r.Tenant.View.Region));
     }
 
-    private static List<Deleted> TakeFederated(GatewayRequest r, DeleteTopicsRequest request, Dictionary<Guid, string>? byId)
+    private static List<Deleted> TakeFederated(GatewayRequest r, DeleteTopicsRequest request, Dictionary<Guid, string>? byId, HashSet<string> leftBehind)
     {
         var names = r.Connection.View.Names;
         var refused = new Dictionary<(string, Guid), Deleted>();
@@ -135,7 +141,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
 
         bool Takes(string clusterName, Guid id)
         {
-            if (!r.Tenant.IsFederated(clusterName))
+            if (!r.Tenant.IsFederated(clusterName) || leftBehind.Contains(clusterName))
             {
                 return false;
             }

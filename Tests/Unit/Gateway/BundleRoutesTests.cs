@@ -50,6 +50,23 @@ public sealed class BundleRoutesTests : IAsyncLifetime
         Assert.Equal(["demo.other"], Sent<DescribeGroupsRequest>(_local).SelectMany(static request => request.Groups));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_client_deletes_the_topic_that_its_region_has(bool isMirror)
+    {
+        var id = Guid.NewGuid();
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "billing-tmp", 1, "us", ["eu"], new Dictionary<string, string>()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "billing-tmp", id));
+        _local.Topics = [new() { Name = "demo.billing-tmp", TopicId = isMirror ? id : Guid.NewGuid() }];
+        _local.Answer = r => new(r.Message is MetadataRequest ? _local.DefaultMetadata() : Accept(r));
+        await using var door = await Door.OpenAsync(_local, directory: _ledger, isFederated: _ledger.Image.Topics.ContainsKey);
+        await using var client = await door.ConnectAsync();
+        await Door.CallAsync<DeleteTopicsResponse>(client, 5, new DeleteTopicsRequest { TopicNames = ["billing-tmp"] });
+        Assert.Equal(isMirror ? 0 : 1, _local.RequestsOf(ApiKey.DeleteTopics).Count());
+        Assert.True(isMirror || _ledger.Image.Topics.ContainsKey("demo.billing-tmp"));
+    }
+
     [Fact]
     public async Task While_the_bundle_moves_no_cluster_gets_its_requests()
     {

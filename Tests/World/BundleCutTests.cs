@@ -64,7 +64,7 @@ public sealed class BundleCutTests
         Assert.True(Assert.ThrowsAny<KafkaException>(() => Commit(old, regions.Gateway("eu"), 6, "bank-old")).Error.IsFatal);
         using var back = Transfer(regions.Gateway("eu"), "bank-new", 5);
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new", "5 in bank-new"], Read(regions.Gateway("eu"), Debits, 5));
-        Assert.Contains($"{Debits}.fork", await regions.FedAsync("us", "moves"), StringComparison.Ordinal);
+        Assert.Contains($"{Debits}.fork", await regions.FedAsync("us", "moves", "-o", "json"), StringComparison.Ordinal);
     }
 
     /// <summary>The first segment of a topic in us; null if it has none yet.</summary>

@@ -1,11 +1,12 @@
 using Broker.Core.Append;
+using Broker.Core.Replication;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Broker.Core.Bundles;
 
 /// <summary>What the leader of a partition adds to the answer to a <see cref="DescribeRangesRequest"/>. Pure.</summary>
-public sealed record CommitRanges(string Topic, Guid TopicId, int Index, DescribeRangesResponse Answer)
+public sealed record CommitRanges(string Topic, Guid TopicId, int Index, LeaderEpochs Epochs, DescribeRangesResponse Answer)
 {
     /// <summary>The error if a later coordinator has ended one of the producer's transactions here, so that the open one may not be the one that was asked for.</summary>
     public static ErrorCode CheckCoordinator(ActiveProducer? producer, int coordinatorEpoch) =>
@@ -19,11 +20,15 @@ public sealed record CommitRanges(string Topic, Guid TopicId, int Index, Describ
     /// <summary>Adds the records that a transaction has consumed, and returns where they end. A client may commit any offset, also one that the log never reaches.</summary>
     public long AddRead(long offset, long highWatermark) => Add(-1, Math.Min(offset, highWatermark));
 
-    /// <summary>Adds a checkpoint's range, and the open transactions.</summary>
+    /// <summary>Adds a checkpoint's range, the leader epochs, and the open transactions.</summary>
     /// <param name="stableOffset">Read it before the high watermark. Then each transaction whose marker is above that has all its records above this.</param>
     public void AddSample(long stableOffset, long highWatermark, IEnumerable<ActiveProducer> producers)
     {
         Add(stableOffset, highWatermark);
+        Answer.Epochs.AddRange(Epochs.Entries.Select(entry => new DescribeRangesResponse.PartitionEpoch
+        {
+            TopicId = TopicId, Index = Index, LeaderEpoch = entry.Epoch, StartOffset = entry.StartOffset,
+        }));
         Answer.Open.AddRange(producers.Where(static producer => producer.OpenTransactionOffset >= 0).Select(producer => new DescribeRangesResponse.OpenTransaction
         {
             TopicId = TopicId,
@@ -40,7 +45,7 @@ public sealed record CommitRanges(string Topic, Guid TopicId, int Index, Describ
 
     private long Add(long first, long end)
     {
-        Answer.Ranges.Add(new() { Topic = Topic, TopicId = TopicId, Index = Index, First = first, End = end });
+        Answer.Ranges.Add(new() { Topic = Topic, TopicId = TopicId, Index = Index, First = first, End = end, LeaderEpoch = Epochs.At(end - 1) });
         return end;
     }
 }

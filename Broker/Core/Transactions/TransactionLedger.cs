@@ -159,7 +159,10 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         }
 
         var next = fresh with { Producer = present.Producer.Bumped, PreviousProducerId = init.Producer.Id };
-        return present.Producer.Epoch >= ProducerSession.MaxEpoch ? GrantNewId(init, next) : Store(init, next, new TransactionReply.Granted(next.Producer));
+
+        // If a bundle's home has come back with an old disk, the partitions know later epochs of the producer than this ledger.
+        return present.Producer.Epoch >= ProducerSession.MaxEpoch || present.HomeSince != next.HomeSince ? GrantNewId(init, next)
+            : Store(init, next, new TransactionReply.Granted(next.Producer));
     }
 
     private Decision Add(TransactionCommand.Add add, TransactionMetadata present, long nowMs)

@@ -97,7 +97,7 @@ internal sealed class CommitParts(PartitionTable partitions, GroupCoordinator gr
             return ErrorCode.OffsetNotAvailable;
         }
 
-        var ranges = new CommitRanges(asked.Topic, partition.Topic.Id, asked.Index, answer);
+        var ranges = new CommitRanges(asked.Topic, partition.Topic.Id, asked.Index, partition.OpenOrNull()?.Epochs ?? new(), answer);
         var (stable, highWatermark) = (partition.LastStableOffset, partition.HighWatermark);
         if (request.ProducerId >= 0 && asked.ReadTo >= 0)
         {

@@ -1,3 +1,4 @@
+using Broker.Core.Metadata;
 using Broker.Core.Transactions;
 using Broker.Node.Bundles;
 using Broker.Node.Coordinators;
@@ -74,7 +75,7 @@ internal sealed partial class TransactionShard(
     private async Task WriteAsync(TransactionMarkers markers)
     {
         var result = markers.Marker.IsCommit ? await recorder.RecordAsync(markers, () => HasStopped).ConfigureAwait(false) : ErrorCode.None;
-        result = result == ErrorCode.None ? await sender.SendAsync(markers, () => HasStopped).ConfigureAwait(false) : result;
+        result = result == ErrorCode.None ? await SendAsync(markers).ConfigureAwait(false) : result;
 
         // The new home of a bundle needs no markers: it has the commit log.
         if (result == ErrorCode.ProducerFenced || (result == ErrorCode.PolicyViolation && recorder.HomeSince(markers.TransactionalId) is null))
@@ -86,6 +87,18 @@ internal sealed partial class TransactionShard(
             metrics.CountCompleted(markers.Marker.IsCommit);
             Post(new TransactionInput.MarkersWritten(markers));
         }
+    }
+
+    /// <summary>
+    /// Once a bundle has had another home, that home has ended the transaction in its topics, and only the pending offsets are left. After a restore from an old disk, the topics
+    /// could refuse this coordinator's markers for ever.
+    /// </summary>
+    private async Task<ErrorCode> SendAsync(TransactionMarkers markers)
+    {
+        var result = await sender.SendAsync(markers, () => HasStopped || recorder.HomeSince(markers.TransactionalId) > markers.HomeSince).ConfigureAwait(false);
+        return result != ErrorCode.NotCoordinator ? result
+            : await sender.SendAsync(markers with { Partitions = [.. markers.Partitions.Where(static written => written.Topic == TopicNames.ConsumerOffsets)] }, () => HasStopped)
+                .ConfigureAwait(false);
     }
 
     [LoggerMessage(LogLevel.Information, "The transaction of {TransactionalId} is aborted, because its producer has not ended it within {TimeoutMs} ms")]

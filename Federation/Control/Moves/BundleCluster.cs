@@ -48,6 +48,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
             all.ClockMs = Math.Min(all.ClockMs, answer.ClockMs);
             all.Ranges.AddRange(answer.Ranges);
             all.Open.AddRange(answer.Open);
+            all.Epochs.AddRange(answer.Epochs);
         }
 
         // The layout leaves out partitions without a leader. Their open transactions would be aborted.

@@ -9,6 +9,9 @@ internal sealed class BundleReplica(FederatedBundle bundle, IReadOnlyDictionary<
 {
     public CutBug Bug { get; init; }
 
+    /// <summary>The leader epochs of the partitions. Without them, only the end offsets are compared.</summary>
+    public ILookup<(Guid TopicId, int Index), DescribeRangesResponse.PartitionEpoch>? Epochs { get; init; }
+
     /// <summary>The end offset of a partition; 0 if the region lacks it.</summary>
     public long EndOf(Guid topicId, int index) => ends.GetValueOrDefault(topicId)?.ElementAtOrDefault(index) ?? 0;
 
@@ -16,6 +19,10 @@ internal sealed class BundleReplica(FederatedBundle bundle, IReadOnlyDictionary<
     /// <param name="checkpoint">Tells topics that were deleted from those that a client has just created: the ledger has neither.</param>
     public bool Has(CommitLogValue value, CommitLogValue checkpoint) => value.Ranges.TrueForAll(range =>
         ends.ContainsKey(range.TopicId)
-            ? range.End <= EndOf(range.TopicId, range.Index) || (value.ProducerId >= 0 && Bug == (range.First < 0 ? CutBug.InputIgnored : CutBug.OutputIgnored))
+            ? Has(range) || (value.ProducerId >= 0 && Bug == (range.First < 0 ? CutBug.InputIgnored : CutBug.OutputIgnored))
             : value.ProducerId < 0 || !bundle.CoversOnCluster(range.Topic) || checkpoint.Ranges.Exists(known => known.TopicId == range.TopicId));
+
+    private bool Has(CommitLogValue.PartitionRange range) => range.End <= EndOf(range.TopicId, range.Index)
+        && (range.LeaderEpoch < 0 || Bug == CutBug.EpochsIgnored
+            || (Epochs?[(range.TopicId, range.Index)].LastOrDefault(epoch => epoch.StartOffset < range.End)?.LeaderEpoch ?? range.LeaderEpoch) == range.LeaderEpoch);
 }

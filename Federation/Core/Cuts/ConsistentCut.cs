@@ -82,7 +82,10 @@ internal sealed class CommittedRanges
         _edges.Contains((partition.TopicId, partition.Index, producerId, first)) || _edges.Contains((partition.TopicId, partition.Index, producerId, end - 1));
 }
 
-/// <summary>Finds a partition's first commit marker of a transaction beyond a <see cref="ConsistentCut"/>. Pure.</summary>
+/// <summary>
+/// Finds a partition's first marker that contradicts a <see cref="ConsistentCut"/>: it commits a transaction beyond the cut. Or it aborts one before the cut, because the commit
+/// log is from an old disk, and a later home has decided otherwise. Pure.
+/// </summary>
 /// <param name="from">No transaction whose marker counts has records before this offset.</param>
 /// <param name="floor">Markers before this offset do not count.</param>
 /// <param name="sinceMs">Older markers do not count.</param>
@@ -114,7 +117,7 @@ internal sealed class MarkerSearch(CommittedRanges committed, (Guid TopicId, int
                 _open[header.ProducerId] = (_open.TryGetValue(header.ProducerId, out var earlier) ? earlier.First : header.BaseOffset, header.NextOffset);
             }
             else if (header.IsControl && _open.Remove(header.ProducerId, out var records) && header.BaseOffset >= floor && header.MaxTimestamp >= sinceMs
-                && TransactionMarker.TryRead(walk.Current, out var marker) && marker.IsCommit && !committed.Contains(partition, header.ProducerId, records.First, records.End))
+                && TransactionMarker.TryRead(walk.Current, out var marker) && marker.IsCommit != committed.Contains(partition, header.ProducerId, records.First, records.End))
             {
                 Found = header.BaseOffset;
             }

@@ -37,4 +37,7 @@ internal enum CutBug
 
     /// <summary>A returned home keeps the offsets of its transactions beyond the cut.</summary>
     OffsetsNotUndone,
+
+    /// <summary>The records of an earlier home, which an old disk has brought back, are taken for those that have replaced them.</summary>
+    EpochsIgnored,
 }

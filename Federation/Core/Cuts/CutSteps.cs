@@ -23,8 +23,8 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     private CutBug Bug => machine.CutBug;
 
     /// <summary>
-    /// For a home that returns after a failover, before it truncates its commit log: takes back the offsets of the transactions that are removed. Otherwise a group could
-    /// continue at them when the bundle returns.
+    /// Before a region truncates its commit log: takes back the offsets of the transactions that are removed. It has them if it was their home, and a group could continue at them
+    /// when it is the home again.
     /// </summary>
     public static IEnumerable<RegionCall> UndoOffsets(RegionMachine machine, FederatedTopic log, OffsetRange removed)
     {
@@ -45,7 +45,13 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     public IEnumerable<RegionCall> Truncate()
     {
         var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
-        var replica = new BundleReplica(bundle, members.ToDictionary(static member => member.Topic.HomeId!.Value, static member => member.Ends)) { Bug = Bug };
+        var describe = new BundleCall.DescribeRanges([.. members.Skip(1).Select(static member => member.Topic)]);
+        yield return describe;
+        var replica = new BundleReplica(bundle, members.ToDictionary(static member => member.Topic.HomeId!.Value, static member => member.Ends))
+        {
+            Epochs = describe.Result.Epochs.ToLookup(static epoch => (epoch.TopicId, epoch.Index)),
+            Bug = Bug,
+        };
         yield return All.One(tail.ReadUntil(() => ConsistentCut.Find(tail.Records, replica) is not null));
         if (ConsistentCut.Find(tail.Records, replica) is not { } cut)
         {
@@ -60,6 +66,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         if (cut.LogEnd < tail.End && Bug != CutBug.LogKept)
         {
             removals.Add((members[0], 0, cut.LogEnd));
+            yield return All.One(UndoOffsets(machine, Log, new(0, cut.LogEnd, tail.End)));
         }
 
         yield return new All(

@@ -122,7 +122,9 @@ public static class RepairRules
         var (tenant, name, home) = (topic.Tenant.Name, topic.Name, newer.Home.Name);
         var epoch = Math.Max(topic.NextFencingEpoch, newer.FencingEpoch + 1 + UnknownEpochs);
         var cause = $"the control ledger was older than the clusters, which had fencing epoch {newer.FencingEpoch}";
-        if (newer.Home == topic.Home && !topic.IsPromoting)
+
+        // A bundle may have left and returned meanwhile. Its HomeSince must not go back, because it fences producers and orders the offsets of groups.
+        if (newer.Home == topic.Home && !topic.IsPromoting && !topic.IsCommitLog)
         {
             return Decided(topic, new FederationRecord.EpochRaised(tenant, name, epoch, now.WallMs, cause));
         }

@@ -9,7 +9,7 @@ public static class BundleCall
     /// <summary>Reads whole batches, also those of open transactions. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
     public sealed record ReadRecords(FederatedTopic Topic, int Partition, long Offset) : RegionCall.Of<(byte[] Records, long From)>;
 
-    /// <summary>Reads the last stable offsets, the high watermarks and the open transactions of all partitions of some topics.</summary>
+    /// <summary>Reads the last stable offsets, the high watermarks, the leader epochs and the open transactions of all partitions of some topics.</summary>
     public sealed record DescribeRanges(IReadOnlyList<FederatedTopic> Topics) : RegionCall.Of<DescribeRangesResponse>;
 
     /// <summary>Appends a checkpoint to a commit log. The result is its offset.</summary>

@@ -74,7 +74,10 @@ internal sealed class BundleHandOver(RegionMachine machine)
 
             // The ledger knows where all members start. Unless this attempt repeats one that was interrupted, none accepts writes yet.
             yield return All.One(new CutSteps(machine, bundle, members).Commit());
-            yield return Each(members, member => Alter(member, mayBeMissing: false));
+
+            // The commit log is the first, because it fences the producers that this region had as an earlier home.
+            yield return All.One(Alter(members[0], mayBeMissing: false));
+            yield return Each(members.Skip(1), member => Alter(member, mayBeMissing: false));
         }
 
         yield return All.One(Report(bundle, step, members));

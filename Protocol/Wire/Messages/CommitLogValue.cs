@@ -52,6 +52,10 @@ public sealed partial class CommitLogValue
         /// <summary>The offset after the last record that the transaction has written or read. In a checkpoint: the high watermark.</summary>
         [Field("0+")]
         public long End { get; set; }
+
+        /// <summary>The leader epoch of the record before <see cref="End"/>; -1 if it is unknown. A replica from an old disk may have another record there.</summary>
+        [Field("0+")]
+        public int LeaderEpoch { get; set; } = -1;
     }
 
     [KafkaStruct]

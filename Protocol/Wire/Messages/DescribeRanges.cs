@@ -56,6 +56,26 @@ public sealed partial class DescribeRangesResponse
     [Field("0+")]
     public List<OpenTransaction> Open { get; set; } = [];
 
+    /// <summary>With a checkpoint's ranges: the leader epochs of each partition, in the order of its log.</summary>
+    [Field("0+")]
+    public List<PartitionEpoch> Epochs { get; set; } = [];
+
+    [KafkaStruct]
+    public sealed partial class PartitionEpoch
+    {
+        [Field("0+", Meaning = Meaning.TopicId)]
+        public Guid TopicId { get; set; }
+
+        [Field("0+")]
+        public int Index { get; set; }
+
+        [Field("0+")]
+        public int LeaderEpoch { get; set; }
+
+        [Field("0+")]
+        public long StartOffset { get; set; }
+    }
+
     [KafkaStruct]
     public sealed partial class OpenTransaction
     {

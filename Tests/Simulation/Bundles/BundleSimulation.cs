@@ -27,7 +27,7 @@ internal enum BundleHostBug
 
 /// <summary>
 /// A bundle in two or three regions, with a chain of two transformations and with transfers. Each partition is mirrored with its own lag, while the bundle is moved, homes are lost,
-/// and control crashes after any call. The rules B1 to B7 are checked whenever a move has ended.
+/// and control crashes after any call. With <see cref="HasIncidents"/>, disks and the ledger also come back empty or old. The rules B1 to B7 are checked whenever a move has ended.
 /// </summary>
 internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
 {
@@ -40,16 +40,26 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
 
     private readonly FederationLedger _ledger = new();
     private readonly List<ModelRegion> _regions = [];
+    private readonly List<(Action[] Regions, FederationImage Ledger)> _backups = [];
     private int _lastId;
     private double _crashes;
     private bool _hasFailedOver;
+    private bool _isIncomplete;
 
     public CutBug CutBug { get; init; }
 
     public BundleHostBug HostBug { get; init; }
 
+    public bool HasIncidents { get; init; }
+
+    /// <summary>A region has lost records. So have its transactions, and it may have compacted records that no other region has any more.</summary>
+    public bool HasLostDisk { get; private set; }
+
     /// <summary>How often something has happened.</summary>
     public Dictionary<string, int> Counts { get; } = [];
+
+    /// <summary>What has happened, if a test wants to know it.</summary>
+    public List<string>? History { get; init; }
 
     public List<ModelTransaction> Transactions { get; } = [];
 
@@ -78,18 +88,25 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
 
     public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
 
+    public void Note(string what) => History?.Add($"{NowMs,6} {what}");
+
+    /// <summary>The history, and the logs of all regions.</summary>
+    public string Describe() => string.Join('\n', (History ?? []).Concat(_regions.SelectMany(static region => region.Cluster.Topics.Values.SelectMany(topic =>
+        topic.Logs.Select((log, index) => $"{region.Id} {topic.Name}-{index}, mirror of {topic.Source ?? "none"} in epoch {topic.FencingEpoch}: {log}")))));
+
     /// <summary>The time of a request within a cluster: mostly short.</summary>
     public int Delay() => 1 + Random.Next(Random.Chance(0.02) ? 1000 : 15);
 
     /// <summary>Runs steps that yield their pauses in milliseconds.</summary>
-    public void Spawn(IEnumerable<int> steps)
+    /// <param name="isAlive">They end as soon as this is false.</param>
+    public void Spawn(IEnumerable<int> steps, Func<bool>? isAlive = null)
     {
         var running = steps.GetEnumerator();
         After(0, Continue);
 
         void Continue()
         {
-            if (running.MoveNext())
+            if (isAlive?.Invoke() != false && running.MoveNext())
             {
                 After(running.Current, Continue);
             }
@@ -107,6 +124,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         foreach (var record in decision.Records)
         {
             _ledger.Apply(record);
+            History?.Add($"{NowMs,6} {record}");
         }
 
         if (wasMoving && Log.Move is null)
@@ -117,6 +135,14 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
 
         _regions.FindAll(region => region.IsUp && !region.IsLost && decision.Records.Count > 0).ForEach(region => region.Later(1 + Random.Next(30), () => region.Step()));
         return decision.Reply;
+    }
+
+    /// <summary>A new home has found no cut. That is possible only if it has not caught up since a disk was lost, and nothing is promised then.</summary>
+    public void NoteIncomplete()
+    {
+        Invariant.Require("B1", HasLostDisk, "the new home finds no cut, although no disk was lost");
+        Count("homes without a cut");
+        _isIncomplete = true;
     }
 
     /// <summary>During a move, any call may be the last one before a crash, or before the new home is lost too.</summary>
@@ -138,6 +164,12 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
     {
         Create();
         RunUntil(1000);
+        if (HasIncidents)
+        {
+            Spawn(BackUp());
+            Spawn(MakeIncidents());
+        }
+
         Spawn(Produce());
         for (var i = 0; i < 2; i++)
         {
@@ -150,7 +182,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         Spawn(Disturb());
         RunUntil(FaultsMs);
         (IsStopping, _crashes, CallFailures) = (true, 0, 0);
-        RunUntil(FaultsMs + 30_000);
+        RunUntil(FaultsMs + (HasIncidents ? 60_000 : 30_000));
         Invariant.Require("B7", IsSettled && Image.Topics.Values.All(static topic => topic.Cuts.IsEmpty), $"a move does not end: {string.Join("; ", _regions.Select(static r => r.Warning))}");
         Check(isQuiet: true);
         var commits = this[Log.Home].Cluster[CommitLogName].Logs[0];
@@ -183,7 +215,10 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
             }
         }
 
+        _backups.Add(([.. _regions.Select(EmptyDisk)], Image));
         _regions.ForEach(static region => region.Start());
+
+        static Action EmptyDisk(ModelRegion region) => region.BackUp() + (() => region.Cluster.Topics.Values.ToList().ForEach(static topic => (topic.Exists, topic.Source) = (false, "")));
     }
 
     /// <summary>Copies one partition, and now and then falls behind.</summary>
@@ -193,9 +228,15 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         while (true)
         {
             var topic = Image.Topics[name];
-            if (topic.Home != region.Id && !topic.IsCutDue(region.Id) && own.Source is not null && !region.IsLost && this[topic.Home] is { IsLost: false } home)
+            if (topic.Home != region.Id && !topic.IsCutDue(region.Id) && own.Source is not null && own.FencingEpoch <= topic.FencingEpoch && !region.IsLost
+                && this[topic.Home] is { IsLost: false } home && home.Cluster[name] is { Exists: true } source && !own.Logs[index].DiffersFrom(source.Logs[index]))
             {
-                var (from, to) = (home.Cluster[name].Logs[index], own.Logs[index]);
+                var (from, to) = (source.Logs[index], own.Logs[index]);
+                if (!own.Exists)
+                {
+                    (own.Exists, own.Source, own.FencingEpoch) = (true, home.Id.Name, topic.FencingEpoch);
+                }
+
                 to.RaiseStart(from.Start);
                 for (var left = 1 + Random.Next(60); left > 0 && to.End < from.End; left--)
                 {
@@ -212,7 +253,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
     {
         while (!IsStopping)
         {
-            foreach (var region in _regions.Where(static region => region.Cluster["demo.orders"].Source is null))
+            foreach (var region in _regions.Where(static region => region.AcceptsWrites(region.Cluster["demo.orders"])))
             {
                 var batch = new RecordBatchBuilder();
                 batch.Append(NextId(), NullableBytes.Null, NullableBytes.Null);
@@ -247,6 +288,50 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         }
     }
 
+    private IEnumerable<int> BackUp()
+    {
+        while (!IsStopping)
+        {
+            _backups.Add(([.. _regions.Select(static region => region.BackUp())], Image));
+            yield return 2000;
+        }
+    }
+
+    /// <summary>Up to four incidents, which overlap with each other and with the moves and failovers.</summary>
+    private IEnumerable<int> MakeIncidents()
+    {
+        var isLedgerRestored = false;
+        for (var left = 1 + Random.Next(4); left > 0; left--)
+        {
+            yield return 500 + Random.Next(5000);
+            var (region, backup) = (Random.Chance(0.5) ? this[Log.Home] : _regions[Random.Next(_regions.Count)], _backups[1 + Random.Next(_backups.Count - 1)]);
+            var incident = Random.Next(4);
+            if (incident == 0 && !isLedgerRestored)
+            {
+                Count("old ledgers");
+                Note($"the ledger is restored from backup {_backups.IndexOf(backup)}");
+                (isLedgerRestored, _hasFailedOver, HasLostDisk) = (true, true, true);
+                _ledger.Return(RepairRules.AfterRestore(backup.Ledger));
+                _regions.ForEach(Restart);
+                continue;
+            }
+
+            // If all regions lost their disks, there would be no topics left to check.
+            var isEmpty = incident == 1 && !HasLostDisk;
+            Count(isEmpty ? "empty disks" : "old disks");
+            Note($"{region.Id} is restored from backup {(isEmpty ? 0 : _backups.IndexOf(backup))}");
+            HasLostDisk = true;
+            (isEmpty ? _backups[0] : backup).Regions[_regions.IndexOf(region)]();
+            Restart(region);
+        }
+
+        void Restart(ModelRegion region)
+        {
+            region.Crash();
+            After(1 + Random.Next(2000), region.Start);
+        }
+    }
+
     private void FailOver()
     {
         // With rpo.max=0, one other region has each record. So only one may be lost at a time.
@@ -261,6 +346,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         lost.Crash();
         After(500 + Random.Next(6000), () =>
         {
+            Note($"{lost.Id} returns");
             lost.IsLost = false;
             lost.Start();
         });
@@ -269,7 +355,14 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
     /// <param name="isQuiet">The clients have stopped. Otherwise, a move has just ended, and they have not started again.</param>
     private void Check(bool isQuiet)
     {
+        // Some members accept writes before the ledger ends the move, and a disk may have been replaced meanwhile.
         var cluster = this[Log.Home].Cluster;
+        if (_isIncomplete || (!isQuiet && (this[Log.Home].IsHeld || Transactions.Exists(transaction => transaction.Home == (Log.Home, Log.HomeSince)))))
+        {
+            return;
+        }
+
+        Count("checks");
         var logs = cluster.Topics.Values.Where(static topic => topic.Name != CommitLogName).SelectMany(static topic => topic.Logs).ToList();
         var present = logs.SelectMany(static log => log.ReadCommitted(0)).Select(static record => record.Id).ToHashSet();
         Invariant.Require("B1", logs.TrueForAll(static log => log.Stable == log.End), "the home has an open transaction");
@@ -279,7 +372,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
         {
             var count = transaction.Written.Count(present.Contains);
             Invariant.Require("B1", count == 0 || (count == transaction.Written.Count && transaction.IsEnded), $"the home has {count} of the records {string.Join(", ", transaction.Written)}");
-            Invariant.Require("B4", count > 0 || !transaction.IsAcknowledged || (_hasFailedOver && !HasRpo), $"the acknowledged records {string.Join(", ", transaction.Written)} are lost");
+            Invariant.Require("B4", count > 0 || !transaction.IsAcknowledged || (_hasFailedOver && !HasRpo) || HasLostDisk, $"the acknowledged records {string.Join(", ", transaction.Written)} are lost");
             transaction.IsAcknowledged &= count > 0;
             if (count == 0)
             {

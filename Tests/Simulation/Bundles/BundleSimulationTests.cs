@@ -11,15 +11,17 @@ public class BundleSimulationTests
     /// <summary>The names of all planted bugs.</summary>
     internal static IEnumerable<string> BugNames => Enum.GetNames<CutBug>().Concat(Enum.GetNames<BundleHostBug>()).Where(static name => name != nameof(CutBug.None));
 
-    [Fact]
-    public void Each_new_home_of_a_bundle_has_a_consistent_cut()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Each_new_home_of_a_bundle_has_a_consistent_cut(bool hasIncidents)
     {
-        var (from, count) = SeedRuns.Wanted(150);
+        var (from, count) = SeedRuns.Wanted(hasIncidents ? 60 : 100);
         var seen = new ConcurrentDictionary<string, int>();
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var simulation = new BundleSimulation(seed);
-            var failure = Run(simulation);
+            var simulation = new BundleSimulation(seed) { HasIncidents = hasIncidents, History = count == 1 ? [] : null };
+            var failure = Run(simulation) is { } violation ? $"{violation}\n{(count == 1 ? simulation.Describe() : "")}" : null;
             simulation.Counts.ToList().ForEach(counted => seen.AddOrUpdate(counted.Key, counted.Value, (_, before) => before + counted.Value));
             return failure;
         });
@@ -36,6 +38,7 @@ public class BundleSimulationTests
 
     internal static SeedRuns.Result FindBug(string name) => SeedRuns.FindFailure(1, MaxRunsForBug, seed => Run(new(seed)
     {
+        HasIncidents = name == nameof(CutBug.EpochsIgnored),
         CutBug = Enum.TryParse<CutBug>(name, out var cutBug) ? cutBug : CutBug.None,
         HostBug = Enum.TryParse<BundleHostBug>(name, out var hostBug) ? hostBug : BundleHostBug.None,
     }));

@@ -18,6 +18,9 @@ internal sealed class ModelTransaction
     /// <summary>The offset that it commits; null for none.</summary>
     public (TopicPartition Input, long Offset)? Consumed { get; set; }
 
+    /// <summary>The region in which it ran, and since when that had been the home.</summary>
+    public (RegionId Region, long Since) Home { get; init; }
+
     /// <summary>The client has asked to commit it.</summary>
     public bool IsEnded { get; set; }
 
@@ -32,17 +35,18 @@ internal sealed class ModelTransaction
 internal sealed class ModelClient(BundleSimulation world, string id, TopicPartition? input, string output)
 {
     private readonly bool _bumpsEpoch = world.Random.Chance(0.5);
-    private long _startedSince = -1;
+    private (ModelRegion Region, int Disk, long Since)? _started;
 
     /// <summary>Starts an instance in the home whenever there is none.</summary>
     public IEnumerable<int> Supervise()
     {
         while (true)
         {
-            if (world.IsSettled && _startedSince != world.Log.HomeSince && world.Random.Chance(0.3))
+            var home = world[world.Log.Home];
+            if (world.IsSettled && _started != (home, home.Disk, world.Log.HomeSince) && world.Random.Chance(0.3))
             {
-                _startedSince = world.Log.HomeSince;
-                world.Spawn(Run(world[world.Log.Home], _startedSince));
+                _started = (home, home.Disk, world.Log.HomeSince);
+                home.Spawn(Run(home, world.Log.HomeSince));
             }
 
             yield return 200;
@@ -62,14 +66,14 @@ internal sealed class ModelClient(BundleSimulation world, string id, TopicPartit
             yield return world.IsStopping ? int.MaxValue : world.Random.Next(world.ThinkMs);
         }
 
-        _startedSince = _startedSince == since ? -1 : _startedSince;
+        _started = _started == (region, region.Disk, since) ? null : _started;
     }
 
     private IEnumerable<int> Start(Instance instance) => Ask(instance, () => new TransactionCommand.Init(id, 60_000, ProducerSession.None));
 
     private IEnumerable<int> Transact(Instance instance)
     {
-        var (cluster, transaction) = (instance.Region.Cluster, new ModelTransaction());
+        var (cluster, transaction) = (instance.Region.Cluster, new ModelTransaction { Home = (instance.Region.Id, instance.Since) });
         if (input is { } from)
         {
             var position = cluster.Groups.FindOffset(BundleSimulation.Group, from.Topic, from.Partition)?.Offset ?? 0;
@@ -119,12 +123,13 @@ internal sealed class ModelClient(BundleSimulation world, string id, TopicPartit
                 yield return pause;
             }
 
-            if (instance.HasFailed |= topic.Source is not null)
+            if (instance.HasFailed |= !instance.Region.AcceptsWrites(topic))
             {
                 yield break;
             }
 
             var log = topic.Logs[index];
+            Invariant.Require("B7", !(log.Find(instance.Producer.Id)?.Epoch > instance.Producer.Epoch + 2), $"{output} would refuse the epoch that {id} has just been given");
             var sequence = log.Find(instance.Producer.Id) is { } known && known.Epoch == instance.Producer.Epoch ? known.LastSequence + 1 : 0;
             var batch = new RecordBatchBuilder { ProducerId = instance.Producer.Id, ProducerEpoch = instance.Producer.Epoch, BaseSequence = sequence, IsTransactional = true };
             transaction.Written.Add(world.NextId());

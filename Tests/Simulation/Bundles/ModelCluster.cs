@@ -2,6 +2,7 @@ using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
@@ -20,6 +21,9 @@ internal sealed class ModelTopic(string name, Guid id, int partitions, string? s
     /// <summary>The region of which it is a mirror; null if it accepts writes.</summary>
     public string? Source { get; set; } = source;
 
+    /// <summary>False on an empty disk.</summary>
+    public bool Exists { get; set; } = true;
+
     public long FencingEpoch { get; set; } = 1;
 
     public long LastFailover { get; set; }
@@ -28,34 +32,73 @@ internal sealed class ModelTopic(string name, Guid id, int partitions, string? s
     public List<string?> Earlier { get; } = [];
 
     /// <summary>It is the old home of a planned move, and still accepts the markers of its open transactions.</summary>
-    public bool IsHandingOver => Earlier is [null];
+    public bool IsHandingOver => Source is not null && Earlier is [.., null];
 
     public long[] Ends => [.. Logs.Select(static log => log.End)];
+
+    /// <summary>Returns what brings the present state back.</summary>
+    public Action BackUp()
+    {
+        var (state, earlier, logs) = ((Source, Exists, FencingEpoch, LastFailover), Earlier.ToList(), Array.ConvertAll(Logs, static log => log.BackUp()));
+        return () =>
+        {
+            (Source, Exists, FencingEpoch, LastFailover) = state;
+            Earlier.Clear();
+            Earlier.AddRange(earlier);
+            Array.ForEach(logs, static restore => restore());
+        };
+    }
 }
 
 /// <summary>A region's brokers as control sees them. All that they store survives a crash.</summary>
 internal sealed class ModelCluster(BundleSimulation world, string region)
 {
+    private List<GroupRecord> _groupRecords = [];
+
     public Dictionary<Guid, ModelTopic> Topics { get; } = [];
 
-    public GroupLedger Groups { get; } = new(new GroupSettings());
+    public GroupLedger Groups { get; private set; } = new(new GroupSettings());
 
     public ModelTopic this[string name] => Topics.Values.First(topic => topic.Name == name);
 
     public IReadOnlyList<ReplicaState> States(IEnumerable<Guid> ids) =>
-        [.. ids.Select(id => Topics[id]).Select(static topic => new ReplicaState(topic.Id, topic.Source, topic.FencingEpoch, topic.Ends))];
+        [.. ids.Select(Topics.GetValueOrDefault).Where(static topic => topic is { Exists: true })
+            .Select(static topic => new ReplicaState(topic!.Id, topic.Source, topic.FencingEpoch, topic.Ends))];
+
+    /// <summary>Returns what brings the present state back.</summary>
+    public Action BackUp()
+    {
+        var (topics, groupRecords) = (Topics.Values.Select(static topic => topic.BackUp()).ToList(), _groupRecords.ToList());
+        return () =>
+        {
+            topics.ForEach(static restore => restore());
+            (Groups, _groupRecords) = (new(new GroupSettings()), []);
+            groupRecords.ForEach(Apply);
+        };
+    }
+
+    public void Apply(GroupRecord record)
+    {
+        _groupRecords.Add(record);
+        Groups.Apply(record);
+    }
 
     public void Execute(GroupCommand command)
     {
         foreach (var record in Groups.Decide(command, world.Now).Records)
         {
-            Groups.Apply(record);
+            Apply(record);
         }
     }
 
     public AlterAnswer AlterHome(RegionCall.AlterHome alter)
     {
         var (topic, task, source) = (Topics[alter.TopicId], alter.Task, alter.Task.HomeRegion?.Name);
+        if (!topic.Exists)
+        {
+            return new(ErrorCode.UnknownTopicId, null, [], []);
+        }
+
         if (task.FencingEpoch < topic.FencingEpoch || (task.FencingEpoch == topic.FencingEpoch && source != topic.Source && topic.Earlier.Contains(source)))
         {
             return new(ErrorCode.FencedLeaderEpoch, null, [], []);
@@ -70,6 +113,11 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
             topic.Earlier.Add(topic.Source);
         }
 
+        foreach (var log in source is null ? topic.Logs : [])
+        {
+            log.LeaderEpoch = Math.Max(Math.Max(log.LeaderEpoch, log.Epochs.Latest), HomeEpochs.FirstLeaderEpochOf(task.FencingEpoch));
+        }
+
         if (source is null && topic.Source is not null && task.LastFailover == task.FencingEpoch)
         {
             Array.ForEach(topic.Logs, AbortOpen);
@@ -79,7 +127,7 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
         foreach (var cut in alter.Cuts)
         {
             var log = topic.Logs[cut.Partition];
-            Invariant.Require("B6", cut.From >= log.CleanableEnd, $"{region} truncates {topic.Name} to {cut.From}, and may have compacted it up to {log.CleanableEnd}");
+            Invariant.Require("B6", cut.From >= log.CleanableEnd || world.HasLostDisk, $"{region} truncates {topic.Name} to {cut.From}, and may have compacted it up to {log.CleanableEnd}");
             Execute(new GroupCommand.LowerOffsets(new(topic.Name, topic.Id), new Dictionary<int, long> { [cut.Partition] = cut.From }));
             log.Truncate(cut.From);
         }
@@ -121,7 +169,7 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
         {
             foreach (var (index, log) in topic.Logs.Index())
             {
-                new CommitRanges(topic.Name, topic.Id, index, answer).AddSample(log.Stable, log.End, log.Producers.Describe());
+                new CommitRanges(topic.Name, topic.Id, index, log.Epochs, answer).AddSample(log.Stable, log.End, log.Producers.Describe());
             }
         }
 
@@ -132,7 +180,7 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
     public long? AppendCommit(CommitLogValue value)
     {
         var topic = this[BundleSimulation.CommitLogName];
-        if (topic.Source is not null || (topic.LastFailover != value.HomeSince && world.HostBug != BundleHostBug.ReturnNotNoticed))
+        if (!world[new(region)].AcceptsWrites(topic) || (topic.LastFailover != value.HomeSince && world.HostBug != BundleHostBug.ReturnNotNoticed))
         {
             return null;
         }
@@ -154,7 +202,7 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
                 return AppendCommit(append.Checkpoint) ?? throw new IOException("the commit log is fenced");
             case BundleCall.TrimLog trim:
                 var commits = Topics[trim.CommitLog.HomeId!.Value];
-                commits.Logs[0].RaiseStart(commits.Source is null ? trim.Offset : throw new IOException("the commit log is a mirror"));
+                commits.Logs[0].RaiseStart(commits.Source is null && trim.Offset <= commits.Logs[0].End ? trim.Offset : throw new IOException("the commit log is a mirror"));
                 world.Count("trims");
                 return null;
             case BundleCall.ReplaceOffsets replace:
@@ -181,7 +229,7 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
     {
         foreach (var open in log.Open.ToList())
         {
-            Invariant.Require("B6", open.OpenTransactionOffset >= log.CleanableEnd, $"{region} aborts records that may have replaced older ones");
+            Invariant.Require("B6", open.OpenTransactionOffset >= log.CleanableEnd || world.HasLostDisk, $"{region} aborts records that may have replaced older ones");
             log.Write(new TransactionMarker(IsCommit: false, open.CoordinatorEpoch).ToBatch(open.ProducerId, (short)(open.Epoch + 1), world.Now.WallMs));
         }
     }

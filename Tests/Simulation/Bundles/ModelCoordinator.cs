@@ -16,10 +16,10 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
 {
     public const string OffsetsTopic = "__consumer_offsets";
 
-    private readonly TransactionLedger _ledger = new(new TransactionSettings());
+    private TransactionLedger _ledger = new(new TransactionSettings());
 
     // What the producer states of __consumer_offsets would have: the coordinator epoch of each producer's last marker.
-    private readonly Dictionary<long, int> _offsetMarkers = [];
+    private Dictionary<long, int> _offsetMarkers = [];
     private int _epoch;
 
     /// <summary>The fencing epoch with which the cluster last took the bundle over.</summary>
@@ -37,8 +37,19 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
         _epoch++;
         foreach (var (id, metadata) in _ledger.Transactions.Where(static known => known.Value.IsPrepared))
         {
-            world.Spawn(Finish(id, metadata, _epoch));
+            region.Spawn(Finish(id, metadata, _epoch));
         }
+    }
+
+    /// <summary>Returns what brings the present state back.</summary>
+    public Action BackUp()
+    {
+        var (transactions, offsetMarkers, epoch) = (_ledger.Transactions.ToList(), _offsetMarkers.ToList(), _epoch);
+        return () =>
+        {
+            (_ledger, _offsetMarkers, _epoch) = (new(new TransactionSettings()), new(offsetMarkers), epoch + 1);
+            transactions.ForEach(known => Apply(new(known.Key, known.Value)));
+        };
     }
 
     private TransactionReply Decide(TransactionCommand command)
@@ -46,18 +57,24 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
         var decision = _ledger.Decide(command, world.Now);
         foreach (var record in decision.Records)
         {
-            _ledger.Apply(record);
-            if (record.Metadata is { IsPrepared: true } prepared)
-            {
-                world.Spawn(Finish(record.TransactionalId, prepared, _epoch));
-            }
-            else if (record.Metadata is { State: TransactionState.Ongoing } ongoing)
-            {
-                world.After(1500, () => _ = ReferenceEquals(_ledger.Transactions[record.TransactionalId], ongoing) ? Decide(new TransactionCommand.TimeOut(record.TransactionalId)) : null);
-            }
+            Apply(record);
         }
 
         return decision.Reply;
+    }
+
+    private void Apply(TransactionRecord record)
+    {
+        var id = record.TransactionalId;
+        _ledger.Apply(record);
+        if (record.Metadata is { IsPrepared: true } prepared)
+        {
+            region.Spawn(Finish(id, prepared, _epoch));
+        }
+        else if (record.Metadata is { State: TransactionState.Ongoing } ongoing)
+        {
+            world.After(1500, () => _ = ReferenceEquals(_ledger.Transactions.GetValueOrDefault(id), ongoing) ? Decide(new TransactionCommand.TimeOut(id)) : null);
+        }
     }
 
     private IEnumerable<int> Finish(string id, TransactionMetadata prepared, int epoch)
@@ -95,7 +112,8 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
 
             foreach (var offset in answer.Offsets)
             {
-                var end = new CommitRanges(offset.Topic, offset.TopicId, offset.Index, answer).AddRead(offset.Offset, Cluster[offset.Topic].Logs[offset.Index].End);
+                var input = Cluster[offset.Topic].Logs[offset.Index];
+                var end = new CommitRanges(offset.Topic, offset.TopicId, offset.Index, input.Epochs, answer).AddRead(offset.Offset, input.End);
                 while (world.HostBug != BundleHostBug.InputNotAwaited && world.AwaitsMirror(region, offset.Topic, offset.Index, end))
                 {
                     yield return 50;
@@ -104,7 +122,7 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
 
             if (world.HostBug == BundleHostBug.MarkersBeforeRecord)
             {
-                world.Spawn(WriteMarkers(id, prepared, epoch));
+                region.Spawn(WriteMarkers(id, prepared, epoch));
             }
 
             yield return world.Delay();
@@ -117,7 +135,7 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
             if (world.Random.Chance(0.05))
             {
                 // A request that has timed out takes effect after its repetition.
-                world.After(world.Random.Next(2000), () => Cluster.AppendCommit(value));
+                region.Spawn(Repeat(value));
             }
 
             while (world.AwaitsMirror(region, Commits.Name, 0, at + 1))
@@ -128,7 +146,13 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
             isLogged = Commits.Source is null || !world.HasRpo;
         }
 
-        world.Spawn(WriteMarkers(id, prepared, epoch));
+        region.Spawn(WriteMarkers(id, prepared, epoch));
+    }
+
+    private IEnumerable<int> Repeat(CommitLogValue value)
+    {
+        yield return world.Random.Next(2000);
+        Cluster.AppendCommit(value);
     }
 
     private ErrorCode Describe(string name, int index, long producerId, int epoch, DescribeRangesResponse answer)
@@ -140,7 +164,7 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
         }
 
         var log = Cluster[name].Logs[index];
-        new CommitRanges(name, Cluster[name].Id, index, answer).AddWritten(log.Find(producerId), log.End);
+        new CommitRanges(name, Cluster[name].Id, index, log.Epochs, answer).AddWritten(log.Find(producerId), log.End);
         return CommitRanges.CheckCoordinator(log.Find(producerId), epoch);
     }
 
@@ -155,22 +179,35 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
                 if (_offsetMarkers.GetValueOrDefault(write.ProducerId) <= epoch)
                 {
                     _offsetMarkers[write.ProducerId] = epoch;
-                    Cluster.Groups.Apply(new GroupRecord.TransactionEnded(write.ProducerId, write.IsCommit));
+                    Cluster.Apply(new GroupRecord.TransactionEnded(write.ProducerId, write.IsCommit));
                 }
 
                 continue;
             }
 
             var (topic, log) = (Cluster[name], Cluster[name].Logs[index]);
-            if ((topic.Source is null || (topic.IsHandingOver && log.Find(write.ProducerId)?.OpenTransactionOffset >= 0)) && log.Producers.CheckMarker(write).Error == ErrorCode.None)
+            while (topic.Source is null && !region.AcceptsWrites(topic))
             {
-                log.Write(write.Marker.ToBatch(write.ProducerId, write.ProducerEpoch, world.Now.WallMs));
+                yield return 50;
+            }
+
+            if (HomeSince <= prepared.HomeSince || world.HostBug == BundleHostBug.ReturnNotNoticed)
+            {
+                WriteMarker(topic, log, write);
             }
         }
 
         if (epoch == _epoch && ReferenceEquals(_ledger.Transactions[id], prepared))
         {
             Decide(new TransactionCommand.Complete(id));
+        }
+    }
+
+    private void WriteMarker(ModelTopic topic, ModelLog log, MarkerWrite write)
+    {
+        if ((topic.Source is null || (topic.IsHandingOver && log.Find(write.ProducerId)?.OpenTransactionOffset >= 0)) && log.Producers.CheckMarker(write).Error == ErrorCode.None)
+        {
+            log.Write(write.Marker.ToBatch(write.ProducerId, write.ProducerEpoch, world.Now.WallMs));
         }
     }
 }

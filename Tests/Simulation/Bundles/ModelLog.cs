@@ -1,4 +1,5 @@
 using Broker.Core.Append;
+using Broker.Core.Replication;
 using Protocol.Wire.Records;
 
 namespace Tests.Simulation.Bundles;
@@ -10,6 +11,11 @@ internal sealed class ModelLog
     private readonly List<byte[]?> _batches = [];
 
     public ProducerStates Producers { get; } = new(TimeSpan.FromDays(1));
+
+    public LeaderEpochs Epochs { get; } = new();
+
+    /// <summary>The epoch of the batches that this region writes.</summary>
+    public int LeaderEpoch { get; set; }
 
     public long Start { get; set; }
 
@@ -29,13 +35,14 @@ internal sealed class ModelLog
     /// <summary>Gives a new batch its offset.</summary>
     public void Write(byte[] batch)
     {
-        RecordBatch.PatchOffsets(batch, End, 0);
+        RecordBatch.PatchOffsets(batch, End, LeaderEpoch);
         Copy(batch);
     }
 
     public void Copy(byte[] batch)
     {
         Producers.Apply(ProducerBatch.Of(batch), End, nowMs: 0);
+        Epochs.Assign(new RecordBatchHeader(batch).PartitionLeaderEpoch, End);
         _batches.Add(batch);
         Producers.OnHighWatermark(End);
     }
@@ -47,24 +54,21 @@ internal sealed class ModelLog
         Start = Math.Max(Start, offset);
     }
 
-    public void Truncate(long offset)
+    public void Truncate(long offset) => Load(_batches[..(int)Math.Min(offset, End)], Math.Min(Start, offset));
+
+    /// <summary>Returns what brings the present state back.</summary>
+    public Action BackUp()
     {
-        var kept = _batches.Take((int)offset).ToList();
-        _batches.Clear();
-        Producers.Clear();
-        Start = Math.Min(Start, offset);
-        foreach (var batch in kept)
+        var (batches, start, cleanableEnd, leaderEpoch) = (_batches.ToList(), Start, CleanableEnd, LeaderEpoch);
+        return () =>
         {
-            if (batch is null)
-            {
-                _batches.Add(null);
-            }
-            else
-            {
-                Copy(batch);
-            }
-        }
+            Load(batches, start);
+            (CleanableEnd, LeaderEpoch) = (cleanableEnd, leaderEpoch);
+        };
     }
+
+    /// <summary>Whether this log has a batch that its source has replaced. The link compares only the last one.</summary>
+    public bool DiffersFrom(ModelLog source) => End > source.End || (End > Math.Max(Start, source.Start) && !this[End - 1].AsSpan().SequenceEqual(source[End - 1]));
 
     /// <summary>Some batches from an offset on.</summary>
     public (byte[] Records, long From) Read(long offset, int count) =>
@@ -80,6 +84,34 @@ internal sealed class ModelLog
             if (!batch.IsControl && !aborted.Exists(other => other.ProducerId == batch.ProducerId && other.FirstOffset <= offset && offset < other.MarkerOffset))
             {
                 yield return (offset, (int)batch.MaxTimestamp);
+            }
+        }
+    }
+
+    public override string ToString() => string.Join(' ', _batches.Skip((int)Start).Select(static batch => Describe(batch!)));
+
+    private static string Describe(byte[] batch)
+    {
+        var header = new RecordBatchHeader(batch);
+        var what = TransactionMarker.TryRead(batch, out var marker) ? marker.IsCommit ? "commit" : "abort" : $"{header.MaxTimestamp}";
+        return $"{header.BaseOffset}:{what}({header.ProducerId}/{header.ProducerEpoch}, {header.PartitionLeaderEpoch >> 16})";
+    }
+
+    private void Load(List<byte[]?> batches, long start)
+    {
+        _batches.Clear();
+        Producers.Clear();
+        Epochs.Clear();
+        Start = start;
+        foreach (var batch in batches)
+        {
+            if (batch is null)
+            {
+                _batches.Add(null);
+            }
+            else
+            {
+                Copy(batch);
             }
         }
     }

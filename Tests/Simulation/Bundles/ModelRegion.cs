@@ -1,5 +1,6 @@
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -12,6 +13,7 @@ internal sealed class ModelRegion : SimulatedProcess
     private readonly BundleSimulation _world;
     private readonly Outbox<RegionCall> _outbox = new();
     private RegionMachine _machine = null!;
+    private ReplicaChecks? _startChecks;
     private Instant? _wakeAt;
 
     public ModelRegion(BundleSimulation world, string name)
@@ -32,11 +34,43 @@ internal sealed class ModelRegion : SimulatedProcess
     /// <summary>The last warning of its procedures.</summary>
     public string? Warning { get; private set; }
 
+    /// <summary>How often its disks were replaced.</summary>
+    public int Disk { get; private set; }
+
+    /// <summary>Its brokers have started, and have not been compared with the mirrors yet.</summary>
+    public bool IsHeld => Cluster.Topics.Values.Any(IsHeldTopic);
+
+    private bool IsStarting { get; set; }
+
+    public bool AcceptsWrites(ModelTopic topic) => topic.Source is null && !IsHeldTopic(topic);
+
+    /// <summary>Runs steps of its brokers or their clients, which end when the disks are replaced.</summary>
+    public void Spawn(IEnumerable<int> steps)
+    {
+        var disk = Disk;
+        _world.Spawn(steps, () => disk == Disk);
+    }
+
+    /// <summary>Returns what restarts the region with the present state of its disks.</summary>
+    public Action BackUp()
+    {
+        var (cluster, coordinator) = (Cluster.BackUp(), Coordinator.BackUp());
+        return () =>
+        {
+            (Disk, IsStarting) = (Disk + 1, true);
+            cluster();
+            coordinator();
+            Crash();
+        };
+    }
+
     public void Start()
     {
         (IsUp, Life, _wakeAt) = (true, Life + 1, null);
         _machine = new(Id, maxCalls: 16) { CutBug = _world.CutBug };
-        _ = new HomeTasks(_machine, compares: true);
+        _ = new ReplicaChecks(_machine, new HomeTasks(_machine, compares: true));
+        _startChecks = IsHeld ? new(_machine, _world.Image) : null;
+        IsStarting = false;
         _ = new BundleUpkeep(_machine);
         Step();
     }
@@ -70,12 +104,21 @@ internal sealed class ModelRegion : SimulatedProcess
         _world.After(delayMs, () => _world.Run(this, life, action));
     }
 
+    private bool IsHeldTopic(ModelTopic topic) => IsStarting || _startChecks?.IsHeld(topic.Id) == true || _startChecks?.IsUncompared(topic.Id) == true;
+
     private void CarryOut(RegionCall call)
     {
         var (result, failure) = (default(object), default(RegionFailure));
         try
         {
             result = ResultOf(call);
+            if (_world.History is not null && call is RegionCall.AlterHome alter)
+            {
+                var answer = (AlterAnswer)result!;
+                _world.Note($"{Id} {Cluster.Topics[alter.TopicId].Name} {alter.Task.Step}, mirror of {alter.Task.HomeRegion} in epoch {alter.Task.FencingEpoch}: "
+                    + $"{answer.Error} {string.Join(' ', answer.Ends)}");
+            }
+
             failure = call is not RegionCall.Log && _world.Random.Chance(_world.CallFailures) ? new("the answer is lost") : null;
         }
         catch (IOException e)
@@ -92,8 +135,14 @@ internal sealed class ModelRegion : SimulatedProcess
         switch (call)
         {
             case RegionCall.Log log:
+                _world.Note($"{Id}: {log.Text}");
                 Warning = log.IsWarning ? log.Text : Warning;
                 _world.Count(log.Text.Contains("beyond the cut", StringComparison.Ordinal) ? "truncations" : "messages");
+                if (log.Text.Contains("has never been complete", StringComparison.Ordinal))
+                {
+                    _world.NoteIncomplete();
+                }
+
                 return null;
             case RegionCall.Execute execute:
                 return IsLost ? throw new IOException("the ledger does not answer") : _world.Execute(execute.Command);
@@ -112,10 +161,22 @@ internal sealed class ModelRegion : SimulatedProcess
                 return compare.Cut with { Offsets = [.. compare.Ends.Select((end, i) => Compare(own.Logs[i], home.Logs[i], new(compare.Cut.At(i), end, isCompacted: false)))] };
             case RegionCall.KeepFork:
                 return null;
+            case RegionCall.OpenReplica open:
+                var opened = Cluster.Topics[open.Topic.HomeId!.Value];
+                (opened.Exists, opened.Source, opened.FencingEpoch) = (true, Id.Name, Math.Max(opened.FencingEpoch, open.Topic.FencingEpoch));
+                return null;
+            case RegionCall.SkipLeaderEpochs skip:
+                skip.Topics.SelectMany(id => Cluster.Topics[id].Logs).ToList().ForEach(static log => log.LeaderEpoch += 256);
+                return null;
+            case RegionCall.ReadReports:
+                return new MirrorReports([(Id, [.. _world.Image.Topics.Values.Where(topic => topic.Home != Id).SelectMany(StatusOf)], null)]);
             default:
                 return Cluster.CarryOut(call);
         }
     }
+
+    private IEnumerable<PartitionMirrorStatus> StatusOf(FederatedTopic topic) => Cluster[topic.ClusterName].Logs.Select((log, index) => new PartitionMirrorStatus(
+        topic.ClusterName, index, topic.Home.Name, Id.Name, log.DiffersFrom(Reach(topic.Home)[topic.ClusterName].Logs[index]) ? MirrorState.Failed : MirrorState.Following, -1, log.End, -1, null));
 
     private static long Compare(ModelLog own, ModelLog home, ForkSearch search)
     {

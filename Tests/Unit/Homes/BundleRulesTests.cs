@@ -148,6 +148,14 @@ public sealed class BundleRulesTests
     }
 
     [Fact]
+    public void The_time_since_which_a_bundle_has_its_home_does_not_go_back_with_an_old_ledger()
+    {
+        _ledger.Do(new NoteNewerEpoch("acme", Log, Members[0].HomeId!.Value, 3, Eu));
+        Assert.True(Members[0].HomeSince > 3);
+        Assert.All(Members, static member => Assert.Equal((Eu, true), (member.Home, member.IsStartUnknown)));
+    }
+
+    [Fact]
     public void A_diverged_mirror_of_one_member_cancels_the_move_of_all()
     {
         _ledger.Do(new MoveTopic("acme", Log, "us"));

@@ -37,6 +37,16 @@ public sealed class ConsistentCutTests
         Assert.Null(ConsistentCut.Find([new(0, new() { Ranges = [Range(Member, "demo.orders", 11, 11)] })], Replica));
 
     [Theory]
+    [InlineData(3, 2)]
+    [InlineData(5, 1)]
+    public void Records_of_another_leader_epoch_do_not_count(int epoch, long end)
+    {
+        DescribeRangesResponse.PartitionEpoch[] epochs = [new() { LeaderEpoch = 3 }, new() { LeaderEpoch = 4, StartOffset = 2 }];
+        var replica = new BundleReplica(Bundle, new Dictionary<Guid, IReadOnlyList<long>> { [Member] = [10] }) { Epochs = epochs.ToLookup(static _ => (Member, 0)) };
+        Assert.Equal(end, ConsistentCut.Find([new(0, new()), Commit(1, new() { TopicId = Member, First = 0, End = 2, LeaderEpoch = epoch })], replica)?.LogEnd);
+    }
+
+    [Theory]
     [InlineData(1_000, null)]
     [InlineData(100_001, 1L)]
     public void A_topic_that_joins_is_not_truncated_at_its_earlier_transactions(long markerMs, long? found)

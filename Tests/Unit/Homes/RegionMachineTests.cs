@@ -186,6 +186,21 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void The_mirror_of_a_bundle_always_expects_records_because_its_consumers_get_their_offsets_from_the_home()
+    {
+        var ends = new ExpectedEnds(_machine, _ledger.Image, static _ => false);
+        _link = [.. _ends[Us].Select((end, i) => new PartitionMirrorStatus("demo.orders", i, "eu", "us", MirrorState.Following, end, end, 0, null))];
+        Run(seconds: 3);
+        Assert.Equal(-1, ends.Of(OrdersId, 0));
+        _ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        Run(seconds: 60);
+        Assert.Equal(long.MaxValue, ends.Of(OrdersId, 0));
+        _ledger.Do(new FederationCommand.AlterBundle("demo", "app", [], ["orders"]));
+        Run(seconds: 0);
+        Assert.Equal(-1, ends.Of(OrdersId, 0));
+    }
+
+    [Fact]
     public void A_home_that_starts_expects_records_until_it_has_copied_them_back()
     {
         MakeUsTheHome();

@@ -83,7 +83,9 @@ internal sealed class PartitionAppender(Partition partition) : PartitionPart(par
     /// </summary>
     /// <param name="leaderEpoch">The leader epoch in which this broker must lead; -1: any.</param>
     public AppendOutcome AppendMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch) =>
-        Topic.Mirror is null && !IsWritable ? AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower) : StoreMarker(marker, waiter, tag, leaderEpoch);
+        (Topic.Mirror is null ? !IsWritable : Topic.Image.IsHandingOver && Services.Options.HoldsWrites?.Invoke(Topic.Id) == true)
+            ? AppendOutcome.Refused(ErrorCode.NotLeaderOrFollower)
+            : StoreMarker(marker, waiter, tag, leaderEpoch);
 
     /// <summary>The same, also if the partition is not <see cref="IsWritable"/>.</summary>
     public AppendOutcome StoreMarker(in MarkerWrite marker, ICommitWaiter? waiter, int tag, int leaderEpoch)

@@ -14,7 +14,8 @@ internal sealed class PartitionRpo(Partition partition) : PartitionPart(partitio
     /// <summary>The object with which producers wait for other regions; null if they need not.</summary>
     public OtherRegions? OtherRegionsOrNull()
     {
-        if (Topic.Settings.Rpo is not { } rpo || Topic.Mirror is not null)
+        // A home that hands the topic over still commits transactions, and may be lost before the new home has their records.
+        if (Topic.Settings.Rpo is not { } rpo || Topic.Image is { Mirror: not null, IsHandingOver: false })
         {
             return null;
         }

@@ -190,7 +190,7 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
                 records.Add(moved with
                 {
                     Name = other.Name,
-                    FencingEpoch = other.NextFencingEpoch + RepairRules.UnknownEpochs,
+                    FencingEpoch = Math.Max(moved.FencingEpoch, other.NextFencingEpoch + RepairRules.UnknownEpochs),
                     Cause = $"it is in bundle {bundle.Name} with topic {repaired.Name}, and {moved.Cause}",
                 });
             }

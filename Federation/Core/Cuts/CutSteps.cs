@@ -81,8 +81,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     /// </summary>
     public IEnumerable<RegionCall> Commit()
     {
-        var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
-        if (tail.End == 0)
+        if (members[0].Ends.ElementAtOrDefault(0) == 0)
         {
             yield break;
         }
@@ -96,6 +95,13 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         }
 
         yield return new All(members.Select(Fence), PartitionsAtOnce);
+        if (Log.Move is { IsFailover: true })
+        {
+            // An old disk may have brought back what was removed.
+            yield return All.One(Truncate());
+        }
+
+        var tail = new CommitLogTail(Log, members[0].Ends[0]);
         yield return All.One(tail.ReadUntil(() => tail.Checkpoints.Any()));
         var checkpoint = tail.Checkpoints.FirstOrDefault()?.Value ?? new();
         var transactions = tail.Since(checkpoint.ReplayFrom).Where(static record => !record.IsCheckpoint).ToList();
@@ -131,7 +137,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
 
     private IEnumerable<RegionCall> Remove(MemberState member, List<OffsetRange> ranges)
     {
-        var remove = new AlterHome(member.Topic.HomeId!.Value, member.Task, ranges);
+        var remove = new AlterHome(member.Topic.HomeId!.Value, FencedTask(member), ranges);
         yield return remove;
 
         // A broker that became a partition's leader during the request has not removed the records.
@@ -140,6 +146,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
             yield return Refused(member.Topic, remove.Result.Message ?? $"it has not removed the records beyond the cut ({remove.Result.Error})");
         }
 
+        member.Ends = remove.Result.Ends;
         foreach (var range in ranges)
         {
             yield return new Log($"{member.Topic.ClusterName}-{range.Partition}: the offsets {range.From} to {range.To - 1} are beyond the cut of bundle {bundle.Name}, and were removed");
@@ -149,13 +156,18 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     /// <summary>After a planned move, the member is still a mirror of the old home.</summary>
     private IEnumerable<RegionCall> Fence(MemberState member)
     {
-        var fence = new AlterHome(member.Topic.HomeId!.Value, new(machine.Region, member.Topic.FencingEpoch, HomeStep.None, []), []);
+        var fence = new AlterHome(member.Topic.HomeId!.Value, FencedTask(member), []);
         yield return fence;
         if (fence.Result.Error != ErrorCode.None)
         {
             yield return Refused(member.Topic, fence.Result.Message ?? fence.Result.Error.ToString());
         }
+
+        member.Ends = fence.Result.Ends;
     }
+
+    /// <summary>As a replica of itself, the member gets records neither from producers nor from a link.</summary>
+    private HomeTask FencedTask(MemberState member) => new(machine.Region, member.Topic.FencingEpoch, HomeStep.None, []);
 
     /// <summary>The markers come after the start offset in the ledger and have the new home's leader epoch, like any record that it writes.</summary>
     private IEnumerable<RegionCall> AppendMarkers(List<DescribeRangesResponse.OpenTransaction> open, DescribeRangesResponse described)

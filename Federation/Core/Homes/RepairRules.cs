@@ -142,7 +142,9 @@ public static class RepairRules
             return mirrors.Count > 0 ? $"{topic.Home} had lost the topic, and {mirrors[0].Region} had its records" : null;
         }
 
-        if ((topic.Move is null && own.Source is not null) || (topic.Move is not { Phase: MovePhase.Promoting } && own.FencingEpoch < topic.FencingEpoch))
+        // A move or its cancellation must not hide that a bundle's cluster is back at a time before it had the cut.
+        if ((topic.Move is null && own.Source is not null) || (topic.Move is not { Phase: MovePhase.Promoting } && own.FencingEpoch < topic.FencingEpoch)
+            || (topic is { IsCommitLog: true, IsPromoting: false } && (own.Source == topic.Home.Name || own.FencingEpoch < topic.HomeSince)))
         {
             return $"the cluster of {topic.Home} had an older state of the topic than the control ledger";
         }

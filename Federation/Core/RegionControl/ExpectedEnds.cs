@@ -50,7 +50,9 @@ public sealed class ExpectedEnds
     {
         while (true)
         {
-            yield return new Pause(null, image);
+            // A topic can join a bundle without any change of its own.
+            var bundles = image.Bundles;
+            yield return new Pause(null, image) { Until = now => !ReferenceEquals(now.Bundles, bundles) };
             Take(image = _machine.Image);
         }
     }

@@ -128,7 +128,7 @@ public sealed class HomeTasks
             }
         }
 
-        if (task.Step == HomeStep.Promoted)
+        if (task.Step == HomeStep.Promoted || (task.Step == HomeStep.Fenced && topic.IsCommitLog))
         {
             // The cluster may have come back with an older disk since the last step. It started as a mirror then, so its writes were not held.
             var own = new ReadReplicas(null, [id]);

@@ -114,7 +114,7 @@ internal sealed class BundleSimulation(ulong seed) : SimulatedWorld(seed)
     }
 
     /// <summary>Whether rpo.max=0 still keeps a home from acknowledging the records before an offset.</summary>
-    public bool AwaitsMirror(ModelRegion home, string topic, int index, long end) => HasRpo && home.Cluster[topic].Source is null
+    public bool AwaitsMirror(ModelRegion home, string topic, int index, long end) => HasRpo && home.Cluster[topic] is { Source: null } or { IsHandingOver: true }
         && !(Log.Home == home.Id && _regions.Exists(mirror => mirror != home && !Image.Topics[topic].IsCutDue(mirror.Id) && mirror.Cluster[topic].Logs[index].End >= end));
 
     public FederationReply Execute(FederationCommand command)

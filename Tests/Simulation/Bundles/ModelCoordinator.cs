@@ -186,7 +186,7 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
             }
 
             var (topic, log) = (Cluster[name], Cluster[name].Logs[index]);
-            while (topic.Source is null && !region.AcceptsWrites(topic))
+            while ((topic.Source is null || topic.IsHandingOver) && region.Holds(topic))
             {
                 yield return 50;
             }

@@ -38,11 +38,13 @@ internal sealed class ModelRegion : SimulatedProcess
     public int Disk { get; private set; }
 
     /// <summary>Its brokers have started, and have not been compared with the mirrors yet.</summary>
-    public bool IsHeld => Cluster.Topics.Values.Any(IsHeldTopic);
+    public bool IsHeld => Cluster.Topics.Values.Any(Holds);
 
     private bool IsStarting { get; set; }
 
-    public bool AcceptsWrites(ModelTopic topic) => topic.Source is null && !IsHeldTopic(topic);
+    public bool Holds(ModelTopic topic) => IsStarting || _startChecks?.IsHeld(topic.Id) == true || _startChecks?.IsUncompared(topic.Id) == true;
+
+    public bool AcceptsWrites(ModelTopic topic) => topic.Source is null && !Holds(topic);
 
     /// <summary>Runs steps of its brokers or their clients, which end when the disks are replaced.</summary>
     public void Spawn(IEnumerable<int> steps)
@@ -103,8 +105,6 @@ internal sealed class ModelRegion : SimulatedProcess
         var life = Life;
         _world.After(delayMs, () => _world.Run(this, life, action));
     }
-
-    private bool IsHeldTopic(ModelTopic topic) => IsStarting || _startChecks?.IsHeld(topic.Id) == true || _startChecks?.IsUncompared(topic.Id) == true;
 
     private void CarryOut(RegionCall call)
     {

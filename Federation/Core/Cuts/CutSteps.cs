@@ -46,10 +46,14 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     {
         var tail = new CommitLogTail(Log, members[0].Ends.ElementAtOrDefault(0));
         var describe = new BundleCall.DescribeRanges([.. members.Skip(1).Select(static member => member.Topic)]);
-        yield return describe;
+        if (tail.End > 0)
+        {
+            yield return describe;
+        }
+
         var replica = new BundleReplica(bundle, members.ToDictionary(static member => member.Topic.HomeId!.Value, static member => member.Ends))
         {
-            Epochs = describe.Result.Epochs.ToLookup(static epoch => (epoch.TopicId, epoch.Index)),
+            Epochs = describe.Result?.Epochs.ToLookup(static epoch => (epoch.TopicId, epoch.Index)),
             Bug = Bug,
         };
         yield return All.One(tail.ReadUntil(() => ConsistentCut.Find(tail.Records, replica) is not null));

@@ -79,7 +79,7 @@ internal static class BundleRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.BundleSet set)
     {
-        var bundle = new FederatedBundle(new(set.Tenant), set.Name, set.Prefix, [.. set.Topics]);
+        var bundle = new FederatedBundle(new(set.Tenant), set.Name, set.Prefix, [.. set.Topics]) { ChangedMs = set.ChangedMs };
         return image.Topics.ContainsKey(bundle.LogClusterName)
             ? With(image, set.Tenant, image.BundlesOf(set.Tenant).Where(other => other.Name != set.Name).Append(bundle))
             : image;
@@ -139,7 +139,7 @@ internal static class BundleRules
             }
         }
 
-        return new([.. records, new FederationRecord.BundleSet(tenant, bundle.Name, bundle.Prefix, bundle.Topics)], new FederationReply(FederationError.None, Topic: log));
+        return new([.. records, new FederationRecord.BundleSet(tenant, bundle.Name, bundle.Prefix, bundle.Topics, now.WallMs)], new FederationReply(FederationError.None, Topic: log));
     }
 
     /// <summary>Names that begin with an underscore are those of internal topics, such as the log of the schema registry. The prefix is a part of the commit log's name.</summary>

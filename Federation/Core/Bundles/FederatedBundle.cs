@@ -14,6 +14,9 @@ public sealed record FederatedBundle(TenantId Tenant, string Name, string Prefix
     /// <summary>How the names of commit logs begin.</summary>
     public const string LogPrefix = "__bundle_commits.";
 
+    /// <summary>When it was created, or got other named topics, in milliseconds since the Unix epoch. Its commit log may lack earlier transactions.</summary>
+    public long ChangedMs { get; init; }
+
     /// <summary>The tenant's name for the commit log. It ends with the prefix, so that brokers find the log of a transactional id. Clients cannot use that topic.</summary>
     public string LogName => LogPrefix + Prefix;
 

@@ -8,6 +8,9 @@ namespace Federation.Core.Groups;
 /// <summary>Decides which committed offsets a region sends to other regions, and when these import them. Pure.</summary>
 public static class CommitRules
 {
+    /// <summary>How long after a change of a bundle its commit log may still miss a transaction. It allows for different clocks.</summary>
+    private const long BundleStartMs = 5_000;
+
     /// <summary>
     /// Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic. Also leaves out those that a
     /// bundle's commit log has: a new home must get them only together with their transactions.
@@ -17,7 +20,8 @@ public static class CommitRules
         foreach (var commit in commits)
         {
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
-            var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic)?.HasIdOnCluster(commit.Group) == true;
+            var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic) is { } bundle
+                && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
             if (!isLogged && (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName))
             {
                 yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId };

@@ -16,6 +16,7 @@ public sealed class FollowProgress
     private readonly HashSet<string> _topics = new(StringComparer.Ordinal);
     private readonly HashSet<string> _unsavedTopics = new(StringComparer.Ordinal);
     private readonly HashSet<string> _shared = new(StringComparer.Ordinal);
+    private IReadOnlyDictionary<string, long> _bundled = new Dictionary<string, long>();
     private FollowCheckpoint? _checkpoint;
 
     /// <summary>Starts without progress.</summary>
@@ -96,6 +97,16 @@ public sealed class FollowProgress
         _shared.Clear();
         _shared.UnionWith(shared);
         return [.. shared.Where(topic => !_topics.Contains(topic))];
+    }
+
+    /// <summary>Forgets the topics whose bundle has changed or is gone. The offsets of its transactions were left out, and no commit log may have them any more.</summary>
+    /// <param name="bundled">The topics of bundles, each with the time of its bundle's last change.</param>
+    public void NoteBundles(IReadOnlyDictionary<string, long> bundled)
+    {
+        var changed = _bundled.Except(bundled).Select(static topic => topic.Key).ToList();
+        _topics.ExceptWith(changed);
+        _unsavedTopics.ExceptWith(changed);
+        _bundled = bundled;
     }
 
     /// <summary>The stored offsets for these topics were received.</summary>

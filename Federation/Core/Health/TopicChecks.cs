@@ -17,7 +17,8 @@ public static class TopicChecks
     [
         .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs)
             .Select(topic => MoveStuck(topic, image.BundleOf(topic), topic.Move!, nowMs)),
-        .. image.Topics.Values.SelectMany(static topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0).Select(fork => ForkWaiting(topic, fork))),
+        .. image.Topics.Values.SelectMany(topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0)
+            .Select(fork => ForkWaiting(topic, image.BundleOf(topic), fork))),
         .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
         .. AutomaticFailovers(image),
     ];
@@ -63,13 +64,17 @@ public static class TopicChecks
             ? $"Start {move.To} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
             : $"See in `fed moves` what the move waits for. After `fed {(bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}")} --cancel`, {move.From} accepts writes again.");
 
-    private static Finding ForkWaiting(FederatedTopic topic, TopicFork fork) => FindingKind.ForkWaiting.About(
+    private static Finding ForkWaiting(FederatedTopic topic, FederatedBundle? bundle, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),
         $"{topic.ClusterName} lacks {Records(fork.Waiting())} that the fork {fork.Topic} in {fork.Region} has",
         topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork)
-        : RegionControl.ForkSearch.IsCompacted(topic) ? ForkRules.HowToRestoreKeys(topic, fork)
-        : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.")
+            : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
+                + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
+            : HowToRestore(topic, fork))
         with { Partitions = fork.Waiting().Count };
+
+    private static string HowToRestore(FederatedTopic topic, TopicFork fork) => RegionControl.ForkSearch.IsCompacted(topic) ? ForkRules.HowToRestoreKeys(topic, fork)
+        : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.";
 
     private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");
 

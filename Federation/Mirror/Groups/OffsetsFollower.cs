@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Grpc.Core;
@@ -198,7 +199,9 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     /// <summary>Returns topics that both regions have, and whose stored offsets were not copied yet.</summary>
     private List<string> FindNewTopics(FollowProgress progress)
     {
-        var shared = _options.View.Image.Topics.Where(topic => topic.Value.IsIn(_options.Region) && topic.Value.IsIn(_source)).Select(topic => topic.Key).ToList();
+        var image = _options.View.Image;
+        progress.NoteBundles(image.Topics.Where(topic => image.BundleOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => image.BundleOf(topic.Value)!.ChangedMs));
+        var shared = image.Topics.Where(topic => topic.Value.IsIn(_options.Region) && topic.Value.IsIn(_source)).Select(topic => topic.Key).ToList();
         return [.. progress.FindNewTopics(shared).Take(MaxNewTopics)];
     }
 

@@ -86,9 +86,21 @@ public sealed class ConsistentCutTests
             new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", []),
         ];
         Array.ForEach(commands, command => ledger.Decide(command, default).Records.ToList().ForEach(ledger.Apply));
-        var plain = new GroupCommit("demo.app-group", "demo.orders", 0, 1, -1, "", 0);
+        var plain = new GroupCommit("demo.app-group", "demo.orders", 0, 1, -1, "", 60_000);
         var outside = plain with { Group = "demo.group", IsTransactional = true };
-        Assert.Equal([plain, outside], CommitRules.ForPresentTopics([plain, plain with { IsTransactional = true }, outside], ledger.Image));
+        var beforeBundle = plain with { IsTransactional = true, CommittedMs = 0 };
+        Assert.Equal([plain, outside, beforeBundle], CommitRules.ForPresentTopics([plain, plain with { IsTransactional = true }, outside, beforeBundle], ledger.Image));
+    }
+
+    [Fact]
+    public void The_stored_offsets_of_a_topic_are_copied_again_when_its_bundle_has_changed_or_is_gone()
+    {
+        string[] topics = ["demo.same", "demo.changed", "demo.left"];
+        var progress = new FollowProgress();
+        progress.NoteBundles(topics.ToDictionary(static topic => topic, static _ => 1L));
+        progress.AddTopics(topics);
+        progress.NoteBundles(new Dictionary<string, long> { ["demo.same"] = 1, ["demo.changed"] = 2 });
+        Assert.Equal(["demo.changed", "demo.left"], progress.FindNewTopics(topics));
     }
 
     [Fact]

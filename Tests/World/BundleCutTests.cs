@@ -65,6 +65,10 @@ public sealed class BundleCutTests
         using var back = Transfer(regions.Gateway("eu"), "bank-new", 5);
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new", "5 in bank-new"], Read(regions.Gateway("eu"), Debits, 5));
         Assert.Contains($"{Debits}.fork", await regions.FedAsync("us", "moves", "-o", "json"), StringComparison.Ordinal);
+
+        // Only the commit log has had the last offset for us.
+        await regions.FedAsync("us", "bundle", "delete", "bank", "--yes");
+        await Wait.UntilClientSeesAsync(() => CommittedOffset(regions.Gateway("us")) == 5, () => regions.Output);
     }
 
     /// <summary>The first segment of a topic in us; null if it has none yet.</summary>

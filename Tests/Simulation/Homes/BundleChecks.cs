@@ -63,6 +63,7 @@ internal sealed class BundleChecks(HomeSimulation world)
         }
 
         world.Events.Add("topic adopted");
-        return new(world, world.Control.TryExecute(new FederationCommand.NoteHome(HomeSimulation.Tenant, name, home.CreateTopic(topic)))!.Topic!, producers: 1);
+        world.Control.TryExecute(new FederationCommand.NoteHome(HomeSimulation.Tenant, name, home.CreateTopic(topic)));
+        return new(world, world.Control.Image.Topics[topic.ClusterName], producers: 1);
     }
 }

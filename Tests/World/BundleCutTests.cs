@@ -66,9 +66,19 @@ public sealed class BundleCutTests
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new", "5 in bank-new"], Read(regions.Gateway("eu"), Debits, 5));
         Assert.Contains($"{Debits}.fork", await regions.FedAsync("us", "moves", "-o", "json"), StringComparison.Ordinal);
 
-        // Only the commit log has had the last offset for us.
+        // A planned move keeps an offset that the group has changed outside a transaction.
+        using (var consumer = Consumer(regions.Gateway("eu")))
+        {
+            consumer.Commit([new TopicPartitionOffset(Orders, 0, 1)]);
+        }
+
+        await regions.FedAsync("us", "bundle", "move", "bank", "--to", "us");
+        Assert.Equal(1, CommittedOffset(regions.Gateway("us")));
+
+        // Only the commit log has this offset for eu, until the bundle is deleted.
+        using var last = Transfer(regions.Gateway("us"), "bank-new", 6);
         await regions.FedAsync("us", "bundle", "delete", "bank", "--yes");
-        await Wait.UntilClientSeesAsync(() => CommittedOffset(regions.Gateway("us")) == 5, () => regions.Output);
+        await Wait.UntilClientSeesAsync(() => CommittedOffset(regions.Gateway("eu")) == 6, () => regions.Output);
     }
 
     /// <summary>The first segment of a topic in us; null if it has none yet.</summary>

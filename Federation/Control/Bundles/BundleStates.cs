@@ -52,7 +52,7 @@ internal static class BundleStates
     };
 
     private static string WhyAtRisk(FederationImage image, FederatedBundle bundle, RegionId region, (string Name, int Partitions) topic) =>
-        region != image.LogOf(bundle).Home ? $"only {region} has it, which is not the home: move the bundle there to adopt it, or delete it with a Kafka client in {region}"
+        region != image.LogOf(bundle).Home ? $"only {region} has it, which is not the home: it may have records that a failover has removed. Delete it with a Kafka client in {region}"
         : FederationLedger.Preview(image, image.AdoptionOf(bundle, topic.Name, topic.Partitions), default).Message is { } refusal ? $"only {region} has it: {refusal}"
         : $"only {region} has it, and it is not adopted yet";
 }

@@ -15,6 +15,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
 {
     private const short FindCoordinatorVersion = 4;
     private const short DeleteRecordsVersion = 2;
+    private const short OffsetFetchVersion = 8;
     private const int TimeoutMs = 5000;
     private const int OffsetsPerRequest = 1000;
 
@@ -25,6 +26,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
         BundleCall.AppendCheckpoint append => await AppendAsync(append).ConfigureAwait(false),
         BundleCall.TrimLog trim => await TrimAsync(trim).ConfigureAwait(false),
         BundleCall.ReplaceOffsets replace => await ReplaceAsync(replace).ConfigureAwait(false),
+        BundleCall.FetchOffsets fetch => await FetchAsync(fetch).ConfigureAwait(false),
         BundleCall.HoldRecords hold => await HoldAsync(hold).ConfigureAwait(false),
         _ => throw new ArgumentException($"{call.GetType().Name} is not an effect", nameof(call)),
     };
@@ -97,10 +99,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
                 Metadata = offset.Offset.Metadata,
                 CommitTimestampMs = offset.CommittedMs,
             });
-            var question = new FindCoordinatorRequest { CoordinatorKeys = [.. groups.Select(static group => group.Key)] };
-            var found = await calls.AskAsync<FindCoordinatorRequest, FindCoordinatorResponse>(question, FindCoordinatorVersion, cancel).ConfigureAwait(false);
-            found.Coordinators.ForEach(static coordinator => Check(coordinator.ErrorCode, $"name the coordinator of group {coordinator.Key}"));
-            foreach (var broker in found.Coordinators.GroupBy(static coordinator => new DnsEndPoint(coordinator.Host, coordinator.Port), static coordinator => coordinator.Key))
+            foreach (var broker in await FindCoordinatorsAsync(groups.Select(static group => group.Key)).ConfigureAwait(false))
             {
                 var request = new ImportOffsetsRequest
                 {
@@ -114,6 +113,49 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
         }
 
         return null;
+    }
+
+    private async Task<List<CommitLogValue.GroupOffset>> FetchAsync(BundleCall.FetchOffsets fetch)
+    {
+        var found = new List<CommitLogValue.GroupOffset>();
+        foreach (var some in fetch.Offsets.Chunk(OffsetsPerRequest))
+        {
+            var groups = some.ToLookup(static offset => offset.Group);
+            foreach (var broker in await FindCoordinatorsAsync(groups.Select(static group => group.Key)).ConfigureAwait(false))
+            {
+                var request = new OffsetFetchRequest { RequireStable = true };
+                foreach (var group in broker)
+                {
+                    var topics = groups[group].GroupBy(static offset => offset.Topic, static offset => offset.Index)
+                        .Select(static topic => new OffsetFetchRequest.OffsetFetchRequestGroup.OffsetFetchRequestTopics { Name = topic.Key, PartitionIndexes = [.. topic] });
+                    request.Groups.Add(new() { GroupId = group, Topics = [.. topics] });
+                }
+
+                foreach (var group in (await AskAsync<OffsetFetchRequest, OffsetFetchResponse>(broker.Key, request, OffsetFetchVersion).ConfigureAwait(false)).Groups)
+                {
+                    Check(group.ErrorCode, $"read the offsets of group {group.GroupId}");
+                    found.AddRange(group.Topics.SelectMany(topic => topic.Partitions.Where(static partition => partition.ErrorCode == 0).Select(partition => new CommitLogValue.GroupOffset
+                    {
+                        Group = group.GroupId,
+                        Topic = topic.Name,
+                        Index = partition.PartitionIndex,
+                        Offset = partition.CommittedOffset,
+                        LeaderEpoch = partition.CommittedLeaderEpoch,
+                        Metadata = partition.Metadata ?? "",
+                    })));
+                }
+            }
+        }
+
+        return found;
+    }
+
+    private async Task<ILookup<DnsEndPoint, string>> FindCoordinatorsAsync(IEnumerable<string> groups)
+    {
+        var question = new FindCoordinatorRequest { CoordinatorKeys = [.. groups] };
+        var found = await calls.AskAsync<FindCoordinatorRequest, FindCoordinatorResponse>(question, FindCoordinatorVersion, cancel).ConfigureAwait(false);
+        found.Coordinators.ForEach(static coordinator => Check(coordinator.ErrorCode, $"name the coordinator of group {coordinator.Key}"));
+        return found.Coordinators.ToLookup(static coordinator => new DnsEndPoint(coordinator.Host, coordinator.Port), static coordinator => coordinator.Key);
     }
 
     private async Task<object?> HoldAsync(BundleCall.HoldRecords hold)

@@ -49,15 +49,22 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
+        var cuts = image.BundlesAt(lost).Select(bundle => $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
+            + (atRisk.Where(topic => topic.Tenant == bundle.Tenant.Name && bundle.Covers(topic.Topic)).Select(static topic => topic.Topic).FirstOrDefault() is { } alone
+                ? $"ALL its transactions since the first one that has used topic {alone}, which no other region has"
+                : "all its transactions since the first one with a missing record"));
+
+        // The offsets of a bundle's transactions are in its commit log, so the mirrors show older ones than a failover gives the groups.
+        var followed = known.Groups.Where(group => image.BundleOfId(group.Tenant, group.Name) is null).ToList();
         return (null, new(
             lost.Name,
             [
                 .. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends)),
                 .. atRisk.Select(static topic => new PlannedFailover(topic.Tenant, topic.Topic, To: null, Records: -1, LagMs: -1, [])),
             ],
-            [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, known.Groups))],
+            [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed))],
             [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
-            [.. unknown, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
+            [.. unknown, .. cuts, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
     }
 
     /// <param name="acknowledged">What the home has acknowledged to gateways of other regions, maybe after its last message to the replica.</param>

@@ -41,6 +41,35 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         }
     }
 
+    /// <summary>
+    /// For the old home of a planned move, before it fences its commit log: appends the offsets that groups have changed outside transactions, as a transaction without records.
+    /// Otherwise the new home would go back to those of their last transactions.
+    /// </summary>
+    public static IEnumerable<RegionCall> RecordOffsets(RegionMachine machine, FederatedTopic log, long end)
+    {
+        var tail = new CommitLogTail(log, end);
+        yield return All.One(tail.ReadUntil(() => tail.Checkpoints.Any()));
+        if (machine.Image.BundleOf(log) is not { } bundle || LastOffsets(machine, bundle, tail).ToList(log.HomeSince) is not { Count: > 0 } logged)
+        {
+            yield break;
+        }
+
+        var fetch = new BundleCall.FetchOffsets(logged);
+        yield return fetch;
+        var changed = fetch.Result.Join(logged, KeyOf, KeyOf, static (now, last) => (Now: now, Last: last)).Where(static both => both.Now.Offset != both.Last.Offset).ToList();
+        foreach (var (now, last) in changed)
+        {
+            (now.TopicId, now.CommittedMs, now.PreviousOffset, now.PreviousMs) = (last.TopicId, last.CommittedMs + 1, now.Offset, -1);
+        }
+
+        if (changed.Count > 0)
+        {
+            yield return new BundleCall.AppendCheckpoint(log, new() { HomeSince = log.HomeSince, ProducerId = 0, Offsets = changed.ConvertAll(static both => both.Now) });
+        }
+
+        static (string, string, int) KeyOf(CommitLogValue.GroupOffset offset) => (offset.Group, offset.Topic, offset.Index);
+    }
+
     /// <summary>After a failover, before the ledger notes where the members start: removes the commit markers and the records of the commit log that are beyond the cut.</summary>
     public IEnumerable<RegionCall> Truncate()
     {
@@ -115,13 +144,23 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         var open = describe.Result.Open.Where(found => committed.Contains((found.TopicId, found.Index), found.ProducerId, found.First, found.End) && Bug != CutBug.OpenNotCommitted);
         yield return new All(open.GroupBy(static found => (found.TopicId, found.Index)).Select(same => AppendMarkers([.. same], describe.Result)), PartitionsAtOnce);
 
-        var offsets = new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), Bug);
-        offsets.Add(Bug == CutBug.CheckpointOffsetsIgnored ? new() : checkpoint);
-        transactions.ForEach(transaction => offsets.Add(transaction.Value));
-        if (offsets.ToList(Log.HomeSince) is { Count: > 0 } last)
+        if (LastOffsets(machine, bundle, tail).ToList(Log.HomeSince) is { Count: > 0 } last)
         {
             yield return new BundleCall.ReplaceOffsets(last.ConvertAll(static offset => (offset, -1L)));
         }
+    }
+
+    /// <param name="tail">Was read back to its last checkpoint.</param>
+    private static LoggedOffsets LastOffsets(RegionMachine machine, FederatedBundle bundle, CommitLogTail tail)
+    {
+        var (offsets, checkpoint) = (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), machine.CutBug), tail.Checkpoints.FirstOrDefault()?.Value ?? new());
+        offsets.Add(machine.CutBug == CutBug.CheckpointOffsetsIgnored ? new() : checkpoint);
+        foreach (var transaction in tail.Since(checkpoint.ReplayFrom).Where(static record => !record.IsCheckpoint))
+        {
+            offsets.Add(transaction.Value);
+        }
+
+        return offsets;
     }
 
     private static IEnumerable<RegionCall> Read(MemberState member, int index, MarkerSearch search)

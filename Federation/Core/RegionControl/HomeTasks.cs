@@ -138,6 +138,11 @@ public sealed class HomeTasks
                 yield return new Execute(restore);
                 yield return new Fail(restore.Cause);
             }
+
+            if (task.Step == HomeStep.Fenced && own.Result is [{ Source: null, Ends: [var end] }])
+            {
+                yield return end < 0 ? Refused("the commit log has no leader") : All.One(CutSteps.RecordOffsets(_machine, topic, end));
+            }
         }
 
         var alter = new AlterHome(id, task, []);

@@ -212,6 +212,11 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
                 }
 
                 return null;
+            case BundleCall.FetchOffsets fetch:
+                return fetch.Offsets.Where(asked => !Groups.Pending.Contains(asked.Group, new(asked.Topic, asked.Index))).Select(asked => new CommitLogValue.GroupOffset
+                {
+                    Group = asked.Group, Topic = asked.Topic, Index = asked.Index, Offset = Groups.FindOffset(asked.Group, asked.Topic, asked.Index)?.Offset ?? -1,
+                }).ToList();
             case BundleCall.HoldRecords hold:
                 foreach (var partition in hold.Partitions)
                 {

@@ -56,7 +56,7 @@ public sealed record TopicImage(
     /// failover, the fencing epoch is a higher one.
     /// </summary>
     [JsonIgnore]
-    public bool IsHandingOver => Mirror is not null && EarlierHomes is [.., null];
+    public bool IsHandingOver => Mirror is not null && EarlierHomes.Contains(null);
 
     /// <summary>Whether another region may accept writes to the topic. That region ends the transactions that are open in it.</summary>
     [JsonIgnore]

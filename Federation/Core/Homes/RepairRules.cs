@@ -149,6 +149,12 @@ public static class RepairRules
             return $"the cluster of {topic.Home} had an older state of the topic than the control ledger";
         }
 
+        // The new epoch of a cancelled move would hide that the bundle has left and returned since the backup.
+        if (topic is { IsCommitLog: true, Move.IsCancelled: true } && own.FencingEpoch <= topic.ReservedEpoch && topic.FencingEpoch > topic.ReservedEpoch)
+        {
+            return "the control ledger was restored from a backup, and may not have known all moves";
+        }
+
         // A backup has caught the end of a move, and the cluster was fenced for the next one in the same epoch. It would refuse to go back.
         if (topic.Move is { Phase: MovePhase.Promoting } && own.FencingEpoch == topic.FencingEpoch && own.Source is { } next && next != topic.Home.Name)
         {

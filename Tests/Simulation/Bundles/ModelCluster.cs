@@ -32,7 +32,7 @@ internal sealed class ModelTopic(string name, Guid id, int partitions, string? s
     public List<string?> Earlier { get; } = [];
 
     /// <summary>It is the old home of a planned move, and still accepts the markers of its open transactions.</summary>
-    public bool IsHandingOver => Source is not null && Earlier is [.., null];
+    public bool IsHandingOver => Source is not null && Earlier.Contains(null);
 
     public long[] Ends => [.. Logs.Select(static log => log.End)];
 

@@ -150,7 +150,8 @@ internal sealed class BundleHandOver(RegionMachine machine)
         {
             var restore = replicas.TryGetValue(topic.HomeId!.Value, out var replica) ? RepairRules.RepairOf(topic, machine.Region, replica, []) as FederationCommand.RestoreHome
                 : new(topic.Tenant.Name, topic.Name, topic.HomeId.Value, topic.FencingEpoch, IsHandingOver: false, $"{machine.Region} had lost the topic");
-            if (topic.Move is { IsFailover: false } move && replica is { Source: not null } && move.FencedEnds.Where((end, i) => replica.Ends.ElementAtOrDefault(i) > end).Any())
+            if (topic.Move is { IsFailover: false } move && replica is not null && (replica.Source is not null || replica.FencingEpoch < topic.FencingEpoch)
+                && move.FencedEnds.Where((end, i) => replica.Ends.ElementAtOrDefault(i) > end).Any())
             {
                 restore ??= new(topic.Tenant.Name, topic.Name, replica.TopicId, topic.FencingEpoch, IsHandingOver: false, $"{machine.Region} had records that {move.From} had not");
             }

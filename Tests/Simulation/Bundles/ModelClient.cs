@@ -103,6 +103,8 @@ internal sealed class ModelClient(BundleSimulation world, string id, TopicPartit
             yield break;
         }
 
+        // Some transactions stay open from the reading of a checkpoint's ranges until it is appended.
+        yield return world.Random.Chance(0.05) ? 2000 + world.Random.Next(1400) : 0;
         transaction.IsEnded = world.Random.Chance(0.9);
         foreach (var pause in Ask(instance, () => new TransactionCommand.EndTransaction(id, instance.Producer, transaction.IsEnded, _bumpsEpoch)))
         {

@@ -73,7 +73,7 @@ internal sealed class ModelCoordinator(BundleSimulation world, ModelRegion regio
         }
         else if (record.Metadata is { State: TransactionState.Ongoing } ongoing)
         {
-            world.After(1500, () => _ = ReferenceEquals(_ledger.Transactions.GetValueOrDefault(id), ongoing) ? Decide(new TransactionCommand.TimeOut(id)) : null);
+            world.After(3500, () => _ = ReferenceEquals(_ledger.Transactions.GetValueOrDefault(id), ongoing) ? Decide(new TransactionCommand.TimeOut(id)) : null);
         }
     }
 

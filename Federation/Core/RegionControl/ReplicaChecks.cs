@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
@@ -95,6 +96,7 @@ public sealed class ReplicaChecks
             yield return All.One(Check(round)) with { MayFail = true };
             var isUnknown = round.Own is { Failure: null, Result: null } || (_firstAnswer is null && _machine.Now - began >= ClusterLimit);
             var ids = isUnknown ? [] : round.Topics.ConvertAll(static topic => topic.HomeId!.Value);
+            HoldBundles(round);
 
             // A mirror that has not answered may have records in leader epochs that this disk does not know. Its consumers notice a truncation only if the home continues above them.
             if (ids.FindAll(id => IsHeld(id) && round.Sound.Contains(id) && round.PartlyCompared.Contains(id)) is { Count: > 0 } unsure)
@@ -107,6 +109,18 @@ public sealed class ReplicaChecks
             _uncompared = [.. ids.Where(id => IsUncompared(id) && (!round.Sound.Contains(id) || round.Uncompared.Contains(id)))];
             _held = [.. ids.Where(id => IsHeld(id) && !round.Sound.Contains(id))];
             yield return new Pause(_held.IsEmpty && _uncompared.IsEmpty ? TimeSpan.Zero : pause);
+        }
+    }
+
+    /// <summary>While one member may be from an old disk, so may the coordinators. They could abort a transaction in another member that the commit log has.</summary>
+    private void HoldBundles(Round round)
+    {
+        foreach (var members in round.Topics.GroupBy(topic => _machine.Image.BundleOf(topic), static topic => topic.HomeId!.Value))
+        {
+            if (members.Key is not null && members.Any(id => !round.Sound.Contains(id) && (round.Replicas.ContainsKey(id) || _due.ContainsKey(id))))
+            {
+                round.Sound.ExceptWith(members);
+            }
         }
     }
 

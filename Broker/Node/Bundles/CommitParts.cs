@@ -52,7 +52,7 @@ internal sealed class CommitParts(PartitionTable partitions, GroupCoordinator gr
             return new() { ErrorCode = (short)refusal };
         }
 
-        var committed = new Waiter();
+        var committed = new CommitCompletion();
         var outcome = log.Append(CommitLog.ToBatch(request.Value.Span, partitions.Options.Clock.WallMs), ProduceRequest.Versions.Max, committed, tag: 0, acksAll: true);
         var error = outcome.Error != ErrorCode.None ? outcome.Error : await FirstErrorAsync([committed.Task, AwaitAsync(regions, outcome.BaseOffset + 1)]).ConfigureAwait(false);
         return new() { ErrorCode = (short)error, Offset = outcome.BaseOffset };
@@ -65,7 +65,7 @@ internal sealed class CommitParts(PartitionTable partitions, GroupCoordinator gr
             return Task.FromResult(ErrorCode.None);
         }
 
-        var copied = new Waiter();
+        var copied = new CommitCompletion();
         regions.Await(end, copied, tag: 0);
         return copied.Task;
     }
@@ -137,10 +137,5 @@ internal sealed class CommitParts(PartitionTable partitions, GroupCoordinator gr
         {
             return ErrorCode.RequestTimedOut;
         }
-    }
-
-    private sealed class Waiter() : TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously), ICommitWaiter
-    {
-        public void OnCommitted(int tag, ErrorCode error) => TrySetResult(error);
     }
 }

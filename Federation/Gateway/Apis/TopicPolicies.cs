@@ -74,7 +74,7 @@ internal static class TopicPolicies
         return refused.Count > 0 ? refused : null;
     }
 
-    /// <summary>Refuses a batch with another tenant's producer id, or one that <see cref="Core.Routing.WrittenNames"/> or <see cref="TransactionHomes"/> does not allow. Null for any other batch.</summary>
+    /// <summary>Refuses a batch with another tenant's producer id, or one that <see cref="WrittenNames"/> or <see cref="TransactionHomes"/> does not allow. Null for any other batch.</summary>
     public static (ErrorCode Error, string Reason)? WhyProducerRefused(GatewayRequest r, ProduceRequest request, Topic topic, ReadOnlySpan<byte> batch)
     {
         if (r.Tenant.ProducerIds.WhyRefused(batch) is { } foreign)

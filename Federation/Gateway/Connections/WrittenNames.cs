@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 
-namespace Federation.Core.Routing;
+namespace Federation.Gateway.Connections;
 
 /// <summary>
 /// Remembers by which of its two names a connection's idempotent producer writes to an active-active topic. Clients count sequence numbers for each name, and brokers for each
 /// log. So a broker would take the batches for the second name for repeats, and acknowledge them without storing them. Thread-safe.
 /// </summary>
-public sealed class WrittenNames
+internal sealed class WrittenNames
 {
     private readonly ConcurrentDictionary<string, (long ProducerId, string Name)> _byLog = new(StringComparer.Ordinal);
 

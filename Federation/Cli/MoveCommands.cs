@@ -34,9 +34,19 @@ internal static class MoveCommands
                 foreach (var topic in topics)
                 {
                     var path = ControlClient.OfTenant($"/v1/moves/{Uri.EscapeDataString(topic)}", parsed.GetValue(tenant));
-                    (var moves, code) = await client.DeleteAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
-                    cancelled.AddRange(moves.Moves);
-                    Output.Say($"the move of {topic} is cancelled");
+                    try
+                    {
+                        var (moves, result) = await client.DeleteAsync(path, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
+                        code = code == ExitCode.Ok ? result : code;
+                        cancelled.AddRange(moves.Moves);
+                        Output.Say($"the move of {topic} is cancelled");
+                    }
+                    catch (CliException e) when (e.ExitCode == ExitCode.Conflict)
+                    {
+                        // One move that has already ended must not keep the others running.
+                        code = e.ExitCode;
+                        await parsed.InvocationConfiguration.Error.WriteLineAsync($"fed: {topic}: {e.Message}").ConfigureAwait(false);
+                    }
                 }
 
                 if (format == Output.Json)

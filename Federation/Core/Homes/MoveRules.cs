@@ -213,7 +213,8 @@ internal static class MoveRules
 
     private static Decision<FederationRecord, FederationReply> Cancel(FederatedTopic topic) => topic.Move switch
     {
-        null or { IsCancelled: true } => Unchanged(topic),
+        null => Refuse(FederationError.Conflict, $"there is no move to cancel; the home is {topic.Home}"),
+        { IsCancelled: true } => Unchanged(topic),
         { Phase: MovePhase.Promoting } move => Refuse(
             FederationError.Conflict, $"topic {topic.Name} has its home in {move.To} already; to undo the move, move it back to {move.From}"),
         _ => Decided(topic, new FederationRecord.MoveCancelled(topic.Tenant.Name, topic.Name)),

@@ -90,6 +90,14 @@ public sealed class ControlApiTests
     }
 
     [Fact]
+    public async Task A_move_that_cannot_be_cancelled_is_named_and_the_next_one_is_tried()
+    {
+        await using var server = await Fed.ServerAsync(409, "application/problem+json", """{"status":409,"detail":"too late"}""");
+        var run = await Fed.RunAsync("topic", "move", "a", "b", "--cancel", "--url", $"{server.Url}");
+        Assert.Equal((5, "fed: a: too late\nfed: b: too late\n"), (run.Code, run.Errors));
+    }
+
+    [Fact]
     public async Task The_loss_report_names_the_evidence_for_each_partition()
     {
         const string answer = """

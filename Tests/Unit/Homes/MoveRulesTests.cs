@@ -68,6 +68,17 @@ public sealed class MoveRulesTests
     }
 
     [Fact]
+    public void A_move_that_has_ended_is_not_reported_as_cancelled()
+    {
+        Do(new FederationCommand.MoveTopic("demo", "orders", "us"));
+        Do(new FederationCommand.NoteFenced("demo", "orders", 1, [10, 20]));
+        Do(new FederationCommand.NoteDrained("demo", "orders", Us, 1));
+        Do(new FederationCommand.NotePromoted("demo", "orders", Us, 2, [10, 20]));
+        var reply = Do(new FederationCommand.CancelMove("demo", "orders"), mayFail: true);
+        Assert.Equal((FederationError.Conflict, "there is no move to cancel; the home is us"), (reply.Error, reply.Message));
+    }
+
+    [Fact]
     public void A_failover_names_the_new_home_at_once_and_only_from_the_home_that_was_given_up()
     {
         Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us"));

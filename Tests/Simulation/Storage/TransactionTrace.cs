@@ -58,7 +58,7 @@ internal sealed class TransactionTrace
     {
         for (var step = 0; step < Steps; step++)
         {
-            var (operations, before) = (_disk.Operations.Count, _batches);
+            var (operations, before, committed) = (_disk.Operations.Count, _batches, _highWatermark);
             Step();
             Check(_log, _batches);
 
@@ -70,10 +70,14 @@ internal sealed class TransactionTrace
                 var disk = new CrashPoint(_disk, operations + 1 + _random.Next(_disk.Operations.Count - operations)).After(_random);
                 var (table, log) = Open(disk);
                 Check(log, known);
+                Invariant.Require("P1", log.LogEndOffset >= committed, $"the log ends at {log.LogEndOffset}, but was committed up to {committed}");
                 if (_random.Chance(0.03))
                 {
                     (_disk, _table, _log) = (disk, table, log);
                     _batches = [.. known.TakeWhile(batch => new RecordBatchHeader(batch).NextOffset <= log.LogEndOffset)];
+
+                    // The leader commits nothing that this follower has not synced.
+                    _highWatermark = log.LogEndOffset < _highWatermark ? committed : _highWatermark;
                     Elect();
                     break;
                 }

@@ -96,8 +96,9 @@ public sealed class Compaction(CompactionInput input, TransactionScan transactio
         ThrowIfDamaged(batch);
         var header = new RecordBatchHeader(batch);
 
-        // Replicas learn from the batches where each leader epoch begins.
-        var mustStay = header.PartitionLeaderEpoch != _lastEpoch || IsOfProducerState(header);
+        // Replicas learn from the batches where each leader epoch begins. And if a failover removes the marker of the transaction that begins at the stable end, the last
+        // stable offset returns there: consumers can only advance to it if a batch ends at it.
+        var mustStay = header.PartitionLeaderEpoch != _lastEpoch || IsOfProducerState(header) || header.NextOffset == _stableEnd;
         _lastEpoch = header.PartitionLeaderEpoch;
         var isWritten = header.BaseOffset >= MappedTo && input.Bug != CleaningBug.UnmappedTombstonesExpire ? Copy(batch, to)
             : header.IsControl ? FilterControl(batch, to)

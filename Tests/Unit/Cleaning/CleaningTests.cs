@@ -170,6 +170,27 @@ public class CleaningTests
     }
 
     [Fact]
+    public async Task A_consumer_reaches_the_last_stable_offset_after_a_failover_has_removed_a_marker()
+    {
+        await using var world = new PartitionWorld(settings: Settings, mirror: Origin);
+        await world.WriteAsync("a=1", "b");
+        var builder = new RecordBatchBuilder { BaseOffset = 2, PartitionLeaderEpoch = 0, ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        var nowMs = world.Time.Now.ToUnixTimeMilliseconds();
+        builder.Append(nowMs, "c"u8.ToArray(), "1"u8.ToArray());
+        var marker = new TransactionMarker(IsCommit: true, 0).ToBatch(7, 0, nowMs);
+        RecordBatch.PatchOffsets(marker, 3, 0);
+        await world.MirrorAsync(builder.Build());
+        await world.MirrorAsync(marker);
+        world.Clean(limit: 3);
+        world.Time.Now += Settings.DeleteRetention;
+        Assert.Equal(1, world.Clean(limit: 3)!.RemovedRecords);
+
+        Assert.Null(world.Partition.CutMirror(3, 1));
+        Assert.Equal(2, world.Partition.LastStableOffset);
+        Assert.Equal(2, new RecordBatchHeader(PartitionWorld.Bytes(world.Partition.Read(1, 1000, minOneBatch: true, readsCommitted: true))).NextOffset);
+    }
+
+    [Fact]
     public async Task A_mirror_that_is_more_compacted_than_its_home_accepts_the_homes_batches_again()
     {
         await using var world = new PartitionWorld(settings: Settings, mirror: Origin);

@@ -38,9 +38,9 @@ internal sealed class CheckedLoad : IAsyncDisposable
     // For each partition, what its leaders listed.
     private readonly List<ListedOffsets>[] _listed;
 
-    // For each partition, the records that the group has read, and its highest high watermark. Only the consumer's thread uses these arrays until it has ended.
+    // For each partition, the records that the group has read, and the high watermarks that it got. Only the consumer's thread uses these arrays until it has ended.
     private readonly List<(int Producer, int Number)>[] _read;
-    private readonly long[] _highWatermarks;
+    private readonly List<long>[] _highWatermarks;
     private readonly Task[] _running;
 
     /// <param name="perSecond">Records per second of all producers together.</param>
@@ -48,7 +48,8 @@ internal sealed class CheckedLoad : IAsyncDisposable
     public CheckedLoad(string bootstrap, string topic, int partitions, int perSecond, int lingerMs = 1)
     {
         (_bootstrap, _topic, _group, _partitions, _perSecond, _committed) = (bootstrap, topic, $"readers-of-{topic}", partitions, perSecond, new long[partitions]);
-        (_read, _highWatermarks) = ([.. Enumerable.Range(0, partitions).Select(static _ => new List<(int, int)>())], new long[partitions]);
+        _read = [.. Enumerable.Range(0, partitions).Select(static _ => new List<(int, int)>())];
+        _highWatermarks = [.. Enumerable.Range(0, partitions).Select(static _ => new List<long>())];
         _listed = [.. Enumerable.Range(0, partitions).Select(static _ => new List<ListedOffsets>())];
         _running =
         [
@@ -66,13 +67,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
     public Task ContinuesAsync(Func<string> otherwise)
     {
         var enough = Acknowledged + 50;
-        return Wait.UntilAsync(
-            () =>
-            {
-                Assert.Empty(_failures);
-                return Task.FromResult(Acknowledged >= enough);
-            },
-            () => $"writing to {_topic} does not continue: {otherwise()}");
+        return Wait.UntilAsync(() => Task.FromResult(Runs(otherwise) && Acknowledged >= enough), () => $"writing to {_topic} does not continue: {otherwise()}");
     }
 
     /// <summary>
@@ -89,8 +84,8 @@ internal sealed class CheckedLoad : IAsyncDisposable
         return Gaps.LongestAsync(
             partitions,
             since,
-            partition => [.. _acks.Where(a => a.Partition == partition && a.At >= since).Select(static a => a.At)],
-            partition => $"partition {partition} acknowledges nothing: {string.Join("; ", _failures.Take(3))} {otherwise()}");
+            partition => Runs(otherwise) ? [.. _acks.Where(a => a.Partition == partition && a.At >= since).Select(static a => a.At)] : [],
+            partition => $"partition {partition} acknowledges nothing: {otherwise()}");
     }
 
     /// <summary>Waits until each of these partitions has acknowledged 200 new records. Returns the 99th percentile of the time from sending to the acknowledgement.</summary>
@@ -103,7 +98,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
             () =>
             {
                 acks = [.. _acks.Where(a => a.SentAt >= since && partitions.Contains(a.Partition))];
-                return Task.FromResult(partitions.All(p => acks.Count(a => a.Partition == p) >= enough));
+                return Task.FromResult(Runs(otherwise) && partitions.All(p => acks.Count(a => a.Partition == p) >= enough));
             },
             () => $"a partition acknowledges too few records: {otherwise()}");
         return acks.Select(static a => Stopwatch.GetElapsedTime(a.SentAt, a.At)).Order().ElementAt(acks.Count * 99 / 100);
@@ -115,7 +110,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
         long Sum() => Enumerable.Range(0, _partitions).Sum(p => Volatile.Read(ref _committed[p]));
 
         var before = Sum();
-        return Wait.UntilAsync(() => Task.FromResult(Sum() > before), () => $"the group commits nothing. {DescribeMember()}\n{otherwise()}");
+        return Wait.UntilAsync(() => Task.FromResult(Runs(otherwise) && Sum() > before), () => $"the group commits nothing. {DescribeMember()}\n{otherwise()}");
     }
 
     /// <summary>
@@ -158,7 +153,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
             }
 
             var acknowledged = _acknowledged.Values.Where(record => record.Partition == partition).ToList();
-            Assert.Empty(new PartitionHistory(_sent, acknowledged, records, _listed[partition]).Findings());
+            Assert.Empty(new PartitionHistory(_sent, acknowledged, records, _listed[partition]) { HighWatermarks = _highWatermarks[partition] }.Findings());
             Assert.True(
                 _read[partition].SequenceEqual(records.Take(_read[partition].Count).Select(static r => (r.Producer, r.Number))),
                 $"partition {partition} no longer has the records that the group has read");
@@ -243,6 +238,10 @@ internal sealed class CheckedLoad : IAsyncDisposable
             Debug = log is null ? null : "consumer",
         }).SetLogHandler((_, line) => log?.Invoke(line.Message)).SetErrorHandler((_, error) => log?.Invoke(error.Reason)).Build();
 
+    /// <summary>Returns true, or fails the test. A failure ends the load, so a wait for its progress would only time out, and hide the cause.</summary>
+    private bool Runs(Func<string> otherwise) =>
+        _failures.IsEmpty ? true : throw new XunitException($"{string.Join("; ", _failures.Take(3))}. {DescribeMember()}\n{otherwise()}");
+
     /// <summary>The brokers' logs do not show why a member neither reads nor commits.</summary>
     private string DescribeMember() =>
         $"Its member is {_running[^1].Status} {_running[^1].Exception?.InnerException}and has read {string.Join(", ", _read.Select(static records => records.Count))} " +
@@ -312,12 +311,10 @@ internal sealed class CheckedLoad : IAsyncDisposable
     /// <param name="highWatermark">From the last fetch; negative if it is not known.</param>
     private void NoteHighWatermark(int partition, long highWatermark)
     {
-        if (highWatermark >= 0 && highWatermark < _highWatermarks[partition])
+        if (highWatermark >= 0 && highWatermark != _highWatermarks[partition].LastOrDefault())
         {
-            _failures.Enqueue($"the high watermark of partition {partition} went back from {_highWatermarks[partition]} to {highWatermark}");
+            _highWatermarks[partition].Add(highWatermark);
         }
-
-        _highWatermarks[partition] = Math.Max(_highWatermarks[partition], highWatermark);
     }
 
     /// <summary>The record with this value. The producer is -1 if no producer writes such a value.</summary>

@@ -27,8 +27,11 @@ internal readonly record struct ListedOffsets(long AskedAt, long Start, long End
 internal sealed record PartitionHistory(
     IReadOnlyList<int> Sent, IReadOnlyList<AcknowledgedRecord> Acknowledged, IReadOnlyList<StoredRecord> Records, IReadOnlyList<ListedOffsets> Listed)
 {
+    /// <summary>The high watermarks of a consumer's fetches, in the order in which their responses arrived.</summary>
+    public IReadOnlyList<long> HighWatermarks { get; init; } = [];
+
     /// <summary>Every violation of a rule, with the rule's name first; empty if there is none.</summary>
-    public IReadOnlyList<string> Findings() => [.. OrderInTime(), .. LeaderEpochs(), .. LogStarts(), .. ListedEnds(), .. Values()];
+    public IReadOnlyList<string> Findings() => [.. OrderInTime(), .. LeaderEpochs(), .. LogStarts(), .. ListedEnds(), .. FetchedEnds(), .. Values()];
 
     /// <summary>A record that is sent after another one was acknowledged comes after it in the log, also if another producer sends it.</summary>
     private IEnumerable<string> OrderInTime()
@@ -51,6 +54,24 @@ internal sealed record PartitionHistory(
     private IEnumerable<string> ListedEnds() => Listed.Zip(HighestBefore(Listed.Select(static listed => listed.AskedAt)))
         .Where(static pair => pair.First.End <= pair.Second)
         .Select(static pair => $"STALE-LIST: the log ended at {pair.First.End}, after offset {pair.Second} was acknowledged");
+
+    /// <summary>
+    /// The high watermark never goes back. But librdkafka also reports that of a late response of the old leader, after the new leader has committed records of its own.
+    /// </summary>
+    private IEnumerable<string> FetchedEnds()
+    {
+        var epochStarts = Records.Zip(Records.Skip(1)).Where(static pair => pair.Second.LeaderEpoch > pair.First.LeaderEpoch).Select(static pair => pair.Second.Offset).ToList();
+        var highest = 0L;
+        foreach (var next in HighWatermarks)
+        {
+            if (next < highest && !epochStarts.Exists(start => next <= start && start < highest))
+            {
+                yield return $"HW-BACK: the high watermark went back from {highest} to {next}";
+            }
+
+            highest = Math.Max(highest, next);
+        }
+    }
 
     private IEnumerable<string> Values() => Records
         .Where(record => record.Producer < 0 || record.Producer >= Sent.Count || record.Number < 0 || record.Number >= Sent[record.Producer])

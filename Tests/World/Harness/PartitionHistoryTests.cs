@@ -35,6 +35,12 @@ public sealed class PartitionHistoryTests
     public void A_listed_end_must_not_be_older_than_an_acknowledgement() =>
         Finds("STALE-LIST", Correct with { Listed = [new(AskedAt: 60, Start: 0, End: 2)] });
 
+    [Fact]
+    public void A_new_leader_must_not_report_a_lower_high_watermark() => Finds("HW-BACK", Correct with { HighWatermarks = [1, 2, 1, 3] });
+
+    [Fact]
+    public void The_old_leader_may_answer_after_the_new_one() => Assert.Empty((Correct with { HighWatermarks = [1, 3, 2, 3] }).Findings());
+
     [Theory]
     [InlineData(-1, -1)]
     [InlineData(2, 0)]

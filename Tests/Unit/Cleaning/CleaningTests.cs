@@ -175,9 +175,10 @@ public class CleaningTests
         await using var world = new PartitionWorld(settings: Settings, mirror: Origin);
         await world.WriteAsync("a=1", "b");
         var builder = new RecordBatchBuilder { BaseOffset = 2, PartitionLeaderEpoch = 0, ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
-        var nowMs = world.Time.Now.ToUnixTimeMilliseconds();
-        builder.Append(nowMs, "c"u8.ToArray(), "1"u8.ToArray());
-        var marker = new TransactionMarker(IsCommit: true, 0).ToBatch(7, 0, nowMs);
+
+        // With its old timestamp, the transaction is in the tombstone's segment.
+        builder.Append(1000, "c"u8.ToArray(), "1"u8.ToArray());
+        var marker = new TransactionMarker(IsCommit: true, 0).ToBatch(7, 0, world.Time.Now.ToUnixTimeMilliseconds());
         RecordBatch.PatchOffsets(marker, 3, 0);
         await world.MirrorAsync(builder.Build());
         await world.MirrorAsync(marker);

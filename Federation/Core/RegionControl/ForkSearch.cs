@@ -16,11 +16,15 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     private readonly long _end = end;
     private long _equalTo;
 
+    // Compaction has removed the batches of this range from one of the logs, so the next batch that both have decides about them.
+    private (long From, long To)? _gap;
+
     /// <summary>The logs differ from this offset on at the latest. It is the result once <see cref="Next"/> is null.</summary>
     public long DiffersFrom { get; private set; } = end;
 
     /// <summary>The offset whose batches are to be compared next; null when the search has ended.</summary>
     public long? Next => _equalTo >= DiffersFrom ? null
+        : _gap is { } gap ? gap.To
         : _equalTo < _expected && DiffersFrom >= _expected ? _expected - 1
         : _equalTo == _expected ? _expected
         : _equalTo + ((DiffersFrom - _equalTo) / 2);
@@ -34,6 +38,8 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     public void Take((byte[] Records, long From) own, (byte[] Records, long From) home)
     {
         var (next, theirs) = (Next!.Value, FirstOf(home.Records));
+        var from = _gap?.From ?? next;
+        _gap = null;
 
         // The replica has deleted all its records. But a batch of the home that spans its end shows that they were other ones, and could never be appended.
         if (own.From >= _end && theirs is { } spanning && spanning.BaseOffset < _end && spanning.NextOffset > _end && spanning.BaseOffset < DiffersFrom)
@@ -55,12 +61,12 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         }
         else if (isCompacted && theirs is { } later && Math.Max(ours.BaseOffset, later.BaseOffset) is var first && first > next)
         {
-            Skip(next, first);
+            PassGap(Math.Min(from, ours.BaseOffset), next, first);
         }
         else
         {
             // After compaction, the offset may have no batch, and both are later ones.
-            DiffersFrom = Math.Max(_equalTo, Math.Min(next, Math.Min(ours.BaseOffset, theirs?.BaseOffset ?? next)));
+            DiffersFrom = Math.Max(_equalTo, Math.Min(from, Math.Min(ours.BaseOffset, theirs?.BaseOffset ?? next)));
         }
     }
 
@@ -73,7 +79,27 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         }
 
         var header = walk.Header;
-        return new(header.BaseOffset, header.NextOffset, header.PartitionLeaderEpoch, header.Crc, header.RecordCount <= header.LastOffsetDelta || header.HasDeleteHorizon);
+        return new(
+            (header.BaseOffset, header.NextOffset, header.PartitionLeaderEpoch, header.ProducerId, header.BaseSequence),
+            header.Crc,
+            header.RecordCount <= header.LastOffsetDelta || header.HasDeleteHorizon);
+    }
+
+    /// <summary>One log has no batch from <paramref name="next"/> up to <paramref name="to"/>. It may have had other records there, if its home has had an old disk.</summary>
+    private void PassGap(long from, long next, long to)
+    {
+        if (to < Math.Min(_expected, DiffersFrom))
+        {
+            _gap = (from, to);
+        }
+        else if (DiffersFrom < _expected)
+        {
+            DiffersFrom = Math.Max(_equalTo, from);
+        }
+        else
+        {
+            Skip(next, to);
+        }
     }
 
     /// <summary>Deleted records cannot be compared. Before the expected offset, they were the same. From there on, the home may never have had them, so they are kept.</summary>
@@ -89,9 +115,13 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         }
     }
 
-    private readonly record struct Batch(long BaseOffset, long NextOffset, int LeaderEpoch, uint Crc, bool IsCleaned)
+    /// <param name="Identity">What compaction does not change.</param>
+    private readonly record struct Batch((long BaseOffset, long NextOffset, int LeaderEpoch, long ProducerId, int Sequence) Identity, uint Crc, bool IsCleaned)
     {
-        public bool IsCompactionOrOriginOf(Batch other) =>
-            (IsCleaned || other.IsCleaned) && (BaseOffset, NextOffset, LeaderEpoch) == (other.BaseOffset, other.NextOffset, other.LeaderEpoch);
+        public long BaseOffset => Identity.BaseOffset;
+
+        public long NextOffset => Identity.NextOffset;
+
+        public bool IsCompactionOrOriginOf(Batch other) => (IsCleaned || other.IsCleaned) && Identity == other.Identity;
     }
 }

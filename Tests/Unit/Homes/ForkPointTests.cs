@@ -50,6 +50,17 @@ public sealed class ForkPointTests
     public async Task A_batch_that_only_the_home_has_compacted_is_no_difference() =>
         Assert.Equal(End, await ForkPoint.FindAsync(Log(10, 0), Log(10, 0, removed: 8), End, expected: 18, isCompacted: true));
 
+    /// <summary>The home had an old disk, has written other records from offset 8 on, and has compacted some of them.</summary>
+    [Theory]
+    [InlineData(4)]
+    [InlineData(5)]
+    public async Task A_compacted_batch_counts_as_equal_only_if_a_later_one_is(int removed) =>
+        Assert.Equal(8, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches: 4, 0, removed), End, isCompacted: true));
+
+    [Fact]
+    public async Task A_compacted_batch_before_an_equal_one_is_no_difference() =>
+        Assert.Equal(14, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches: 7, 0, removed: 4), End, isCompacted: true));
+
     /// <summary>The replica has deleted its records before offset 15, which is within a batch of the home. The link could never append that batch.</summary>
     [Theory]
     [InlineData(15, 15)]

@@ -169,6 +169,12 @@ public sealed class HomeTasks
             yield break;
         }
 
+        if (alter.Result.Error == ErrorCode.ConcurrentTransactions && topic.Home != region)
+        {
+            // A ledger from a backup has given another home the epoch in which this cluster was the home. It takes that for a planned move, and waits for its transactions.
+            yield return new Execute(new FederationCommand.NoteNewerEpoch(topic.Tenant.Name, topic.Name, id, topic.FencingEpoch + 1, topic.Home));
+        }
+
         if (alter.Result.Error != ErrorCode.None)
         {
             yield return Refused(alter.Result);

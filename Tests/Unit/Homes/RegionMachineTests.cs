@@ -23,6 +23,7 @@ public sealed class RegionMachineTests
     private Instant _now;
     private long _epoch = 2;
     private long _highWatermark = long.MaxValue;
+    private ErrorCode _alterError;
 
     [Fact]
     public void A_new_home_gets_the_records_of_other_mirrors_partition_by_partition()
@@ -311,6 +312,19 @@ public sealed class RegionMachineTests
         Assert.Equal([new OffsetRange(0, 10, 30)], Assert.Single(LossRules.Open(_ledger.Orders), static report => report.Home!.Region == Us).Ranges);
     }
 
+    /// <summary>A ledger from a backup has given ap the epoch in which us was the home.</summary>
+    [Fact]
+    public void A_cluster_that_takes_a_failover_for_a_planned_move_gets_a_higher_epoch()
+    {
+        _ledger.FailOver(Ap, [5, 7]);
+        var epoch = _ledger.Orders.FencingEpoch;
+        _alterError = ErrorCode.ConcurrentTransactions;
+        _ = new HomeTasks(_machine, compares: false);
+        Run(seconds: 0);
+        Assert.Equal(Ap, _ledger.Orders.Home);
+        Assert.True(_ledger.Orders.FencingEpoch > epoch);
+    }
+
     private void BeginFailover()
     {
         _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
@@ -345,7 +359,7 @@ public sealed class RegionMachineTests
     private object? Answer(RegionCall call) => call switch
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
-        RegionCall.AlterHome => new AlterAnswer(ErrorCode.None, null, [.. _ends[Us]], []),
+        RegionCall.AlterHome => new AlterAnswer(_alterError, null, [.. _ends[Us]], []),
         RegionCall.ReadReplicas read => read.Topics.Select(id => new ReplicaState(id, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us])).ToArray(),
         RegionCall.ReconcileFork { Range: var range } => new ReconciledRange(range.Partition, range.To - range.From, 0),
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),

@@ -59,7 +59,7 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         {
             _equalTo = Math.Min(ours.NextOffset, DiffersFrom);
         }
-        else if (isCompacted && theirs is { } later && Math.Max(ours.BaseOffset, later.BaseOffset) is var first && first > next)
+        else if (isCompacted && theirs is { } later && Math.Max(ours.BaseOffset, later.BaseOffset) is var first && first > next && ours.MayShareLogWith(later))
         {
             PassGap(Math.Min(from, ours.BaseOffset), next, first);
         }
@@ -123,5 +123,8 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         public long NextOffset => Identity.NextOffset;
 
         public bool IsCompactionOrOriginOf(Batch other) => (IsCleaned || other.IsCleaned) && Identity == other.Identity;
+
+        /// <summary>Leader epochs never go back within a log.</summary>
+        public bool MayShareLogWith(Batch other) => BaseOffset.CompareTo(other.BaseOffset) * Identity.LeaderEpoch.CompareTo(other.Identity.LeaderEpoch) >= 0;
     }
 }

@@ -150,6 +150,17 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
                 {
                     yield break;
                 }
+
+                // Compaction has removed the batch to compare. The replicas have diverged if the leader epoch would go back.
+                if (next < log.End && new RecordBatchHeader(records.Span).BaseOffset >= log.End)
+                {
+                    var own = new ReadRecords(machine.Region, topic, partition, next);
+                    yield return own;
+                    if (own.Result.Records is { Length: > 0 } last && new RecordBatchHeader(last).PartitionLeaderEpoch > new RecordBatchHeader(records.Span).PartitionLeaderEpoch)
+                    {
+                        yield break;
+                    }
+                }
             }
 
             var append = new AppendRecords(topic, partition, records, logStart > log.End ? logStart : 0, log.End);

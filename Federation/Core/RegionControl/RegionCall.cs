@@ -80,7 +80,7 @@ public abstract record RegionCall
     /// <param name="CompleteFrom">From this offset on, the batches are all that the other replica has.</param>
     public sealed record AppendRecords(FederatedTopic Topic, int Partition, ReadOnlyMemory<byte> Records, long LogStart, long CompleteFrom) : Of<AppendAnswer>;
 
-    /// <summary>Reads whole batches from another region's replica. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
+    /// <summary>Reads whole batches from a region's replica. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
     public sealed record ReadRecords(RegionId Region, FederatedTopic Topic, int Partition, long Offset) : Of<(byte[] Records, long From)>;
 
     /// <summary>Asks a cluster which of some topics it has, and in which state. The result is null if it cannot tell: it is Apache Kafka, or has an older version.</summary>

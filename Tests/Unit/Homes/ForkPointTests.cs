@@ -57,6 +57,16 @@ public sealed class ForkPointTests
     public async Task A_compacted_batch_counts_as_equal_only_if_a_later_one_is(int removed) =>
         Assert.Equal(8, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches: 4, 0, removed), End, isCompacted: true));
 
+    /// <summary>The replica has compacted its batch at offset 2. The home has one there whose leader epoch is above that of the replica's next batch.</summary>
+    [Fact]
+    public async Task Leader_epochs_show_that_a_compacted_batch_was_another_one()
+    {
+        static Func<long, Task<(byte[] Records, long From)>> LogWith(byte[] last) => offset => Task.FromResult((offset < 2 ? PartitionWorld.Batch(records: 2, leaderEpoch: 0) : last, offset));
+
+        var (own, home) = (PartitionWorld.Batch(records: 2, baseOffset: 4, leaderEpoch: 0), PartitionWorld.Batch(records: 2, baseOffset: 2, leaderEpoch: 64));
+        Assert.Equal(2, await ForkPoint.FindAsync(LogWith(own), LogWith(home), end: 6, expected: 4, isCompacted: true));
+    }
+
     [Fact]
     public async Task A_compacted_batch_before_an_equal_one_is_no_difference() =>
         Assert.Equal(14, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches: 7, 0, removed: 4), End, isCompacted: true));

@@ -24,6 +24,7 @@ public sealed class RegionMachineTests
     private long _epoch = 2;
     private long _highWatermark = long.MaxValue;
     private ErrorCode _alterError;
+    private Func<RegionCall.ReadRecords, byte[]> _batchAt = static read => PartitionWorld.Batch(records: 1, baseOffset: read.Offset);
 
     [Fact]
     public void A_new_home_gets_the_records_of_other_mirrors_partition_by_partition()
@@ -31,6 +32,18 @@ public sealed class RegionMachineTests
         BeginFailover();
         Run(seconds: 0);
         Assert.Equal([30L, 7L], _ledger.Orders.HomeStart);
+    }
+
+    /// <summary>The mirror has compacted its batch at offset 9, the last one of the new home.</summary>
+    [Theory]
+    [InlineData(3, 30)]
+    [InlineData(64, 10)]
+    public void A_new_home_does_not_continue_its_log_with_records_of_an_earlier_leader_epoch(int ownEpoch, long start)
+    {
+        _batchAt = read => read.Region == Us ? PartitionWorld.Batch(baseOffset: read.Offset, leaderEpoch: ownEpoch) : PartitionWorld.Batch(baseOffset: Math.Max(10, read.Offset), leaderEpoch: 3);
+        BeginFailover();
+        Run(seconds: 0);
+        Assert.Equal([start, 7L], _ledger.Orders.HomeStart);
     }
 
     [Theory]
@@ -362,7 +375,7 @@ public sealed class RegionMachineTests
         RegionCall.AlterHome => new AlterAnswer(_alterError, null, [.. _ends[Us]], []),
         RegionCall.ReadReplicas read => read.Topics.Select(id => new ReplicaState(id, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us])).ToArray(),
         RegionCall.ReconcileFork { Range: var range } => new ReconciledRange(range.Partition, range.To - range.From, 0),
-        RegionCall.ReadRecords read => (read.Offset < _highWatermark ? PartitionWorld.Batch(records: 1, baseOffset: read.Offset) : [], read.Offset),
+        RegionCall.ReadRecords read => (read.Offset < _highWatermark ? _batchAt(read) : [], read.Offset),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
         RegionCall.ReadReports => new MirrorReports(_link.Length == 0 ? [] : [(Us, _link, null)]),
         RegionCall.HasTopic => true,

@@ -46,6 +46,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     private bool _hasOldDisk;
     private bool _hasRemovedRegion;
     private bool _hasAddedMirror;
+    private bool _hasUnknownMirror;
     private bool _hasEpochGoneBack;
     private bool _hasOldHomeDiverged;
     private long _fencedEpoch;
@@ -72,6 +73,10 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
         world.Events.Add("leader epochs left out");
         _skipped.Add((broker.Id, broker.Disks));
     }
+
+    /// <summary>A broker's cleaner has removed records.</summary>
+    /// <param name="known">The topic in the broker's copy of the ledger, which may be behind.</param>
+    public void Compacted(FederatedTopic? known) => _hasUnknownMirror |= subject.Image.Mirrors.Any(region => known?.IsIn(region) != true);
 
     /// <summary>The home has deleted the records before an offset.</summary>
     public void Expired(int partition, long offset) => _expired[partition] = Math.Max(offset, _expired.GetValueOrDefault(partition));
@@ -318,7 +323,7 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
     /// <summary>K1, in every region. The cleaners wait for all regions that the ledger names, so only what is behind its back may cost a key: see docs/compaction.md.</summary>
     private void CheckLatestValues(FederatedTopic topic)
     {
-        var mayMissTombstones = _hasOldDisk || _isLedgerRestored || _hasRemovedRegion;
+        var mayMissTombstones = _hasOldDisk || _isLedgerRestored || _hasRemovedRegion || _hasUnknownMirror;
         var mayLoseReplacements = mayMissTombstones || !IsHistoryIntact || _hasAddedMirror;
         foreach (var region in topic.Mirrors.Add(topic.Home))
         {

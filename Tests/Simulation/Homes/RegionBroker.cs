@@ -500,7 +500,12 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
         foreach (var log in Partitions.Topics.OrderBy(static topic => topic.Name, StringComparer.Ordinal).SelectMany(static topic => topic.Partitions).Where(static log => log.IsOpen))
         {
             var limit = CleaningLimit.Of(log.Topic.Image, isFederated: true, () => ends.Of(log.Topic.Id, log.Topic.Name, log.Index));
+            var removed = compaction.RemovedRecords;
             compaction.Clean(log, World.HostBug == HostBug.CompactsBeyondMirrors && limit > 0 ? long.MaxValue : limit);
+            if (compaction.RemovedRecords > removed)
+            {
+                World.AllTopics.Find(topic => topic.Id == log.Topic.Id)?.Checks.Compacted(Ledger.Image.Topics.GetValueOrDefault(log.Topic.Name));
+            }
         }
 
         CleanLater(compaction, ends);

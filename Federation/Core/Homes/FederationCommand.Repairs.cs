@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -12,7 +13,15 @@ public abstract partial record FederationCommand
 
     /// <summary>A cluster has a fencing epoch that the ledger may not know, because the ledger is from a backup or an old disk. Ignored if the ledger knows it.</summary>
     /// <param name="Home">The home in that epoch.</param>
-    public sealed record NoteNewerEpoch(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Home) : OfMove(Tenant, Name);
+    public sealed record NoteNewerEpoch(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Home) : OfMove(Tenant, Name)
+    {
+        /// <summary>
+        /// Whether this holds only until the ledger knows where the new home of a failover starts. A process whose copy of the ledger is behind takes the end of that very
+        /// failover for an earlier use of its epoch.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsBeforeStart { get; init; }
+    }
 
     /// <summary>A mirror has other records than the home. It keeps them as a fork, and then follows the home again.</summary>
     /// <param name="FencingEpoch">The topic's when this was found. A command about an earlier one is ignored.</param>

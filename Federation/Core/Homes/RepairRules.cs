@@ -62,7 +62,7 @@ public static class RepairRules
                 return image.ClusterOf(topic.Home).HasLostData(Decided(topic, new FederationRecord.HomeMoved(
                     tenant, name, topic.Home.Name, topic.NextFencingEpoch + UnknownEpochs, now.WallMs, IsFailover: true, Cause: restore.Cause)));
 
-            case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch:
+            case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch && (topic.IsStartUnknown || !newer.IsBeforeStart):
                 return image.Regions.ContainsKey(newer.Home.Name) ? Follow(topic, newer, now) : Refuse(FederationError.Invalid, image.UnknownRegion(newer.Home.Name));
 
             // A planned move is cancelled: the mirror may be its target, and could never catch up.

@@ -130,7 +130,7 @@ internal sealed class BundleHandOver(RegionMachine machine)
         {
             if (members.Find(member => member.Topic.HomeId == replica.TopicId)!.Topic is var topic && topic.FencingEpoch == replica.FencingEpoch)
             {
-                yield return new Execute(new FederationCommand.NoteNewerEpoch(topic.Tenant.Name, topic.Name, replica.TopicId, topic.FencingEpoch + 1, machine.Region));
+                yield return new Execute(new FederationCommand.NoteNewerEpoch(topic.Tenant.Name, topic.Name, replica.TopicId, topic.FencingEpoch + 1, machine.Region) { IsBeforeStart = true });
                 yield return new Fail($"the cluster of {machine.Region} has already used the fencing epoch {topic.FencingEpoch} of topic {topic.Name}");
             }
         }

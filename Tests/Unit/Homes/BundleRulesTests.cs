@@ -156,6 +156,14 @@ public sealed class BundleRulesTests
     }
 
     [Fact]
+    public void A_process_that_has_missed_the_end_of_a_failover_does_not_begin_another_one()
+    {
+        _ledger.Do(new FailOverTopic("acme", Log, "eu", "us", new([], 0)));
+        _ledger.Do(Step(HomeStep.Fenced));
+        Ignores(new NoteNewerEpoch("acme", Log, Members[0].HomeId!.Value, 3, Us) { IsBeforeStart = true });
+    }
+
+    [Fact]
     public void A_diverged_mirror_of_one_member_cancels_the_move_of_all()
     {
         _ledger.Do(new MoveTopic("acme", Log, "us"));

@@ -99,7 +99,8 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
         var known = KnownRanges(facts.Start, lost.AtRisk);
         if (facts.Fork is { } fork)
         {
-            return Returned(known, fork, hasOldDisk: fork.Incarnation > lost.AtRisk?.Incarnation);
+            // If it accepted no writes, the known records are in the report on an earlier home. Another region may have kept them.
+            return Returned(lost.AtRisk is { HadNoWrites: true } ? known.ConvertAll(static range => range with { To = range.From }) : known, fork, hasOldDisk: fork.Incarnation > lost.AtRisk?.Incarnation);
         }
 
         if (facts.HasReturned)

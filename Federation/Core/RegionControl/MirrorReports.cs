@@ -90,8 +90,9 @@ public sealed class MirrorReports
         var mirrors = Of(topic, to);
         if (topic.Move is { Phase: MovePhase.Draining, FencedEnds: var ends })
         {
+            // A mirror that reports more than the fenced home has means an earlier home's records, which it has removed since.
             var copied = mirrors.ToLookup(static mirror => mirror.Partition, static mirror => mirror.CopyLogEnd);
-            return new([.. ends.Select((end, i) => Range(i, copied[i].FirstOrDefault(), end))], SilentMs: 0) { IsFenced = true };
+            return new([.. ends.Select((end, i) => Range(i, Math.Min(copied[i].FirstOrDefault(), end), end))], SilentMs: 0) { IsFenced = true };
         }
 
         // The last offsets that the links have seen.

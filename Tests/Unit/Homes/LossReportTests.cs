@@ -14,7 +14,9 @@ public sealed class LossReportTests
     public void A_home_that_accepted_no_writes_has_not_lost_the_records_of_the_one_before_it()
     {
         var evidence = new FailoverEvidence([new(0, 468, 468)], SilentMs: -1) { HadNoWrites = true };
-        Assert.Equal(Loss.None, LossReport.Of(new LossFacts(new(new("us"), evidence), FencingEpoch: 7, Start: [464]) { HasReturned = true }).Loss);
+        var facts = new LossFacts(new(new("us"), evidence), FencingEpoch: 7, Start: [464]) { HasReturned = true };
+        Assert.Equal(Loss.None, LossReport.Of(facts).Loss);
+        Assert.Equal(Loss.None, LossReport.Of(facts with { Fork = new(new("us"), 7, "orders.fork", []) }).Loss);
     }
 
     [Fact]

@@ -123,6 +123,10 @@ public sealed class RegionMachineTests
         _ledger.Report([14, 9], Eu);
         var reports = new MirrorReports([(Eu, [new PartitionMirrorStatus("demo.orders", 0, "us", "eu", MirrorState.Connecting, -1, 15, -1, null)], null)]);
         Assert.Equal([new OffsetRange(0, 14, 14)], reports.EvidenceOf(_ledger.Orders, Eu).Ranges);
+
+        _ledger.Do(new FederationCommand.MoveTopic("demo", "orders", "eu"));
+        _ledger.Do(new FederationCommand.NoteFenced("demo", "orders", _ledger.Orders.FencingEpoch, [14, 9]));
+        Assert.Equal([new OffsetRange(0, 14, 14), new(1, 0, 9)], reports.EvidenceOf(_ledger.Orders, Eu).Ranges);
     }
 
     [Fact]

@@ -94,7 +94,8 @@ public sealed class TransactionMachine : IReactor<TransactionInput, TransactionE
         var decision = Ledger.Decide(submit.Command, now);
         Write(decision.Records, now, outbox);
 
-        // As in Kafka, a new instance that has aborted a transaction is told to try again. EndTxn waits for the markers that it has started.
+        // If InitProducerId has aborted the previous producer's transaction, the coordinator answers CONCURRENT_TRANSACTIONS at once, as Kafka does, and the client retries.
+        // It holds an EndTxn request until the markers of that request's transaction are written.
         if (decision.Reply.Error == ErrorCode.ConcurrentTransactions && (decision.Records.Count == 0 || submit.Command is TransactionCommand.EndTransaction)
             && TryWait(submit, now.Monotonic))
         {

@@ -170,6 +170,24 @@ public static class Limits
     /// <summary>A batch of group records is closed at this size; a single larger record has a batch of its own.</summary>
     public const int GroupBatchBytes = 512 * 1024;
 
+    /// <summary>UTF-8 bytes of the regular expression with which a consumer subscribes through a gateway.</summary>
+    public const int MaxSubscriptionPatternBytes = 4096;
+
+    /// <summary>Characters of that expression at a broker. A gateway stores its client's expression there in base64.</summary>
+    public const int MaxBrokerPatternChars = 2 * MaxSubscriptionPatternBytes;
+
+    /// <summary>Different regular expressions of the members of one group.</summary>
+    public const int MaxPatternsPerGroup = 100;
+
+    /// <summary>Partitions in one share session.</summary>
+    public const int MaxShareSessionPartitions = 100_000;
+
+    /// <summary>Share sessions of one client connection to a gateway. Clients have one.</summary>
+    public const int MaxShareSessionsPerConnection = 16;
+
+    /// <summary>Records of a partition that a share group has in flight, even if a batch takes it beyond share.partition.max.record.locks. Their state fits one record.</summary>
+    public const int MaxShareRecordsInFlight = 20_000;
+
     /// <summary>
     /// The largest segment of a coordinator's topic, whatever its segment.bytes. The last segment is never compacted, and a new coordinator reads it before it serves.
     /// </summary>

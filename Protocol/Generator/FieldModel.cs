@@ -38,7 +38,7 @@ internal sealed class FieldModel
     /// <summary>The default as an expression that resets an existing object.</summary>
     public string Reset => Initializer ?? "default!";
 
-    /// <summary>One structure or none: a byte before it says which, -1 for none.</summary>
+    /// <summary>One structure or none: a byte before it says which. None is -1, or 0 in a tagged field.</summary>
     public bool IsNullableStruct => Type == WireType.Struct && !IsArray && TypeIsNullable;
 
     /// <summary>Least bytes of one element (of the value when it is no array) in any version.</summary>
@@ -106,9 +106,9 @@ internal sealed class FieldModel
             return null;
         }
 
-        if (field.IsNullableStruct && (field.Tag >= 0 || field.Initializer is not null || !field.Nullable.Covers(field.Versions)))
+        if (field.IsNullableStruct && (field.Initializer is not null || !field.Nullable.Covers(field.Versions)))
         {
-            problems.Add(Problem.At(property, Problem.BadField, $"{property.Name}: a nullable structure is null by default, in all versions, and not tagged"));
+            problems.Add(Problem.At(property, Problem.BadField, $"{property.Name}: a nullable structure is null by default, in all versions"));
             return null;
         }
 

@@ -87,7 +87,7 @@ internal sealed partial class MessageEmitter
                     _code.Line($"{field.Name} = null;");
                 }
 
-                using (_code.When(field.IsNullableStruct ? "reader.ReadInt8() >= 0" : null))
+                using (_code.When(field.IsNullableStruct ? $"reader.ReadInt8() >= {(field.Tag >= 0 ? 1 : 0)}" : null))
                 {
                     _code.Line($"{field.Name} = new();");
                     _code.Line($"{field.Name}.Read(ref reader, version);");

@@ -54,9 +54,9 @@ internal sealed class VisitEmitter(CodeWriter code, StructModel model, Range ver
                 return;
             }
 
-            using (code.Block($"if ({field.Name} is {{ }} value)"))
+            using (code.Block($"if ({field.Name} is {{ }} value{field.Name})"))
             {
-                code.Line($"{field.Name} = {Call(field, "value")};");
+                code.Line($"{field.Name} = {Call(field, $"value{field.Name}")};");
             }
 
             return;

@@ -134,4 +134,7 @@ public enum ApiKey : short
 
     /// <summary>Private: tells a broker which records of a bundle it must keep. See <see cref="Messages.HoldRecordsRequest"/>.</summary>
     HoldRecords = 20022,
+
+    /// <summary>Private: reads and writes the state of share groups. See <see cref="Messages.ShareStateRequest"/>.</summary>
+    ShareState = 20030,
 }

@@ -152,14 +152,14 @@ public class DefinitionTests
 
     private static string DefaultOf(JsonElement field, string type)
     {
-        var text = field.TryGetProperty("default", out var given) ? given.ToString() : "";
+        var text = field.TryGetProperty("default", out var given) ? given.ValueKind == JsonValueKind.Null ? "null" : given.ToString() : "";
         return text == "null" ? "null"
             : type.StartsWith('[') ? "[]"
             : type switch
             {
                 "string" => $"'{text}'",
                 "bytes" => "bytes[0]",
-                "bool" => text is "true" ? "True" : "False",
+                "bool" => text is "true" or "True" ? "True" : "False",
                 "uuid" => Guid.Empty.ToString(),
                 _ when text.StartsWith("0x", StringComparison.Ordinal) => Convert.ToInt64(text, 16).ToString(),
                 _ => text.Length == 0 ? "0" : text,
@@ -190,7 +190,7 @@ public class DefinitionTests
 
     private const ApiKey FirstPrivate = ApiKey.MirrorOpen;
 
-    private static bool IsPrivate(Type type) => type == typeof(CommitLogValue) || type.GetCustomAttribute<KafkaMessageAttribute>()!.ApiKey >= FirstPrivate;
+    private static bool IsPrivate(Type type) => type == typeof(CommitLogValue) || type == typeof(ShareStateValue) || type.GetCustomAttribute<KafkaMessageAttribute>()!.ApiKey >= FirstPrivate;
 
     private static IEnumerable<Type> MessageTypes() =>
         typeof(ProduceRequest).Assembly.GetTypes().Where(t => t.GetCustomAttribute<KafkaMessageAttribute>() is not null);

@@ -65,6 +65,10 @@ public sealed partial class ImportOffsetsRequest
         /// <summary>The offset is stored only if the topic has this id. Zero: the topic may have any id. Older brokers ignore this.</summary>
         [Field("0+", Tag = 1, Tagged = "0+", Meaning = Meaning.TopicId)]
         public Guid TopicId { get; set; }
+
+        /// <summary>The offset is the start offset of a share group. If its commit time is -1, it replaces only a lower one.</summary>
+        [Field("0+", Tag = 2, Tagged = "0+")]
+        public bool IsShare { get; set; }
     }
 }
 

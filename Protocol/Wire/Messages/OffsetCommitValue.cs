@@ -23,4 +23,8 @@ public sealed partial class OffsetCommitValue
 
     [Field("4+", Tag = 0, Tagged = "4+", Meaning = Meaning.TopicId)]
     public Guid TopicId { get; set; }
+
+    /// <summary>If the offset is the start offset of a share group: an encoded <see cref="ShareStateValue"/>.</summary>
+    [Field("4+", Tag = FieldAttribute.FirstOwnTag, Tagged = "4+", Meaning = Meaning.Opaque)]
+    public ReadOnlyMemory<byte> ShareState { get; set; }
 }

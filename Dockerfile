@@ -9,7 +9,7 @@ RUN dotnet publish Federation/Standalone -c Release -o /app --no-self-contained 
  && dotnet publish Loadtests -c Release -o /app/load --no-self-contained -p:DebugType=none \
  && platform=linux-$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/') \
  && find /app/runtimes /app/load/runtimes -mindepth 1 -maxdepth 1 ! -name "$platform" ! -name linux ! -name unix -exec rm -r {} + \
- && rm -f /app/load/runtimes/*/native/alpine-librdkafka.so /app/load/runtimes/linux-x64/native/librdkafka.so \
+ && find /app -name alpine-librdkafka.so -delete -o -path '*/linux-x64/native/librdkafka.so' -delete \
  && mkdir -p /data
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0

@@ -546,6 +546,30 @@ public static class Limits
     /// </summary>
     public const int MaxSchemaUndeleteComparisons = 2000;
 
+    /// <summary>Nesting of a key or value that is converted from or to JSON. Converting recurses by it. System.Text.Json has the same default.</summary>
+    public const int MaxConvertedDepth = 64;
+
+    /// <summary>A key or value after its conversion from or to JSON. Field names and defaults can make it much larger than it was before.</summary>
+    public const int MaxConvertedBytes = 32 * 1024 * 1024;
+
+    /// <summary>Steps of converting one key or value, whatever its size. A step is a field, an item, or a keyword of a JSON Schema.</summary>
+    public const int MaxConversionSteps = 50_000;
+
+    /// <summary>Further steps for each byte of the key or value.</summary>
+    public const int MaxConversionStepsPerByte = 64;
+
+    /// <summary>Answers of a tenant's schema registry that are cached for converting records. Above this, all are fetched again.</summary>
+    public const int MaxCachedSchemas = 1000;
+
+    /// <summary>The same for the characters of these schemas and of their references.</summary>
+    public const int MaxCachedSchemaChars = 4 * 1024 * 1024;
+
+    /// <summary>A line, a JSON value or a row of CSV in the input of `fed produce`. JSON can need six times the size of its record.</summary>
+    public const int MaxInputRecordBytes = 64 * 1024 * 1024;
+
+    /// <summary>Columns of CSV in the input of `fed produce`. Spreadsheets have as many.</summary>
+    public const int MaxCsvColumns = 16_384;
+
     /// <summary>Exporters of one tenant. Each holds a connection and a walk over all subjects.</summary>
     public const int MaxSchemaExporters = 100;
 

@@ -21,6 +21,9 @@ public class FloorTests
         ["SchemaRegistry.Core"] = ["Kernel"],
         ["QuotaService.Core"] = ["Kernel"],
 
+        // Converts records by the schemas as the registry parses them, for the command line and for HTTP.
+        ["SchemaRegistry.Serdes"] = ["SchemaRegistry.Core", "Protocol.Wire"],
+
         // Gateways and the quota service renew their leases with the same code.
         ["QuotaService.Holder"] = ["QuotaService.Core", "Hosting", "Protocol.Contracts"],
         ["QuotaService.Service"] = ["QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Contracts", "Kernel"],
@@ -32,7 +35,7 @@ public class FloorTests
         ["Federation.Mirror"] = ["Federation.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
         ["Federation.Control"] = ["Federation.Core", "QuotaService.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
         ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
-        ["Federation.Cli"] = ["Protocol.Contracts", "Kernel"],
+        ["Federation.Cli"] = ["Protocol.Contracts", "SchemaRegistry.Serdes", "Kernel"],
 
         // Puts both programs into one package.
         ["Federation.Tool"] = ["Federation.Standalone", "Federation.Cli", "Loadtests"],

@@ -1,0 +1,211 @@
+using System.Text;
+using System.Text.Json;
+using Avro.IO;
+using SchemaRegistry.Core.Avro;
+
+namespace SchemaRegistry.Serdes.AvroRecords;
+
+/// <summary>Writes one JSON value in Avro's binary encoding. A member that the schema does not have is an error, because it would be lost.</summary>
+internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement> defaultOf, Conversion at)
+{
+    /// <summary>What a branch of a union costs that does not fit: its exception takes as long as this many steps.</summary>
+    private const int StepsPerWrongBranch = 100;
+
+    private readonly BinaryEncoder _encoder = new(bytes);
+
+    public void Write(AvroType type, JsonElement json)
+    {
+        at.CheckSize(bytes.Length);
+        switch (type, json.ValueKind)
+        {
+            case (AvroUnion union, _):
+                WriteUnion(union, json);
+                break;
+            case (AvroRecord record, JsonValueKind.Object):
+                WriteRecord(record, json);
+                break;
+            case (AvroMap map, JsonValueKind.Object):
+                WriteMap(map, json);
+                break;
+            case (AvroArray array, JsonValueKind.Array):
+                WriteArray(array, json);
+                break;
+            case (AvroEnum symbols, JsonValueKind.String) when json.GetString() is { } symbol && symbols.Has(symbol):
+                var index = symbols.Symbols.TakeWhile(other => other != symbol).Count();
+                at.Spend(index / StepsPerWrongBranch);
+                _encoder.WriteEnum(index);
+                break;
+            case ({ Kind: AvroKind.Null }, JsonValueKind.Null):
+                break;
+            case ({ Kind: AvroKind.Boolean }, JsonValueKind.True or JsonValueKind.False):
+                _encoder.WriteBoolean(json.GetBoolean());
+                break;
+            case ({ Kind: AvroKind.Int }, _) when (JsonNumbers.Integer<int>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
+                _encoder.WriteInt((int)number);
+                break;
+            case ({ Kind: AvroKind.Long }, _) when (JsonNumbers.Integer<long>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
+                _encoder.WriteLong(number);
+                break;
+            case ({ Kind: AvroKind.Float }, _) when JsonNumbers.Floating<float>(json) is { } number:
+                _encoder.WriteFloat(number);
+                break;
+            case ({ Kind: AvroKind.Double }, _) when JsonNumbers.Floating<double>(json) is { } number:
+                _encoder.WriteDouble(number);
+                break;
+            case ({ Kind: AvroKind.String }, JsonValueKind.String):
+                _encoder.WriteString(json.GetString());
+                break;
+            case ({ Kind: AvroKind.Bytes }, _) when BytesOf(type, json) is { } value:
+                _encoder.WriteBytes(value);
+                break;
+            case (AvroFixed { Size: var size }, _) when BytesOf(type, json) is { } value && value.Length == size:
+                _encoder.WriteFixed(value);
+                break;
+            default:
+                throw at.Expected(Describe(type), json);
+        }
+    }
+
+    private static string Describe(AvroType type) => type switch
+    {
+        AvroUnion union => $"one of the types {Conversion.List(AvroCodec.BranchesOf(union).Select(AvroCodec.NameOf))}",
+        AvroRecord record => $"an object (the record {Conversion.Excerpt(record.Name.Full)})",
+        AvroEnum symbols => $"one of {Conversion.List(symbols.Symbols)}",
+        AvroMap => "an object",
+        { Kind: AvroKind.Null } => "null",
+        { Kind: AvroKind.Int } => "an int (a whole number of 32 bits)",
+        { Kind: AvroKind.Long } => "a long (a whole number of 64 bits)",
+        { Kind: AvroKind.Array } => "an array",
+        _ when AvroLogicalValues.DecimalOf(type) is not null => "a decimal number",
+        AvroFixed { Size: var size } => $"{size} bytes, as a string of the characters U+0000 to U+00FF",
+        { Kind: AvroKind.Bytes } => "bytes, as a string of the characters U+0000 to U+00FF",
+        _ => $"a {AvroText.Name(type.Kind)}",
+    };
+
+    /// <summary>How well a type fits a value that does not name its branch: the lowest rank is tried first, and 0 never. Integers prefer the types that keep them exact.</summary>
+    private static int RankOf(AvroType type, JsonElement json) => (json.ValueKind, type.Kind) switch
+    {
+        (JsonValueKind.Null, AvroKind.Null) or (JsonValueKind.True or JsonValueKind.False, AvroKind.Boolean) => 1,
+        (JsonValueKind.Array, AvroKind.Array) or (JsonValueKind.Object, AvroKind.Record) or (JsonValueKind.Number, AvroKind.Int or AvroKind.Long) => 1,
+        (JsonValueKind.String, AvroKind.Enum) => ((AvroEnum)type).Has(json.GetString()!) ? 1 : 5,
+        (JsonValueKind.Object, AvroKind.Map) or (JsonValueKind.String, AvroKind.String) => 2,
+        (JsonValueKind.Number, AvroKind.Bytes or AvroKind.Fixed) => AvroLogicalValues.DecimalOf(type) is null ? 0 : 2,
+        (JsonValueKind.Number, AvroKind.Double) or (JsonValueKind.String, AvroKind.Bytes or AvroKind.Fixed) => 3,
+        (JsonValueKind.Number, AvroKind.Float) or (JsonValueKind.String, AvroKind.Int or AvroKind.Long or AvroKind.Float or AvroKind.Double) => 4,
+        _ => 0,
+    };
+
+    private byte[]? BytesOf(AvroType type, JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.String when json.GetString() is { } text && !text.AsSpan().ContainsAnyExceptInRange('\0', '\xFF') => Encoding.Latin1.GetBytes(text),
+        JsonValueKind.Number when AvroLogicalValues.DecimalOf(type) is { } logical => AvroLogicalValues.BytesOf(json, type, logical, at),
+        _ => null,
+    };
+
+    private void WriteRecord(AvroRecord record, JsonElement json)
+    {
+        var given = new Dictionary<AvroField, JsonElement>();
+        foreach (var member in json.EnumerateObject())
+        {
+            var name = member.Name;
+            at.Enter(name);
+            var field = record.Field(name)
+                ?? throw at.Error($"{Conversion.Excerpt(record.Name.Full)} has no such field; it has {Conversion.List(record.Fields.Select(static known => known.Name))}");
+            if (!given.TryAdd(field, member.Value))
+            {
+                throw at.Error("the field is given twice");
+            }
+
+            at.Leave();
+        }
+
+        foreach (var field in record.Fields)
+        {
+            at.Enter(field.Name);
+            Write(field.Type, given.TryGetValue(field, out var value) ? value
+                : field.Default is not null ? defaultOf(field)
+                : throw at.Error("the field is missing, and has no default"));
+            at.Leave();
+        }
+    }
+
+    private void WriteMap(AvroMap map, JsonElement json)
+    {
+        var keys = new HashSet<string>(StringComparer.Ordinal);
+        _encoder.SetItemCount(json.GetPropertyCount());
+        foreach (var member in json.EnumerateObject())
+        {
+            var key = member.Name;
+            at.Enter(key);
+            _encoder.WriteString(keys.Add(key) ? key : throw at.Error("the key is given twice"));
+            Write(map.Values, member.Value);
+            at.Leave();
+        }
+
+        _encoder.WriteMapEnd();
+    }
+
+    private void WriteArray(AvroArray array, JsonElement json)
+    {
+        var index = 0;
+        _encoder.SetItemCount(json.GetArrayLength());
+        foreach (var item in json.EnumerateArray())
+        {
+            at.Enter(index++);
+            Write(array.Items, item);
+            at.Leave();
+        }
+
+        _encoder.WriteArrayEnd();
+    }
+
+    /// <summary>Writes the first branch that fits. If none does, the error is that of the most likely one.</summary>
+    private void WriteUnion(AvroUnion union, JsonElement json)
+    {
+        var (start, depth) = (bytes.Length, at.Depth);
+        ConversionException? first = null;
+        foreach (var (_, index, value) in Candidates(union, json))
+        {
+            try
+            {
+                _encoder.WriteUnionIndex(index);
+                Write(union[index], value);
+                return;
+            }
+            catch (ConversionException e) when (!e.IsLimit)
+            {
+                first ??= e;
+            }
+
+            // A failed attempt may have read the whole value, and the next one reads it again.
+            at.ReturnTo(depth);
+            at.Spend(StepsPerWrongBranch + (bytes.Length - start));
+            bytes.SetLength(start);
+        }
+
+        throw first ?? at.Expected(Describe(union), json);
+    }
+
+    /// <summary>The branches to try, in order. An object with one member that names a branch is Avro's own notation, and comes first.</summary>
+    private List<(int Rank, int Index, JsonElement Value)> Candidates(AvroUnion union, JsonElement json)
+    {
+        at.Spend(union.Count);
+        var only = json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 1 ? json.EnumerateObject().First() : default(JsonProperty?);
+        var found = new List<(int Rank, int Index, JsonElement Value)>();
+        for (var index = 0; index < union.Count; index++)
+        {
+            if (only is { } member && member.NameEquals(AvroCodec.NameOf(union[index])))
+            {
+                found.Add((0, index, member.Value));
+            }
+
+            if (RankOf(union[index], json) is > 0 and var rank)
+            {
+                found.Add((rank, index, json));
+            }
+        }
+
+        found.Sort(static (a, b) => (a.Rank, a.Index).CompareTo((b.Rank, b.Index)));
+        return found;
+    }
+}

@@ -1,0 +1,75 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using Kernel;
+using Protocol.Wire.Records;
+using SchemaRegistry.Core.JsonSchema.Text;
+
+namespace SchemaRegistry.Serdes.JsonRecords;
+
+/// <summary>Compact JSON that is valid against a JSON Schema. As in Confluent's deserializers, stored values are not validated again.</summary>
+internal sealed class JsonCodec(JsonRules rules) : IRecordCodec
+{
+    public byte[] Serialize(int id, JsonElement json, string? message, Conversion at)
+    {
+        new JsonValidator(rules, at).Check(ValueOf(json, at));
+        var output = new JsonOutput(at);
+        output.Value(json);
+        return SchemaFrame.Wrap(id, output.Written);
+    }
+
+    public void WriteJson(ReadOnlySpan<byte> framed, AvroJson style, JsonOutput output, Conversion at)
+    {
+        SchemaFrame.TryUnwrap(framed, out _, out var data);
+        try
+        {
+            output.Value(JsonElement.Parse(data, new JsonDocumentOptions { MaxDepth = Limits.MaxConvertedDepth }));
+        }
+        catch (JsonException e)
+        {
+            throw at.Error($"the bytes are not JSON: {JsonProblem.Of(e)}");
+        }
+        catch (InvalidOperationException)
+        {
+            throw at.Error("a string is not valid Unicode");
+        }
+    }
+
+    public JsonKinds KindsOf(string? field, string? message, Conversion at) => new JsonSchemaKinds(rules, at).Of(rules.Root, field);
+
+    /// <summary>The value in the form in which the registry has schemas, with exact numbers.</summary>
+    private static JsonValue ValueOf(JsonElement json, Conversion at)
+    {
+        switch (json.ValueKind)
+        {
+            case JsonValueKind.Object:
+                var members = new JsonObject();
+                foreach (var member in json.EnumerateObject())
+                {
+                    // Readers disagree about which of two equal names counts, so such a value cannot be validated.
+                    var name = member.Name;
+                    at.Enter(name);
+                    members.Set(name, members.Has(name) ? throw at.Error("the member is given twice") : ValueOf(member.Value, at));
+                    at.Leave();
+                }
+
+                return members;
+            case JsonValueKind.Array:
+                var array = new JsonArray();
+                foreach (var item in json.EnumerateArray())
+                {
+                    at.Enter(array.Items.Count);
+                    array.Items.Add(ValueOf(item, at));
+                    at.Leave();
+                }
+
+                return array;
+            case JsonValueKind.String:
+                return new JsonString(json.GetString()!);
+            case JsonValueKind.Number:
+                return JsonNumberReader.TryRead(JsonMarshal.GetRawUtf8Value(json), out var number) ? number!
+                    : throw at.Error($"a number has more than {Limits.MaxSchemaJsonNumberChars} characters, or too large an exponent");
+            default:
+                return json.ValueKind == JsonValueKind.Null ? JsonLiteral.Null() : json.GetBoolean() ? JsonLiteral.True() : JsonLiteral.False();
+        }
+    }
+}

@@ -66,6 +66,30 @@ public static class Limits
     /// <summary>Connections that one HTTP front door holds at once. Each may cost a second one to the service behind, and buffers on both sides.</summary>
     public const int MaxFrontDoorConnections = 10_000;
 
+    /// <summary>The body of an HTTP request with records, a gRPC message, or one record of a stream. The limit applies before and after decompression.</summary>
+    public const int MaxBridgeBodyBytes = 8 * 1024 * 1024;
+
+    /// <summary>Records in one HTTP or gRPC request, and in one answer.</summary>
+    public const int MaxBridgeRecords = 10_000;
+
+    /// <summary>Headers of all records in one HTTP or gRPC request. Each takes far more memory as an object than in the request.</summary>
+    public const int MaxBridgeHeaders = 100_000;
+
+    /// <summary>The largest record that can be read over HTTP or gRPC. A compressed batch of one megabyte can have a far larger one.</summary>
+    public const int MaxBridgeRecordBytes = 16 * 1024 * 1024;
+
+    /// <summary>Combinations of a credential and a client's address for which a gateway keeps producers and connections.</summary>
+    public const int MaxBridgeSessions = 10_000;
+
+    /// <summary>Partitions of one cursor. It must fit into a URL, and each server-sent event has one.</summary>
+    public const int MaxCursorPartitions = 500;
+
+    /// <summary>The longest cursor.</summary>
+    public const int MaxCursorChars = 20_000;
+
+    /// <summary>The longest idempotency key.</summary>
+    public const int MaxIdempotencyKeyChars = 255;
+
     /// <summary>Regions of one federation. A region's slot is the high 15 bits of its producer ids; every pair of regions may need a link, so far fewer make sense.</summary>
     public const int MaxRegions = 64;
 

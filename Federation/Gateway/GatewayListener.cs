@@ -65,6 +65,12 @@ internal sealed class GatewayListener
 
     public IPEndPoint EndPoint => _server.EndPoint;
 
+    /// <summary>How clients sign in; null if they do not.</summary>
+    public SignInListener? SignIn => SignsIn ? _signIn : null;
+
+    /// <summary>Connects clients in this process.</summary>
+    public MemoryListener InMemory => _server.ConnectInMemory;
+
     public int ConnectionCount => _server.ConnectionCount;
 
     /// <summary>The connections of clients that have signed in, or need not. Other gateways are no clients.</summary>

@@ -4,6 +4,7 @@ using Federation.Core.Homes;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Upstream;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport;
 
 namespace Federation.Gateway;
 
@@ -34,6 +35,16 @@ public sealed class GatewayNode : IAsyncDisposable
 
     /// <summary>The addresses of the listeners on which clients sign in, in the order of the options.</summary>
     public IReadOnlyList<IPEndPoint> SignInEndPoints => [.. _listeners.Skip(Options.Bind is null ? 0 : 1).Select(listener => listener.EndPoint)];
+
+    /// <summary>An open listener, for clients in this process; null if the gateway has none.</summary>
+    public MemoryListener? OpenInMemory => _listeners.Find(static listener => listener.SignIn is null)?.InMemory;
+
+    /// <summary>The same for a listener with SASL: one that accepts tokens, if there is one.</summary>
+    public MemoryListener? SaslInMemory =>
+        _listeners.Where(static listener => listener.SignIn is { ByCertificate: false }).MaxBy(static listener => listener.SignIn!.TakesTokens)?.InMemory;
+
+    /// <summary>The same for a listener on which clients sign in with certificates.</summary>
+    public MemoryListener? CertificatesInMemory => _listeners.Find(static listener => listener.SignIn is { ByCertificate: true })?.InMemory;
 
     /// <summary>Whether the cluster can be reached. The gateway accepts clients in any case; they retry.</summary>
     public bool IsReady => _services.Cluster.Trouble is null;

@@ -2,7 +2,6 @@ using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
-using Federation.Gateway.Apis;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Peers;
 using Kernel.Ids;
@@ -39,7 +38,7 @@ internal sealed class Tenant(
     /// <summary>Taken while one of the tenant's large record batches is checked (<see cref="LargeBatches"/>).</summary>
     public SemaphoreSlim LargeBatchTurn { get; } = new(1, 1);
 
-    /// <summary>Taken while one of the tenant's Metadata requests with many topics is served (<see cref="LongMetadata"/>).</summary>
+    /// <summary>Taken while one of the tenant's Metadata requests with many topics is served (<see cref="Pipeline.LongMetadataStep"/>).</summary>
     public SemaphoreSlim LongMetadataTurn { get; } = new(1, 1);
 
     /// <summary>The paces of the tenant's JoinGroup and SyncGroup requests.</summary>

@@ -33,7 +33,7 @@ public sealed class FrameClient : IAsyncDisposable
     private long _throttledUntilMs;
     private readonly Lazy<Task<List<ApiVersionsResponse.ApiVersion>>> _versions;
 
-    private FrameClient(ClientConnection connection, string clientId)
+    internal FrameClient(ClientConnection connection, string clientId)
     {
         _connection = connection;
         _versions = new(() => BrokerVersions.AskAsync(this, CancellationToken.None));

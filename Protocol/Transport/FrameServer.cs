@@ -111,6 +111,38 @@ public sealed class FrameServer : IAsyncDisposable
         }
     }
 
+    /// <summary>Connects a client in this process, without a socket and without TLS. Throws <see cref="IOException"/> if the server has stopped. Thread-safe.</summary>
+    public MemoryConnection ConnectInMemory(MemoryClient client)
+    {
+        var loop = _loops.Next();
+        var (clientEnd, serverEnd) = MemorySocket.CreatePair(loop);
+        var near = new ClientConnection(loop, Kernel.Limits.MaxResponseFrameBytes, isInline: false);
+        var far = new ServerConnection(this, loop, new(new(client.Address, 0), Interlocked.Increment(ref _lastConnectionId)), _options);
+        if (client.Certificate is { } certificate)
+        {
+            far.Handler.OnEncrypted(certificate);
+        }
+
+        far.LimitFrames();
+        lock (_lock)
+        {
+            if (!_isStopping && loop.Post(Open))
+            {
+                _connections.Add(far);
+                return new(new FrameClient(near, client.ClientId), far.Handler);
+            }
+        }
+
+        far.Handler.OnClosed();
+        throw new IOException("the server has stopped");
+
+        void Open()
+        {
+            near.Open(clientEnd);
+            far.Open(serverEnd);
+        }
+    }
+
     /// <summary>Reads something from the handler of each connection. Thread-safe.</summary>
     public List<T> ReadAll<T>(Func<IConnectionHandler, T> read) => [.. CopyConnections().Select(connection => read(connection.Handler))];
 

@@ -54,6 +54,9 @@ public interface IConnectionHandler
     /// </summary>
     FrameMemory? Memory => null;
 
+    /// <summary>See <see cref="MemoryConnection.Status"/>. Any thread may read it.</summary>
+    ClientStatus Status => default;
+
     /// <summary>
     /// The transport refuses what came instead of a frame: one that is too long, or none at all. At most once; the connection is closed next, and
     /// the transport has logged it.

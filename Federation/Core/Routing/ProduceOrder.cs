@@ -308,8 +308,8 @@ public sealed class ProduceOrder
             {
                 (Producer, Sequence) = ((header.ProducerId, header.ProducerEpoch), header.BaseSequence);
 
-                // A transaction's coordinator knows only the producer's own id.
-                MayHaveAlias = key.IsPlainName && !header.IsTransactional;
+                // A transaction's coordinator knows only the producer's own id. A keyed producer has only one batch, so it cannot have left out any.
+                MayHaveAlias = key.IsPlainName && !header.IsTransactional && !KeyedProducer.Has(header.ProducerId);
             }
         }
 

@@ -6,17 +6,32 @@ using Protocol.Wire.Codec;
 
 namespace Federation.Gateway.Apis;
 
-/// <summary>Serves one API. Stateless; one instance for all connections.</summary>
+/// <summary>What the steps of <see cref="Pipeline.RequestPipeline"/> need to know about one API. Stateless; one instance for all connections.</summary>
 internal interface IGatewayApi
 {
     ApiKey Key { get; }
 
+    /// <summary>Sets <see cref="GatewayRequest.Message"/>, which the following members need. Throws <see cref="WireFormatException"/>.</summary>
+    void Decode(GatewayRequest r);
+
+    /// <summary>Whether the gateway knows what it needs to check and forward the request.</summary>
+    bool Knows(GatewayRequest r);
+
+    /// <summary>Looks up what the gateway does not know.</summary>
+    ValueTask LookUpAsync(GatewayRequest r);
+
+    /// <summary>Answers a request from which everything was removed.</summary>
+    Answer AnswerEmpty(GatewayRequest r);
+
+    /// <summary>The answer if the operator forbids the whole request; otherwise null.</summary>
+    Answer? RefuseByPolicy(GatewayRequest r);
+
     /// <summary>
-    /// Handles a request. When the call returns, the requests that brokers must receive in order are in their queues. Throws <see cref="WireFormatException"/>
+    /// Serves a request. When the call returns, the requests that brokers must receive in order are in their queues. Throws <see cref="WireFormatException"/>
     /// for a malformed request, <see cref="Federation.Core.Tenancy.ForeignNameException"/> for an answer that must not be sent, and <see cref="IOException"/>
     /// when a broker closed the connection without answering. Each of them closes the client's connection.
     /// </summary>
-    ValueTask<Answer> HandleAsync(GatewayRequest r);
+    ValueTask<Answer> ServeAsync(GatewayRequest r);
 
     /// <summary>Answers a request with an error for each resource in it, and forwards nothing. Throws <see cref="WireFormatException"/>.</summary>
     /// <param name="reason">For the client's log, where the answer has a field for it.</param>
@@ -30,11 +45,17 @@ internal abstract class GatewayApi<TRequest, TResponse> : IGatewayApi
 {
     public ApiKey Key => TRequest.Key!.Value;
 
-    public ValueTask<Answer> HandleAsync(GatewayRequest r)
-    {
-        var request = r.Read<TRequest>();
-        return r.Connection.LookUps.IsIdle && Knows(r, request) ? CheckAndServeAsync(r, request) : LookUpAndServeAsync(r, request);
-    }
+    public void Decode(GatewayRequest r) => r.Read<TRequest>();
+
+    bool IGatewayApi.Knows(GatewayRequest r) => Knows(r, (TRequest)r.Message!);
+
+    ValueTask IGatewayApi.LookUpAsync(GatewayRequest r) => LookUpAsync(r, (TRequest)r.Message!);
+
+    ValueTask<Answer> IGatewayApi.ServeAsync(GatewayRequest r) => ServeAsync(r, (TRequest)r.Message!);
+
+    public Answer AnswerEmpty(GatewayRequest r) => r.Write(Refused(r, (TRequest)r.Message!, ErrorCode.None, reason: null));
+
+    public virtual Answer? RefuseByPolicy(GatewayRequest r) => null;
 
     public virtual Answer Refuse(GatewayRequest r, ErrorCode error, string? reason) => r.Write(Refused(r, r.Read<TRequest>(), error, reason));
 
@@ -56,22 +77,6 @@ internal abstract class GatewayApi<TRequest, TResponse> : IGatewayApi
 
     /// <summary>Serves a request that has the tenant's names.</summary>
     protected abstract ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request);
-
-    private ValueTask<Answer> LookUpAndServeAsync(GatewayRequest r, TRequest request) =>
-        r.Connection.LookUps.RunAsync(() => Knows(r, request) ? default : LookUpAsync(r, request), () => CheckAndServeAsync(r, request));
-
-    private ValueTask<Answer> CheckAndServeAsync(GatewayRequest r, TRequest request)
-    {
-        if (r.Access is not { } access)
-        {
-            return ServeAsync(r, request);
-        }
-
-        var error = access.Take(request);
-        return error != ErrorCode.None ? new(Refuse(r, error, access.Refusal))
-            : access.IsNothingLeft ? new(r.Write(Refused(r, request, ErrorCode.None, reason: null)))
-            : ServeAsync(r, request);
-    }
 
     /// <summary>Translates the request to the cluster's names and sends it to the broker. Null: the request was not sent.</summary>
     protected static ValueTask<UpstreamReply<TResponse>?> AskAsync(GatewayRequest r, UpstreamBroker? broker, TRequest request)

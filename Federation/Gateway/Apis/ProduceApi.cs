@@ -61,13 +61,11 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     }
 
     /// <summary>Clients retry after the error for a read-only tenant. So they lose nothing if the operator soon decides to keep the tenant.</summary>
+    public override Answer? RefuseByPolicy(GatewayRequest r) =>
+        r.Account?.WhyReadOnly() is { } why ? Refuse(r, (ProduceRequest)r.Message!, ErrorCode.NotEnoughReplicas, why) : null;
+
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, ProduceRequest request)
     {
-        if (r.Account?.WhyReadOnly() is { } why)
-        {
-            return new(Refuse(r, request, ErrorCode.NotEnoughReplicas, why));
-        }
-
         var answer = request.Acks == 0 ? ServeUnansweredAsync(r, request) : base.ServeAsync(r, request);
 
         // The batches are in the queues to the brokers. Once they are sent, the next frame gets their memory, which is still in the processor's cache. If the frame waited

@@ -39,6 +39,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     private bool _takesBareTokens;
     private bool _hasFailed;
     private volatile bool _isOverQuota;
+    private volatile string? _refusal;
     private ClientIdentity? _identity;
     private volatile TenantConnection? _inner;
 
@@ -50,6 +51,9 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
     /// <inheritdoc />
     public FrameMemory? Memory => _inner?.Memory;
+
+    /// <inheritdoc />
+    public ClientStatus Status => (_inner?.Status ?? default) with { Refusal = _refusal, IsOverQuota = _isOverQuota };
 
     private int MaxTokenBytes => _mechanism == SaslMechanisms.OAuthBearer ? TenantLimits.MaxBearerTokenBytes : TenantLimits.MaxSaslTokenBytes;
 
@@ -302,7 +306,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
 
         if (step.Failure is not null)
         {
-            _hasFailed = true;
+            (_hasFailed, _refusal) = (true, step.Failure);
             services.Metrics.SignIn(succeeded: false);
             if (!_isOverQuota)
             {
@@ -368,6 +372,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     {
         // Clients connect again at once, so the access log has only some of these refusals.
         connection.NoteAccess(ApiKey.SaslAuthenticate, answer: null, refusal);
+        _refusal = refusal;
         _isOverQuota = true;
         services.Metrics.OverQuota();
     }

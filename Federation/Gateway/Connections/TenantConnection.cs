@@ -5,6 +5,7 @@ using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
 using Federation.Gateway.Apis;
+using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
 using Federation.Gateway.Upstream;
 using Kernel.Ids;
@@ -17,7 +18,7 @@ using Protocol.Wire.Framing;
 namespace Federation.Gateway.Connections;
 
 /// <summary>
-/// One client's connection. It checks requests, finds the API that handles each, and holds the state between requests: its own upstream connections, fetch
+/// One client's connection. It passes requests to <see cref="RequestPipeline"/>, and holds the state between requests: its own upstream connections, fetch
 /// sessions and the memory budget for answers. The listener creates one for each connection. When it closes, so do its upstream connections.
 /// </summary>
 /// <param name="principal">The client's principal within the tenant.</param>
@@ -33,12 +34,6 @@ internal sealed class TenantConnection(
     /// </summary>
     public const int LargeBytes = 16 * 1024;
 
-    /// <summary>A decoded list of names takes up to this many times the memory of its bytes in the request.</summary>
-    private const int ObjectBytesPerByte = 32;
-
-    /// <summary>The answer for a topic that does not exist takes up to this many times the memory of its name in the request.</summary>
-    private const int AnswerBytesPerByte = 4;
-
     private readonly Dictionary<(RegionId Region, int NodeId), UpstreamLink> _links = [];
     private readonly Lock _gate = new();
     private readonly IConnectionQuota? _quota = services.Options.Quotas?.Open(new(tenant.Names.Tenant, principal, accepted.Remote.Address, accepted.Id));
@@ -49,6 +44,12 @@ internal sealed class TenantConnection(
     private AccessLog? _access;
     private Pace? _rebalances;
     private bool _isClosed;
+
+    /// <summary>The connection's limits; null if it has none.</summary>
+    public IConnectionQuota? Quota => _quota;
+
+    /// <inheritdoc />
+    public ClientStatus Status => new(tenant.Names.Tenant.Name, principal);
 
     /// <summary>See <see cref="IConnectionQuota.Refusal"/>.</summary>
     public string? Refusal => _quota?.Refusal;
@@ -282,30 +283,11 @@ internal sealed class TenantConnection(
 
     private async ValueTask<Answer> ServeAsync(IGatewayApi api, RequestHeader header, ReceivedFrame frame, ReadOnlyMemory<byte> body, CancellationToken closed)
     {
-        var lease = new FrameLease(frame);
-        using var request = new GatewayRequest(this, header, lease, body) { Closed = closed, Written = header.ApiKey == (short)ApiKey.Produce ? ReceiveWrite() : null };
+        using var request = new GatewayRequest(this, api, header, new FrameLease(frame), body) { Closed = closed, Written = header.ApiKey == (short)ApiKey.Produce ? ReceiveWrite() : null };
         NoteUse(request.Key switch { ApiKey.Fetch => UseKind.Read, ApiKey.Produce => UseKind.Write, _ => UseKind.Other }, AclPrincipal);
         try
         {
-            var isLongMetadata = request.Key == ApiKey.Metadata && lease.Length >= LargeBytes;
-            var neededBytes = NeededBytes(request.Key, lease.Length);
-            if (neededBytes > 0 && !await request.ReserveAsync(neededBytes).ConfigureAwait(false))
-            {
-                return Refuse($"{api.Key} with {lease.Length} bytes needs more memory than the tenant's other requests leave");
-            }
-
-            if (isLongMetadata)
-            {
-                // It may have 100,000 names, and other clients would wait for the thread of the event loop. Metadata requests run alone on their connection, so
-                // later requests do not overtake this one.
-                await Task.Yield();
-            }
-
-            var verdict = _quota is null ? default : request.Admit(_quota);
-            request.Refusal = verdict.Reason;
-            var answer = verdict.Error != ErrorCode.None ? api.Refuse(request, verdict.Error, verdict.Reason)
-                : isLongMetadata ? await LongMetadata.ServeAsync(api, request).ConfigureAwait(false)
-                : await api.HandleAsync(request).ConfigureAwait(false);
+            var answer = await RequestPipeline.First.RunAsync(request).ConfigureAwait(false);
             return request.Throttle > TimeSpan.Zero ? answer with { Mute = request.Throttle } : answer;
         }
         catch (ForeignNameException e)
@@ -327,18 +309,8 @@ internal sealed class TenantConnection(
         }
     }
 
-    /// <summary>The memory that a large request needs beside its frame. Small ones are not counted.</summary>
-    private static long NeededBytes(ApiKey key, long length) => length < LargeBytes ? 0 : key switch
-    {
-        // These consist mostly of byte fields, which are not copied out of the frame.
-        ApiKey.Produce or ApiKey.OffsetCommit or ApiKey.JoinGroup or ApiKey.SyncGroup => 0,
-
-        // It is served in parts, so only the answer needs memory.
-        ApiKey.Metadata => length * AnswerBytesPerByte,
-        _ => length * ObjectBytesPerByte,
-    };
-
-    private Answer Refuse(string why)
+    /// <summary>Closes the connection because of an invalid request.</summary>
+    public Answer Refuse(string why)
     {
         Metrics.BadRequest();
         services.Log.LogInformation("closing the connection of {Remote}: {Why}", accepted.Remote, why);

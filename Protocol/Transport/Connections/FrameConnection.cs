@@ -68,6 +68,11 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
 
         _socket = socket;
         socket.Polled.Sink = this;
+        if (!socket.IsPolled)
+        {
+            return;
+        }
+
         try
         {
             loop.Poller.Add(socket.Polled, _watched = Interest.Read);
@@ -111,7 +116,11 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
         _isClosed = true;
         if (_socket is { } socket)
         {
-            loop.Poller.Remove(socket.Polled);
+            if (socket.IsPolled)
+            {
+                loop.Poller.Remove(socket.Polled);
+            }
+
             socket.Close();
         }
 
@@ -293,10 +302,10 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     private void Watch()
     {
         var wanted = (CanRead ? Interest.Read : 0) | (_isBlocked || _socket!.HasOutput ? Interest.Write : 0);
-        if (wanted != _watched)
+        if (wanted != _watched && _socket!.IsPolled)
         {
             _watched = wanted;
-            loop.Poller.Change(_socket!.Polled, wanted);
+            loop.Poller.Change(_socket.Polled, wanted);
         }
     }
 }

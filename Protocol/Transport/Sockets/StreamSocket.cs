@@ -30,6 +30,9 @@ internal abstract class StreamSocket : PollSource
     /// <summary>The socket that a poller watches: this one, or the one that it encrypts.</summary>
     public virtual PollSource Polled => this;
 
+    /// <summary>Whether a poller has to watch the socket. If not, the socket itself tells its sink when it is ready.</summary>
+    public virtual bool IsPolled => true;
+
     /// <summary>Whether there are bytes to receive that the kernel has already delivered. Pollers do not report them.</summary>
     public virtual bool HasInput => false;
 

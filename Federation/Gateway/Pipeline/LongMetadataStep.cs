@@ -1,14 +1,15 @@
 using Federation.Gateway.Connections;
 using Protocol.Transport;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
-namespace Federation.Gateway.Apis;
+namespace Federation.Gateway.Pipeline;
 
 /// <summary>
 /// Serves Metadata requests with many topics in parts (<see cref="MetadataParts"/>), so that neither the gateway nor the broker has many objects in memory at the same
 /// time. Each tenant has one such request served at a time.
 /// </summary>
-internal static class LongMetadata
+internal sealed class LongMetadataStep(IRequestStep next) : IRequestStep
 {
     /// <summary>A request with up to 10,000 topics is served without pauses. Clients rarely name more topics.</summary>
     private const int PartsAtOnce = 10_000 / MetadataParts.MaxTopics;
@@ -16,9 +17,18 @@ internal static class LongMetadata
     /// <summary>The pause before each part of a longer request. A part takes about a millisecond, so the gateway and the broker have most of the time for other clients.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>Serves the request. Throws what <see cref="IGatewayApi.HandleAsync"/> throws, and <see cref="OperationCanceledException"/> if the client closes the connection while it waits.</summary>
-    public static async ValueTask<Answer> ServeAsync(IGatewayApi api, GatewayRequest whole)
+    /// <summary>Whether a request is served in parts.</summary>
+    public static bool IsLong(GatewayRequest r) => r.Key == ApiKey.Metadata && r.Frame.Length >= TenantConnection.LargeBytes;
+
+    public ValueTask<Answer> RunAsync(GatewayRequest r) => IsLong(r) ? ServeAsync(r) : next.RunAsync(r);
+
+    /// <summary>Also throws <see cref="OperationCanceledException"/> if the client closes the connection while the request waits.</summary>
+    private async ValueTask<Answer> ServeAsync(GatewayRequest whole)
     {
+        // It may have 100,000 names, and other clients would wait for the thread of the event loop. Metadata requests run alone on their connection, so later
+        // requests do not overtake this one.
+        await Task.Yield();
+
         // The broker first answers the client's earlier requests, and a fetch may wait long for records. Other clients must not wait for that, too.
         if (whole.Connection.AnyBroker() is { } broker)
         {
@@ -38,7 +48,7 @@ internal static class LongMetadata
                 }
 
                 using var part = whole.PartOf(body, parts);
-                if (await api.HandleAsync(part).ConfigureAwait(false) is { CloseAfter: true } close)
+                if (await next.RunAsync(part).ConfigureAwait(false) is { CloseAfter: true } close)
                 {
                     return close;
                 }

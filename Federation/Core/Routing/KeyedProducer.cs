@@ -1,0 +1,47 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Federation.Core.Routing;
+
+/// <summary>
+/// The producer ids and sequence numbers of an HTTP or gRPC request with an idempotency key. Every gateway derives the same ones, so a partition recognizes a repeated request as
+/// it recognizes a producer's retry. Each batch has an id of its own. See docs/decisions/0025-http-and-grpc.md. Immutable.
+/// </summary>
+public sealed class KeyedProducer
+{
+    /// <summary>The highest bits are 0001, which no id of a broker, of <see cref="Tenancy.TenantProducerIds"/> or of <see cref="ProducerAlias"/> has.</summary>
+    private const long Format = 1L << FormatAt;
+
+    private const int FormatAt = 60;
+
+    private readonly byte[] _key;
+
+    /// <param name="content">A hash of the request's records, of at least four bytes.</param>
+    public KeyedProducer(string principal, string key, ReadOnlySpan<byte> content)
+    {
+        _key = SHA256.HashData(Encoding.UTF8.GetBytes($"{principal.Length}/{principal}/{key}"));
+
+        // Sequence numbers end at int.MaxValue, and a batch must not reach that.
+        Sequence = (int)(BinaryPrimitives.ReadUInt32BigEndian(content) >> 2);
+    }
+
+    /// <summary>The first sequence number of each batch. It depends on the records, so a partition refuses other records with the same key.</summary>
+    public int Sequence { get; }
+
+    /// <summary>Whether an id belongs to a request with a key.</summary>
+    public static bool Has(long producerId) => producerId >>> FormatAt == 1;
+
+    /// <summary>The id for a batch.</summary>
+    /// <param name="first">How many of the request's records for the same partition come before the batch.</param>
+    public long IdOf(int first)
+    {
+        Span<byte> input = stackalloc byte[SHA256.HashSizeInBytes + sizeof(int)];
+        _key.CopyTo(input);
+        BinaryPrimitives.WriteInt32BigEndian(input[SHA256.HashSizeInBytes..], first);
+        return Format | (BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(input)) >>> (64 - FormatAt));
+    }
+
+    /// <summary>The partition for the request's records without a key.</summary>
+    public int PartitionOf(int partitions) => (int)(BinaryPrimitives.ReadUInt32BigEndian(_key) % (uint)partitions);
+}

@@ -1,0 +1,28 @@
+using Federation.Core.Homes;
+using Federation.Core.Tenancy;
+using Protocol.Wire.Codec;
+
+namespace Federation.Gateway.Connections;
+
+/// <summary>Translates the names and ids of a request between the tenant and the cluster.</summary>
+internal static class RequestNames
+{
+    /// <summary>Translates a request to the cluster's names and ids.</summary>
+    /// <param name="nodeId">The real broker's id, for requests that name the virtual broker.</param>
+    /// <param name="protocolType">The group's protocol type, if the request does not have it.</param>
+    public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null) =>
+        request.Visit(new ToClusterVisitor(r.Connection.View, r.Key, nodeId, r.Tenant.TopicIds.ToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes), r.Version);
+
+    /// <summary>Translates the cluster's answer to the tenant's names and ids. Resources of other tenants must have been removed before.</summary>
+    /// <param name="protocolType">The group's protocol type, if the answer does not have it.</param>
+    /// <param name="said">Whether the request has this word. Error messages may then repeat it.</param>
+    public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null) =>
+        answer.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers), r.Version);
+
+    /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The empty id stands for a topic that the request names.</summary>
+    public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.TopicIds.NameOf(id) is not null;
+
+    /// <summary>Why the cluster must not create a topic, by the tenant's name: the federation has it. Null if the cluster may.</summary>
+    public static string? WhyTaken(this GatewayRequest r, string? name) =>
+        name is not null && r.Connection.Image is { } image ? RemoteHomes.WhyTaken(image, r.Tenant.View.Region, r.Tenant.Names.Tenant, name) : null;
+}

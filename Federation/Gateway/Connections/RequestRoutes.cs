@@ -1,0 +1,160 @@
+using Federation.Core.Routing;
+using Federation.Core.Tenancy;
+using Federation.Gateway.Upstream;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Framing;
+using Protocol.Wire.Messages;
+
+namespace Federation.Gateway.Connections;
+
+/// <summary>Finds the brokers for a request, and sends it to them.</summary>
+internal static class RequestRoutes
+{
+    // Every cluster that a region may use supports this version.
+    private const short MetadataVersion = 12;
+
+    /// <summary>
+    /// Sends a request, which has the cluster's names, to a broker. Null: the broker cannot be reached, and nothing was sent. Throws <see cref="IOException"/>
+    /// when the broker closed the connection without answering. When the call returns, the request is in the queue to the broker.
+    /// </summary>
+    /// <param name="reservedBytes">The largest possible size of the answer, if that is much; else 0.</param>
+    public static ValueTask<UpstreamReply<TResponse>?> AskAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage request, long reservedBytes = 0)
+        where TResponse : class, IWireMessage<TResponse>, new() =>
+        SendAsync<TResponse>(r.Connection.Link(broker), new UpstreamRequest(r.Key, r.Version, r.Header.ClientId, request, r.Frame, reservedBytes));
+
+    /// <summary>Like <see cref="AskAsync"/>, for information that the gateway itself needs before it can forward the client's request.</summary>
+    public static ValueTask<UpstreamReply<TResponse>?> AskFirstAsync<TResponse>(this GatewayRequest r, UpstreamBroker broker, IWireMessage question, short version)
+        where TResponse : class, IWireMessage<TResponse>, new() =>
+        SendAsync<TResponse>(r.Connection.Link(broker), new UpstreamRequest(TResponse.Key!.Value, version, r.Header.ClientId, question));
+
+    /// <summary>Sends a request that has no answer. Returns true when the broker has received it, false when the broker cannot be reached.</summary>
+    public static async ValueTask<bool> TellAsync(this GatewayRequest r, UpstreamBroker broker, IWireMessage request)
+    {
+        var link = r.Connection.Link(broker);
+        using var behind = await link.SendAsync(new(r.Key, r.Version, r.Header.ClientId, request, r.Frame, OneWay: true)).ConfigureAwait(false);
+        if (behind is null)
+        {
+            return false;
+        }
+
+        link.Answered(throttleMs: 0);
+        return true;
+    }
+
+    /// <summary>Whether the gateway knows the leaders of a topic, found by the tenant's id or, if that is empty, by the tenant's name. With one broker, it needs none.</summary>
+    public static bool KnowsLeaders(this GatewayRequest r, string name, Guid id) => r.Cluster.Routes is var routes
+        && (routes.IsSingle || (id == Guid.Empty ? routes.Knows(r.Connection.View.Names.TopicToCluster(name), id) : routes.Knows("", r.Tenant.TopicIds.ToCluster(id))));
+
+    /// <summary>Asks a broker for the names and leaders of topics. Topics that have an id are looked up by id, other topics by name.</summary>
+    public static async ValueTask LookUpTopicsAsync(this GatewayRequest r, List<(string Name, Guid Id)> topics)
+    {
+        if (topics.Count == 0 || r.Connection.AnyBroker() is not { } broker)
+        {
+            return;
+        }
+
+        var asked = topics.Select(topic => new MetadataRequest.MetadataRequestTopic
+        {
+            Name = topic.Id == Guid.Empty ? r.Connection.View.Names.TopicToCluster(topic.Name) : null,
+            TopicId = r.Tenant.TopicIds.ToCluster(topic.Id),
+        });
+        try
+        {
+            foreach (var question in TopicLookUp.Requests(asked))
+            {
+                using var reply = await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
+                if (reply is not null)
+                {
+                    r.Cluster.Learn(reply.Message);
+                    r.Tenant.Filter.Metadata(reply.Message);
+                    reply.Message.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant), MetadataVersion);
+                    r.Tenant.TopicIds.Learn(reply.Message);
+                }
+            }
+        }
+        catch (IOException)
+        {
+            // The broker is gone. The request finds another one, or reports it.
+        }
+    }
+
+    /// <summary>Asks another region's cluster for the leaders of topics, by the cluster's names. Waits for the first connection to it, with a limit.</summary>
+    public static async ValueTask LookUpLeadersAsync(this GatewayRequest r, UpstreamCluster home, IEnumerable<string> topics)
+    {
+        await home.ReachAsync(r.Closed).ConfigureAwait(false);
+        if (home.Routes.IsSingle || home.AnyBroker(null) is not { } broker)
+        {
+            return;
+        }
+
+        try
+        {
+            foreach (var question in TopicLookUp.Requests(topics.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })))
+            {
+                using var reply = await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
+                if (reply is not null)
+                {
+                    home.Learn(reply.Message);
+                }
+            }
+        }
+        catch (IOException)
+        {
+            // The broker is gone. The request finds another one, or reports it.
+        }
+    }
+
+    /// <summary>Notes that the gateway itself refuses a record batch, so that later ones do not overtake it. The topic has the tenant's name or id.</summary>
+    public static void NoteRefused(this GatewayRequest r, ProduceRequest.TopicProduceData topic, ProduceRequest.TopicProduceData.PartitionProduceData partition, ErrorCode error)
+    {
+        var (name, id) = (r.Connection.View.Names.TopicToCluster(topic.Name), r.Tenant.TopicIds.ToCluster(topic.TopicId));
+        lock (r.Connection.Writes)
+        {
+            r.Connection.Writes.Refuse(r.Written!, name, id, partition, error);
+        }
+    }
+
+    private static async ValueTask<UpstreamReply<TResponse>?> SendAsync<TResponse>(UpstreamLink link, UpstreamRequest asked)
+        where TResponse : class, IWireMessage<TResponse>, new()
+    {
+        ReceivedFrame? received = null;
+        try
+        {
+            received = await link.SendAsync(asked).ConfigureAwait(false);
+            link.Budget.Take(received?.Bytes.Length ?? 0);
+        }
+        finally
+        {
+            // Count the answer before releasing the reservation for it, so that the budget never seems larger than it is.
+            link.Budget.Give(asked.TakeReservation());
+        }
+
+        if (received is null)
+        {
+            return null;
+        }
+
+        if (asked.Key is not (ApiKey.Fetch or ApiKey.Produce) && received.Bytes.Length >= TenantConnection.LargeBytes)
+        {
+            // The answer may have all topics of the cluster or all members of a group, and other clients would wait for the thread of the event loop.
+            await Task.Yield();
+        }
+
+        var reply = new UpstreamReply<TResponse>(new TResponse(), received, link.Budget);
+        try
+        {
+            var reader = new WireReader(received.Bytes);
+            ResponseHeader.ReadCorrelationId(ref reader, asked.Key, asked.Version);
+            reply.Message.Read(ref reader, asked.Version);
+            link.Answered(reply.Message is IThrottledResponse throttled ? throttled.ThrottleTimeMs : 0);
+            return reply;
+        }
+        catch
+        {
+            reply.Dispose();
+            throw;
+        }
+    }
+}

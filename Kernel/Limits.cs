@@ -354,6 +354,33 @@ public static class Limits
     /// <summary>Groups whose protocol type one client connection remembers. Clients join one or a few.</summary>
     public const int MaxJoinedGroupsPerConnection = 64;
 
+    /// <summary>Groups of one tenant for which the control ledger has lag limits, or the time of their deletion.</summary>
+    public const int MaxManagedGroups = 1000;
+
+    /// <summary>Name of such a group.</summary>
+    public const int MaxManagedGroupNameChars = 1000;
+
+    /// <summary>Groups that have metrics in one region.</summary>
+    public const int MaxMeasuredGroups = 2000;
+
+    /// <summary>Groups of one tenant that have metrics in one region.</summary>
+    public const int MaxMeasuredGroupsPerTenant = 200;
+
+    /// <summary>A group's name in metrics and findings.</summary>
+    public const int MaxGroupLabelChars = 200;
+
+    /// <summary>Offsets before a parked record that one command parks too.</summary>
+    public const int MaxEarlierParkedRecords = 10_000;
+
+    /// <summary>Dead letters that one request lists.</summary>
+    public const int MaxListedDeadLetters = 1000;
+
+    /// <summary>Dead letters that one request replays. The control node has all of them in memory.</summary>
+    public const int MaxReplayedDeadLetters = 100;
+
+    /// <summary>The reason of a dead letter in a list. Some have whole stack traces.</summary>
+    public const int MaxDeadLetterMessageChars = 500;
+
     /// <summary>
     /// UTF-8 bytes of one schema, as it comes and as it is printed. A schema is stored as one record, and a record ends at Kafka's default
     /// max.message.bytes; what is longer is refused before it is read.

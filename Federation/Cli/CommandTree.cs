@@ -57,6 +57,7 @@ internal static class CommandTree
             MoveCommands.BuildFailover(),
             MoveCommands.BuildList(),
             GroupCommands.Build(),
+            DeadLetterCommands.Build(),
             QuotaCommands.Build(),
             ApplyCommand.Build(),
             ExportTenantsCommand.Build(),

@@ -41,6 +41,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Consumer groups in all regions.</summary>
     public Groups.GroupAdmin Groups { get; } = new(options.Regions, options.PeerOf, options.Clock);
 
+    /// <summary>For the commands that change groups, and for dead letters.</summary>
+    internal Groups.GroupRegions GroupRegions => field ??= new(ledger, options, Groups);
+
     /// <summary>Topics that several regions write to.</summary>
     public ActiveActiveTopics ActiveActive => field ??= new(this, ledger);
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Hosting;
+using Kernel.Ids;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
 using Protocol.Wire.Codec;
@@ -8,7 +9,11 @@ using Protocol.Wire.Messages;
 namespace Federation.Control.Clusters;
 
 /// <summary>A cluster's brokers, and the leader of each partition.</summary>
-internal sealed record ClusterLayout(IReadOnlyList<DnsEndPoint> Brokers, IReadOnlyDictionary<(string Topic, int Partition), DnsEndPoint> Leaders);
+internal sealed record ClusterLayout(IReadOnlyList<DnsEndPoint> Brokers, IReadOnlyDictionary<(string Topic, int Partition), DnsEndPoint> Leaders)
+{
+    /// <summary>All partitions of the topics, also those without a leader.</summary>
+    public IReadOnlySet<TopicPartition> Partitions { get; init; } = new HashSet<TopicPartition>();
+}
 
 /// <summary>
 /// Calls the brokers of one cluster. Keeps its connections until it is disposed, so create one for each piece of work. Each call has a time limit and throws
@@ -39,7 +44,10 @@ internal sealed class ClusterCalls(DnsEndPoint bootstrap, Clock clock, TimeSpan?
         return new(
             [.. brokers.Values],
             reply.Message.Topics.SelectMany(topic => topic.Partitions.Where(p => brokers.ContainsKey(p.LeaderId)).Select(p => (Key: (topic.Name!, p.PartitionIndex), p.LeaderId)))
-                .ToDictionary(p => p.Key, p => brokers[p.LeaderId]));
+                .ToDictionary(p => p.Key, p => brokers[p.LeaderId]))
+        {
+            Partitions = reply.Message.Topics.SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Name!, p.PartitionIndex))).ToHashSet(),
+        };
     }
 
     /// <summary>Sends a request to the bootstrap broker. Do not use it for answers with byte fields: their memory is released before this returns.</summary>

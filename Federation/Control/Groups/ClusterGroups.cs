@@ -1,133 +1,188 @@
 using System.Net;
 using Federation.Control.Clusters;
-using Protocol.Contracts.Control;
+using Federation.Core.Consumers;
+using Kernel.Ids;
 using Protocol.Wire;
+using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Groups;
 
-/// <summary>A consumer group on one cluster. Names of groups and topics have the tenant's prefix.</summary>
-internal sealed record ClusterGroup(string Name, string State, int Members, IReadOnlyList<ClusterPosition> Positions);
+/// <summary>Some groups of a cluster at one moment.</summary>
+/// <param name="Unreadable">The groups that their coordinators list but do not describe, with the errors.</param>
+internal sealed record GroupsSample(List<GroupSample> Groups, Dictionary<string, ErrorCode> Unreadable);
 
-/// <summary>A group's committed offset in a partition.</summary>
-internal sealed record ClusterPosition(string Topic, int Partition, long Offset);
-
-/// <summary>Reads consumer groups from one cluster: each group from the broker that coordinates it.</summary>
-internal static class ClusterGroups
+/// <summary>
+/// Reads groups of all types from the broker that coordinates them. Names are the cluster's. Create one for each piece of work. Methods throw <see cref="IOException"/> when the
+/// broker does not answer.
+/// </summary>
+internal sealed class ClusterGroups(ClusterCalls calls, DnsEndPoint coordinator)
 {
     // The highest versions that this class understands.
-    private const short ListVersion = 4;
+    private const short ListVersion = 5;
     private const short DescribeVersion = 5;
+    private const short NewDescribeVersion = 1;
     private const short OffsetFetchVersion = 8;
-    private const short ListOffsetsVersion = 7;
-    private const long Latest = -1;
+
+    private const sbyte ClassicMember = 0;
+    private const string Stable = "Stable";
     private const int MaxGroupsPerRequest = 500;
 
-    /// <summary>Reads the groups of a region's cluster, with this region alone.</summary>
-    /// <param name="tenant">The tenant whose groups to read; null for all tenants.</param>
-    /// <param name="name">The tenant's name for one group; null for all groups.</param>
-    public static async Task<GroupList> ReadAsync(ClusterCalls calls, string region, string? tenant, string? name, CancellationToken cancel)
+    private readonly Dictionary<string, ErrorCode> _errors = new(StringComparer.Ordinal);
+
+    /// <summary>Reads the wanted groups from all brokers, with their offsets.</summary>
+    public static async Task<GroupsSample> ReadAsync(ClusterCalls calls, IEnumerable<DnsEndPoint> brokers, Func<string, bool> isWanted, CancellationToken cancel)
     {
-        bool IsWanted(string group) =>
-            name is not null ? group == $"{tenant}.{name}"
-            : tenant is not null ? group.StartsWith($"{tenant}.", StringComparison.Ordinal)
-            : group.Contains('.', StringComparison.Ordinal);
-        var groups = new List<ClusterGroup>();
-        foreach (var broker in (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
+        var (groups, errors) = (new Dictionary<string, GroupSample>(StringComparer.Ordinal), new Dictionary<string, ErrorCode>(StringComparer.Ordinal));
+        foreach (var broker in brokers)
         {
-            using var listed = await calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(broker, new(), ListVersion, cancel).ConfigureAwait(false);
-            if (listed.Message.ErrorCode != 0)
+            var reader = new ClusterGroups(calls, broker);
+            foreach (var group in await reader.WithOffsetsAsync(await reader.ListAsync(isWanted, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false))
             {
-                throw new IOException($"the broker at {broker.Host}:{broker.Port} does not list its groups yet: {(ErrorCode)listed.Message.ErrorCode}");
-            }
-
-            foreach (var wanted in listed.Message.Groups.Where(group => IsWanted(group.GroupId)).Chunk(MaxGroupsPerRequest))
-            {
-                groups.AddRange(await ReadAsync(calls, broker, wanted.ToDictionary(static group => group.GroupId, static group => group.GroupState), cancel).ConfigureAwait(false));
-            }
-        }
-
-        var ends = await EndsAsync(calls, groups, cancel).ConfigureAwait(false);
-        return new([.. groups.Select(group => Describe(region, group, ends))], []);
-    }
-
-    private static GroupResource Describe(string region, ClusterGroup group, Dictionary<(string Topic, int Partition), long> ends)
-    {
-        // Tenant names contain no dot, so the tenant's name ends at the first one.
-        var dot = group.Name.IndexOf('.', StringComparison.Ordinal);
-        GroupPosition[] positions =
-        [
-            .. group.Positions.OrderBy(static position => position.Topic, StringComparer.Ordinal).ThenBy(static position => position.Partition)
-                .Select(position => new GroupPosition(
-                    position.Topic[(position.Topic.IndexOf('.', StringComparison.Ordinal) + 1)..], position.Partition, position.Offset,
-                    ends.GetValueOrDefault((position.Topic, position.Partition), -1))),
-        ];
-        return new()
-        {
-            Tenant = group.Name[..dot],
-            Name = group.Name[(dot + 1)..],
-            IsActiveInSeveralRegions = false,
-            Regions =
-            [
-                new()
+                if (reader._errors.TryGetValue(group.Name, out var error))
                 {
-                    Region = region,
-                    State = group.State,
-                    Members = group.Members,
-                    Lag = Array.Exists(positions, static position => position.LogEnd < 0) ? -1 : positions.Sum(static position => Math.Max(0, position.LogEnd - position.Offset)),
-                    Positions = positions,
-                },
-            ],
-        };
-    }
-
-    /// <param name="states">The states of the groups by name.</param>
-    private static async Task<IEnumerable<ClusterGroup>> ReadAsync(ClusterCalls calls, DnsEndPoint broker, Dictionary<string, string> states, CancellationToken cancel)
-    {
-        var names = states.Keys;
-        using var described = await calls.CallAsync<DescribeGroupsRequest, DescribeGroupsResponse>(broker, new() { Groups = [.. names] }, DescribeVersion, cancel)
-            .ConfigureAwait(false);
-        var question = new OffsetFetchRequest { Groups = [.. names.Select(name => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = name, Topics = null })] };
-        using var fetched = await calls.CallAsync<OffsetFetchRequest, OffsetFetchResponse>(broker, question, OffsetFetchVersion, cancel).ConfigureAwait(false);
-        var positions = fetched.Message.Groups.ToDictionary(group => group.GroupId, group => group.Topics.SelectMany(topic => topic.Partitions
-            .Where(p => p.CommittedOffset >= 0).Select(p => new ClusterPosition(topic.Name, p.PartitionIndex, p.CommittedOffset))).ToList());
-
-        // Apache Kafka describes groups of the new consumer protocol (KIP-848) as dead here, although it lists them with their state.
-        return described.Message.Groups.ConvertAll(
-            group => new ClusterGroup(group.GroupId, states[group.GroupId], group.Members.Count, positions.GetValueOrDefault(group.GroupId) ?? []));
-    }
-
-    private static async Task<Dictionary<(string Topic, int Partition), long>> EndsAsync(ClusterCalls calls, List<ClusterGroup> groups, CancellationToken cancel)
-    {
-        var wanted = groups.SelectMany(group => group.Positions).Select(position => (position.Topic, position.Partition)).ToHashSet();
-        var ends = new Dictionary<(string, int), long>();
-        if (wanted.Count == 0)
-        {
-            return ends;
-        }
-
-        var layout = await calls.LayoutAsync(wanted.Select(partition => partition.Topic).Distinct(), cancel).ConfigureAwait(false);
-        foreach (var broker in wanted.Where(layout.Leaders.ContainsKey).GroupBy(partition => layout.Leaders[partition]))
-        {
-            var question = new ListOffsetsRequest
-            {
-                ReplicaId = -1,
-                Topics = [.. broker.GroupBy(partition => partition.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+                    errors[group.Name] = error;
+                }
+                else
                 {
-                    Name = topic.Key,
-                    Partitions = [.. topic.Select(p => new ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition { PartitionIndex = p.Partition, Timestamp = Latest })],
-                })],
-            };
-            using var reply = await calls.CallAsync<ListOffsetsRequest, ListOffsetsResponse>(broker.Key, question, ListOffsetsVersion, cancel).ConfigureAwait(false);
-            foreach (var topic in reply.Message.Topics)
-            {
-                foreach (var partition in topic.Partitions.Where(p => p.ErrorCode == 0))
-                {
-                    ends[(topic.Name, partition.PartitionIndex)] = partition.Offset;
+                    groups[group.Name] = group;
                 }
             }
         }
 
-        return ends;
+        // While a group gets another coordinator, both may list it.
+        return new([.. groups.Values], errors.Where(error => !groups.ContainsKey(error.Key)).ToDictionary());
+    }
+
+    /// <summary>The wanted groups with their members, but without offsets. A group that cannot be described has no members here.</summary>
+    public async Task<List<GroupSample>> ListAsync(Func<string, bool> isWanted, CancellationToken cancel)
+    {
+        using var listed = await calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(coordinator, new(), ListVersion, cancel).ConfigureAwait(false);
+        if (listed.Message.ErrorCode != 0)
+        {
+            throw new IOException($"the broker at {coordinator.Host}:{coordinator.Port} does not list its groups yet: {(ErrorCode)listed.Message.ErrorCode}");
+        }
+
+        var groups = new List<GroupSample>();
+        foreach (var ofType in listed.Message.Groups.Where(group => isWanted(group.GroupId)).GroupBy(static group => TypeOf(group.GroupType)))
+        {
+            foreach (var part in ofType.Chunk(MaxGroupsPerRequest))
+            {
+                List<string> names = [.. part.Select(static group => group.GroupId)];
+                var described = await (ofType.Key switch
+                {
+                    GroupType.Consumer => DescribeConsumerGroupsAsync(names, cancel),
+                    GroupType.Share => DescribeShareGroupsAsync(names, cancel),
+                    _ => DescribeClassicGroupsAsync(names, cancel),
+                }).ConfigureAwait(false);
+                var members = described.ToLookup(static member => member.Group, static member => member.Member, StringComparer.Ordinal);
+                groups.AddRange(part.Select(
+                    group => new GroupSample(group.GroupId, ofType.Key, group.GroupState, [.. members[group.GroupId]], new Dictionary<TopicPartition, SampledOffset>())));
+            }
+        }
+
+        return groups;
+    }
+
+    /// <summary>Brokers before Apache Kafka 3.8 name no type.</summary>
+    private static GroupType TypeOf(string listed) => Kernel.Choice.Find<GroupType>(listed) ?? GroupType.Classic;
+
+    /// <summary>The partitions in a classic consumer's assignment; null if the bytes are not the consumer protocol. A client has written them, so they can name anything.</summary>
+    private static List<TopicPartition>? AssignmentOf(string group, ReadOnlyMemory<byte> bytes)
+    {
+        try
+        {
+            // All versions begin like the first one.
+            var (assignment, tenant) = (new ConsumerProtocolAssignment(), GroupRules.Split(group).Tenant);
+            var reader = new WireReader(bytes);
+            _ = reader.ReadInt16();
+            assignment.Read(ref reader, 0);
+            return
+            [
+                .. assignment.AssignedPartitions.Where(topic => topic.Topic.Length <= Kernel.Limits.MaxTopicNameChars && GroupRules.Split(topic.Topic).Tenant == tenant)
+                    .SelectMany(static topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))),
+            ];
+        }
+        catch (WireFormatException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<List<(string Group, GroupMember Member)>> DescribeClassicGroupsAsync(List<string> names, CancellationToken cancel)
+    {
+        using var reply = await calls.CallAsync<DescribeGroupsRequest, DescribeGroupsResponse>(coordinator, new() { Groups = names }, DescribeVersion, cancel).ConfigureAwait(false);
+        return
+        [
+            .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(member => (group.GroupId, new GroupMember(
+                member.MemberId, member.GroupInstanceId, member.ClientId, GroupType.Classic,
+                group is { GroupState: Stable, ProtocolType: "consumer" } ? AssignmentOf(group.GroupId, member.MemberAssignment) : null)))),
+        ];
+    }
+
+    private async Task<List<(string Group, GroupMember Member)>> DescribeConsumerGroupsAsync(List<string> names, CancellationToken cancel)
+    {
+        using var reply = await calls.CallAsync<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(coordinator, new() { GroupIds = names }, NewDescribeVersion, cancel)
+            .ConfigureAwait(false);
+        return
+        [
+            .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(member => (group.GroupId, new GroupMember(
+                member.MemberId, member.InstanceId, member.ClientId, member.MemberType == ClassicMember ? GroupType.Classic : GroupType.Consumer,
+                group.GroupState != Stable && member.Assignment.TopicPartitions.Count == 0 ? null
+                    : [.. member.Assignment.TopicPartitions.SelectMany(static topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))])))),
+        ];
+    }
+
+    private async Task<List<(string Group, GroupMember Member)>> DescribeShareGroupsAsync(List<string> names, CancellationToken cancel)
+    {
+        using var reply = await calls.CallAsync<ShareGroupDescribeRequest, ShareGroupDescribeResponse>(coordinator, new() { GroupIds = names }, NewDescribeVersion, cancel)
+            .ConfigureAwait(false);
+        return
+        [
+            .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(
+                member => (group.GroupId, new GroupMember(member.MemberId, InstanceId: null, member.ClientId, GroupType.Share, Assigned: null)))),
+        ];
+    }
+
+    private async Task<List<GroupSample>> WithOffsetsAsync(List<GroupSample> groups, CancellationToken cancel)
+    {
+        var offsets = new List<(string Group, TopicPartition Partition, SampledOffset Offset)>();
+        foreach (var part in groups.Where(static group => group.Type != GroupType.Share).Chunk(MaxGroupsPerRequest))
+        {
+            var question = new OffsetFetchRequest { Groups = [.. part.Select(static group => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group.Name, Topics = null })] };
+            using var reply = await calls.CallAsync<OffsetFetchRequest, OffsetFetchResponse>(coordinator, question, OffsetFetchVersion, cancel).ConfigureAwait(false);
+            offsets.AddRange(reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Topics.SelectMany(
+                topic => topic.Partitions.Select(p => (group.GroupId, new TopicPartition(topic.Name, p.PartitionIndex), new SampledOffset(p.CommittedOffset))))));
+        }
+
+        foreach (var part in groups.Where(static group => group.Type == GroupType.Share).Chunk(MaxGroupsPerRequest))
+        {
+            var question = new DescribeShareGroupOffsetsRequest
+            {
+                Groups = [.. part.Select(static group => new DescribeShareGroupOffsetsRequest.AskedGroup { GroupId = group.Name, Topics = null })],
+            };
+            using var reply = await calls.CallAsync<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>(coordinator, question, NewDescribeVersion, cancel)
+                .ConfigureAwait(false);
+            offsets.AddRange(reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(group => group.Topics.SelectMany(
+                topic => topic.Partitions.Where(p => p.ErrorCode != (short)ErrorCode.UnknownTopicOrPartition && IsRead(group.GroupId, p.ErrorCode))
+                    .Select(p => (group.GroupId, new TopicPartition(topic.TopicName, p.PartitionIndex), new SampledOffset(p.StartOffset, p.Lag))))));
+        }
+
+        var byGroup = offsets.Where(static found => found.Offset.Offset >= 0).ToLookup(static found => found.Group, StringComparer.Ordinal);
+        return groups.ConvertAll(group => group with
+        {
+            Offsets = byGroup[group.Name].DistinctBy(static found => found.Partition).ToDictionary(static found => found.Partition, static found => found.Offset),
+        });
+    }
+
+    /// <summary>Notes an error, and returns whether there is none.</summary>
+    private bool IsRead(string group, short error)
+    {
+        if (error != 0)
+        {
+            _errors[group] = (ErrorCode)error;
+        }
+
+        return error == 0;
     }
 }

@@ -19,7 +19,7 @@ public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Fun
     /// <param name="name">The tenant's name for one group; null for all groups.</param>
     public async Task<GroupList> ListAsync(string? tenant, string? name, CancellationToken cancel)
     {
-        var answers = await Task.WhenAll(regions().Select(region => TryAsync(region, tenant, name, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(regions().Select(region => ReadAsync(region.Region, tenant, name, cancel))).ConfigureAwait(false);
         var groups = answers.SelectMany(static answer => answer.Groups).GroupBy(static group => (group.Tenant, group.Name), static group => group.Regions)
             .OrderBy(static group => $"{group.Key.Tenant}.{group.Key.Name}", StringComparer.Ordinal);
         return new(
@@ -32,16 +32,17 @@ public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Fun
         Tenant = tenant, Name = name, IsActiveInSeveralRegions = regions.Count(static region => region.Members > 0) > 1, Regions = regions,
     };
 
-    private async Task<GroupList> TryAsync(RegionAddresses region, string? tenant, string? name, CancellationToken cancel)
+    /// <summary>Queries one region. Does not throw: if it does not answer in time, the result says so.</summary>
+    internal async Task<GroupList> ReadAsync(RegionId region, string? tenant, string? name, CancellationToken cancel)
     {
         try
         {
-            var peer = peerOf(region.Region) ?? throw new IOException("no process of the region is known");
+            var peer = peerOf(region) ?? throw new IOException("no process of the region is known");
             return await peer.ReadGroupsAsync(tenant, name, cancel).WaitAsync(Limit, clock.Provider, cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (!cancel.IsCancellationRequested)
         {
-            return new([], [$"the groups of {region.Region} cannot be read: {e.Message}"]);
+            return new([], [$"the groups of {region} cannot be read: {e.Message}"]);
         }
     }
 }

@@ -1,25 +1,96 @@
+using Federation.Control.DeadLetters;
 using Federation.Control.Groups;
+using Federation.Core.Consumers;
+using Federation.Core.Homes;
+using Hosting;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Http;
 
-/// <summary>`/v1/groups`: consumer groups with their positions in every region.</summary>
+/// <summary>`/v1/groups`: consumer groups with their positions and their lag in every region, and the commands that change them.</summary>
 internal static class GroupEndpoints
 {
-    public static void Map(WebApplication app, GroupAdmin groups)
+    public static void Map(WebApplication app, GroupAdmin groups, GroupRegions regions, Clock clock)
     {
-        app.MapMethods("/v1/groups", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
-            Results.Json(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false), GroupJson.Default.GroupList));
-        app.MapMethods("/v1/groups/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
+        GroupLimits LimitsOf(string tenant, string name)
+        {
+            var (records, seconds) = GroupRules.LimitsOf(regions.Image, $"{tenant}.{name}");
+            return new(records, seconds);
+        }
+
+        IResult Show(GroupList list, bool? lag) => Results.Json(
+            list with { Groups = [.. list.Groups.Select(group => lag == true ? group with { Limits = LimitsOf(group.Tenant, group.Name) } : GroupResources.WithoutLag(group))] },
+            GroupJson.Default.GroupList);
+
+        app.MapMethods("/v1/groups", Reads.Methods, async (string? tenant, bool? lag, CancellationToken cancel) =>
+            Show(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false), lag));
+        app.MapMethods("/v1/groups/{name}", Reads.Methods, async (HttpContext http, string? tenant, bool? lag, CancellationToken cancel) =>
         {
             var whose = tenant ?? TenantId.Development.Name;
-            var found = await groups.ListAsync(whose, name, cancel).ConfigureAwait(false);
-            return found.Groups.Length > 0 ? Results.Json(found, GroupJson.Default.GroupList)
+            var found = await groups.ListAsync(whose, NameOf(http), cancel).ConfigureAwait(false);
+            return found.Groups.Length > 0 ? Show(found, lag)
                 : found.Troubles.Length > 0 ? Problems.Result(StatusCodes.Status503ServiceUnavailable, string.Join("; ", found.Troubles))
-                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no consumer group {name} in any region");
+                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no consumer group {NameOf(http)} in any region");
+        });
+        app.MapMethods("/v1/groups/{name}/lag", Reads.Methods, async (HttpContext http, string? tenant, string? region, string? topic, CancellationToken cancel) =>
+        {
+            var group = await regions.FindGroupAsync(regions.TenantOf(tenant), NameOf(http), cancel, regions.RegionOf(region)).ConfigureAwait(false);
+            return Results.Json(LagOf(group, topic, regions.Image), GroupJson.Default.LagResource);
+        });
+        app.MapMethods("/v1/groups/{name}/limits", Reads.Methods, (HttpContext http, string? tenant) =>
+            Results.Json(LimitsOf(regions.TenantOf(tenant), NameOf(http)), GroupJson.Default.GroupLimits));
+        app.MapPost("/v1/groups/{name}/limits", async (HttpContext http, string? tenant, GroupLimits body, CancellationToken cancel) =>
+        {
+            await regions.ExecuteAsync(new FederationCommand.SetLagLimits(regions.TenantOf(tenant), NameOf(http), new(body.Records, body.Seconds)), cancel).ConfigureAwait(false);
+            return Results.Json(body, GroupJson.Default.GroupLimits);
+        });
+        app.MapPost("/v1/groups/{name}/reset", async (HttpContext http, string? tenant, ResetGroupBody body, CancellationToken cancel) =>
+        {
+            var reset = await GroupResets.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, cancel).ConfigureAwait(false);
+            return Results.Json(reset, GroupJson.Default.GroupReset, statusCode: StatusOf(reset.Troubles));
+        });
+        app.MapPost("/v1/groups/{name}/park", async (HttpContext http, string? tenant, ParkBody body, CancellationToken cancel) =>
+        {
+            var parked = await GroupParking.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, clock, cancel).ConfigureAwait(false);
+            return Results.Json(parked, GroupJson.Default.ParkResult, statusCode: StatusOf(parked.Troubles));
+        });
+        app.MapDelete("/v1/groups/{name}", async (HttpContext http, string? tenant, bool? skipUnreachable, CancellationToken cancel) =>
+        {
+            var deletion = await GroupDeletions.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), skipUnreachable == true, cancel).ConfigureAwait(false);
+            return Results.Json(deletion, GroupJson.Default.GroupDeletion, statusCode: StatusOf(deletion.Troubles));
         });
     }
+
+    /// <summary>The lag where the group consumes. An unknown lag is an error: an autoscaler would take 0 as a reason to stop the consumers.</summary>
+    private static LagResource LagOf(FoundGroup group, string? topic, FederationImage image)
+    {
+        group.CheckExists();
+        bool IsWanted(GroupPosition at) => topic is null || at.Topic == topic || ActiveActiveTopic.WholeOf(image, new(group.Tenant), at.Topic) == topic;
+        var places = group.Places.Where(place => place.Positions.Any(IsWanted)).ToList();
+        if (places.Count == 0)
+        {
+            throw RefusedException.NotFound($"group {group.Name} has committed no offset{(topic is null ? "" : $" for topic {topic}")}, so its lag is unknown");
+        }
+
+        var lags = (places.FindAll(static place => place.Members > 0) is [_, ..] active ? active : places)
+            .Select(place => topic is null ? place.Details?.Lag
+                : place.Positions.Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null) ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
+        return lags.OfType<LagResource>().MaxBy(static lag => lag.LagRecords) ?? throw RefusedException.Unavailable(
+            $"the lag of group {group.Name} is unknown: a partition has no leader, the region has an older version, or it is not the home of the group's bundle");
+    }
+
+    /// <summary>The group in the path. The router leaves %2F as it is, so the names a/b and a%2Fb would be the same.</summary>
+    private static string NameOf(HttpContext http)
+    {
+        var name = (string)http.Request.RouteValues["name"]!;
+        return name.Contains("%2F", StringComparison.OrdinalIgnoreCase) && http.Features.Get<IHttpRequestFeature>()?.RawTarget.Split('?')[0].Split('/') is ["", _, _, var raw, ..]
+            ? Uri.UnescapeDataString(raw)
+            : name;
+    }
+
+    private static int StatusOf(string[] troubles) => troubles.Length == 0 ? StatusCodes.Status200OK : StatusCodes.Status202Accepted;
 }

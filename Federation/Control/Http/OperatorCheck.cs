@@ -20,6 +20,7 @@ internal sealed partial class OperatorCheck(Operators operators, ReadOnlyMemory<
     [
         "tenant", "name", "topic", "home", "mirrors", "partitions", "from", "to", "region", "regions", "failover", "acceptLoss", "brokers", "without", "replicas",
         "application", "limits", "rules", "resourceType", "principal", "operation", "permission", "activeActive", "adopt",
+        "partition", "offset", "positions", "topics", "value", "deadLetterTopic", "earlier", "dryRun", "records", "seconds",
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.

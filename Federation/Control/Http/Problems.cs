@@ -52,6 +52,10 @@ internal static partial class Problems
             var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}" : e.Message;
             await WriteAsync(context, e.StatusCode, why).ConfigureAwait(false);
         }
+        catch (Groups.RefusedException e) when (!context.Response.HasStarted)
+        {
+            await WriteAsync(context, e.Refusal.Status, e.Message).ConfigureAwait(false);
+        }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException && !context.Response.HasStarted)
         {
             await WriteAsync(context, StatusCodes.Status503ServiceUnavailable, e.Message).ConfigureAwait(false);

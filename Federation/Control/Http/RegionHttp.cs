@@ -46,6 +46,8 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, GroupJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, DeadLetterJson.Default);
 
             // A misspelt field in a body must be an error. The JSON contexts have this setting too, but only these options take effect.
             json.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
@@ -80,7 +82,8 @@ public sealed class RegionHttp : IAsyncDisposable
         TenantEndpoints.Map(app, options.Control);
         Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);
-        GroupEndpoints.Map(app, options.Control.Groups);
+        GroupEndpoints.Map(app, options.Control.Groups, options.Control.GroupRegions, options.Clock);
+        DeadLetters.DeadLetterEndpoints.Map(app, options.Control.GroupRegions);
         Quotas.QuotaEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);

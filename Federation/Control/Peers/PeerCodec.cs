@@ -6,7 +6,6 @@ using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
-using Protocol.Contracts.Control;
 using Protocol.Contracts.Peers;
 using MirrorStatus = Protocol.Contracts.Peers.MirrorStatus;
 
@@ -46,11 +45,6 @@ internal static class PeerCodec
     public static ByteString Write(FederationReply reply) => UnsafeByteOperations.UnsafeWrap(JsonSerializer.SerializeToUtf8Bytes(reply, LedgerJson.Options));
 
     public static FederationReply ReadReply(ByteString json) => JsonSerializer.Deserialize<FederationReply>(json.Span, LedgerJson.Options) ?? throw new InvalidDataException("an empty reply");
-
-    public static byte[] Write(GroupList groups) => JsonSerializer.SerializeToUtf8Bytes(groups, LedgerJson.Options);
-
-    public static GroupList ReadGroups(ReadOnlySpan<byte> json) =>
-        JsonSerializer.Deserialize<GroupList>(json, LedgerJson.Options) ?? throw new InvalidDataException("an empty list of groups");
 
     /// <param name="omitsRepeats">Leave out names and errors that the previous mirror has too. Older versions cannot read that.</param>
     public static ReportReply Write(RegionReport report, bool omitsRepeats = false)

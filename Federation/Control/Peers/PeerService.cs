@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Control.Groups;
 using Federation.Control.Health;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
@@ -299,14 +300,23 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         {
             var groups = await RegionOf(request.Region)
                 .ReadGroupsAsync(request.HasTenant ? request.Tenant : null, request.HasName ? request.Name : null, context.CancellationToken).ConfigureAwait(false);
-            var json = PeerCodec.Write(groups);
-            for (var at = 0; at < json.Length; at += MaxChunkBytes)
-            {
-                var part = json.AsMemory(at, Math.Min(MaxChunkBytes, json.Length - at));
-                await responseStream.WriteAsync(new() { Json = UnsafeByteOperations.UnsafeWrap(part) }, context.CancellationToken).ConfigureAwait(false);
-            }
+            await GroupCallCodec.WriteAsync(responseStream, groups, region: "", context.CancellationToken).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException or Protocol.Wire.Codec.WireFormatException)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
+
+    public override async Task CallGroups(IAsyncStreamReader<GroupsPart> requestStream, IServerStreamWriter<GroupsPart> responseStream, ServerCallContext context)
+    {
+        try
+        {
+            var (call, region) = await GroupCallCodec.ReadAsync<GroupCall>(requestStream, context.CancellationToken).ConfigureAwait(false);
+            var answer = await RegionOf(region).CallGroupsAsync(call, context.CancellationToken).ConfigureAwait(false);
+            await GroupCallCodec.WriteAsync(responseStream, answer, region: "", context.CancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e)
         {
             throw new RpcException(new(StatusCode.Unavailable, e.Message));
         }

@@ -1,3 +1,4 @@
+using Federation.Control.Groups;
 using Federation.Control.Health;
 using Federation.Control.Regions;
 using Federation.Control.Verification;
@@ -301,22 +302,34 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             request.Name = name;
         }
 
-        using var json = new MemoryStream();
         try
         {
             using var call = channel.Client.ReadGroups(request, deadline: Deadline(GroupsLimit), cancellationToken: cancel);
-            while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
-            {
-                call.ResponseStream.Current.Json.WriteTo(json);
-            }
+            return (await GroupCallCodec.ReadAsync<GroupList>(call.ResponseStream, cancel).ConfigureAwait(false)).Value;
         }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
             throw new IOException(channel.Explain(e), e);
         }
+    }
 
-        return PeerCodec.ReadGroups(json.ToArray());
+    public async Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel)
+    {
+        await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+
+        try
+        {
+            using var stream = channel.Client.CallGroups(deadline: Deadline(GroupsLimit), cancellationToken: cancel);
+            await GroupCallCodec.WriteAsync(stream.RequestStream, call, region.Name, cancel).ConfigureAwait(false);
+            await stream.RequestStream.CompleteAsync().ConfigureAwait(false);
+            return (await GroupCallCodec.ReadAsync<GroupAnswer>(stream.ResponseStream, cancel).ConfigureAwait(false)).Value;
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+        }
     }
 
     public async Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)

@@ -29,7 +29,10 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which the ledger has bundles.</summary>
     public const int Bundles = 12;
 
-    public int Level => Bundles;
+    /// <summary>The first feature level at which the ledger has the limits, holds and deletions of consumer groups.</summary>
+    public const int Groups = 13;
+
+    public int Level => Groups;
 
     public int LevelOf(FederationRecord record) => record switch
     {
@@ -39,6 +42,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
         FederationRecord.BundleSet => Bundles,
+        FederationRecord.GroupChanged => Groups,
 
         // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,

@@ -153,6 +153,9 @@ public interface IRegionPeer
     /// <param name="name">The tenant's name for one group; null for all groups.</param>
     Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel);
 
+    /// <summary>Carries out a step of a command about groups or dead letters on the region's cluster. Throws <see cref="IOException"/> when the region does not answer.</summary>
+    Task<Groups.GroupAnswer> CallGroupsAsync(Groups.GroupCall call, CancellationToken cancel) => Task.FromException<Groups.GroupAnswer>(new IOException("it does not change groups"));
+
     /// <summary>Tells the region what the gateways of another of its processes know. Throws <see cref="IOException"/> when the region does not answer.</summary>
     /// <param name="node">The name of the process in the ledger.</param>
     /// <param name="clients">The clients that are connected to these gateways.</param>

@@ -62,6 +62,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private readonly ReportedVersions _versions;
     private readonly ClusterAdmin _cluster;
     private readonly IRegionLink _link;
+    private readonly GroupSteps _groupSteps;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly ReportedEnds _ends = new(Clock.System);
     private readonly IAsyncDisposable[] _owned = [];
@@ -76,6 +77,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         _versions = new(region, link.Node, ledger, Clock.System);
         _cluster = cluster;
         _link = link;
+        Groups = new(cluster.Brokers, ledger, cluster.Clock);
+        _groupSteps = new(Groups.Open, _versions, new(ledger, link.Stored, cluster.Clock), cluster.Clock);
     }
 
     /// <summary>A region with only one control node, which is always active and so runs the reconcilers itself.</summary>
@@ -91,6 +94,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     /// <summary>Sets up TLS for connections to the region's quota service; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
+
+    /// <summary>Measures the groups of the region's cluster.</summary>
+    internal GroupSampler Groups { get; }
 
     public RegionReport Latest => Report();
 
@@ -190,12 +196,13 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public async Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel)
     {
-        var calls = _cluster.Open();
-        await using (calls.ConfigureAwait(false))
-        {
-            return await ClusterGroups.ReadAsync(calls, Region.Name, tenant, name, cancel).ConfigureAwait(false);
-        }
+        var (groups, unreadable) = await Groups.SampleAsync(tenant, name, cancel).ConfigureAwait(false);
+        return new(
+            [.. groups.Select(group => GroupResources.Describe(group, Region, _ledger.Image))],
+            [.. unreadable.Select(group => $"group {group.Key} cannot be read in {Region}: {group.Value}")]);
     }
+
+    public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => _groupSteps.RunAsync(call, cancel);
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
     {
@@ -232,6 +239,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             await part.DisposeAsync().ConfigureAwait(false);
         }
 
+        await Groups.DisposeAsync().ConfigureAwait(false);
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
 

@@ -53,6 +53,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     /// <summary>The clock that times the calls.</summary>
     internal Clock Clock => clock;
 
+    /// <summary>The brokers that it was created with.</summary>
+    internal IReadOnlyList<DnsEndPoint> Brokers => brokers;
+
     /// <summary>The same cluster, for questions about the homes of its topics.</summary>
     internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(brokers, clock);
 

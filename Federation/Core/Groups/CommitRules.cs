@@ -12,8 +12,8 @@ public static class CommitRules
     private const long BundleStartMs = 5_000;
 
     /// <summary>
-    /// Leaves out the commits for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic. Also leaves out those that a
-    /// bundle's commit log has: a new home must get them only together with their transactions.
+    /// Leaves out the commits of deleted groups, and for deleted topics whose names are in use again. A commit without a topic id gets that of the present topic. Also
+    /// leaves out those that a bundle's commit log has: a new home must get them only together with their transactions.
     /// </summary>
     public static IEnumerable<GroupCommit> ForPresentTopics(IEnumerable<GroupCommit> commits, FederationImage image)
     {
@@ -22,7 +22,7 @@ public static class CommitRules
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
             var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic) is { } bundle
                 && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
-            if (!isLogged && (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName))
+            if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName))
             {
                 yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId };
             }
@@ -34,5 +34,9 @@ public static class CommitRules
     /// has removed them. Otherwise, if it became the home, a group that has read the new home's records would skip the records there.
     /// </summary>
     public static bool CanImport(GroupCommit commit, FederationImage image, RegionId region) =>
-        image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId));
+        !IsOfDeletedGroup(commit, image) && (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId)));
+
+    /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
+    public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
+        commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;
 }

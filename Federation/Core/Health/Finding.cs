@@ -16,7 +16,7 @@ public enum Severity
 }
 
 /// <summary>What a finding is about.</summary>
-/// <param name="Kind">region, tenant, topic, broker, process, control or certificate.</param>
+/// <param name="Kind">region, tenant, topic, group, broker, process, control or certificate.</param>
 public sealed record FindingSubject(string Kind, string Name)
 {
     /// <summary>The region that reports the finding. <see cref="Finding.In"/> fills in its name.</summary>
@@ -29,6 +29,9 @@ public sealed record FindingSubject(string Kind, string Name)
 
     /// <param name="clusterName">The topic's name on the clusters, which begins with its tenant.</param>
     public static FindingSubject Topic(string clusterName) => new("topic", clusterName);
+
+    /// <param name="clusterName">The group's name on the clusters, which begins with its tenant.</param>
+    public static FindingSubject Group(string clusterName) => new("group", clusterName);
 
     public static FindingSubject Tenant(string name) => new("tenant", name);
 

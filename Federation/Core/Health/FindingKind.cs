@@ -102,6 +102,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind StorageNotMeasured = new(
         "storage-not-measured", Severity.Warning, "Let Federation's user send DescribeLogDirs to the region's brokers. If the cluster cannot allow that, remove the quotas for storage.");
 
+    // Consumer groups. A tenant's application must not make its region degraded, so these are notices.
+    public static readonly FindingKind GroupCrashLoop = new("group-crash-loop", Severity.Notice, "Find the record in the consumer's log, and park it with `fed group park`.");
+
     // Traces and events.
     public static readonly FindingKind TracesNotExported = new(
         "traces-not-exported", Severity.Warning, "Start the collector or repair the network to it, or correct the settings `traces.otlp` and `traces.protocol`.");

@@ -23,6 +23,9 @@ public abstract partial record FederationCommand
     [JsonDerivedType(typeof(RevokeCredential), "revokeCredential")]
     [JsonDerivedType(typeof(ChangeAcls), "changeAcls")]
     [JsonDerivedType(typeof(SetPolicy), "setPolicy")]
+    [JsonDerivedType(typeof(SetLagLimits), "setLagLimits")]
+    [JsonDerivedType(typeof(HoldGroup), "holdGroup")]
+    [JsonDerivedType(typeof(DeleteGroup), "deleteGroup")]
     public abstract record OfTenant(string Tenant) : FederationCommand;
 
     /// <summary>Adds a tenant.</summary>

@@ -19,6 +19,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(CredentialRevoked), "credentialRevoked")]
     [JsonDerivedType(typeof(AclsChanged), "acls")]
     [JsonDerivedType(typeof(PolicySet), "policy")]
+    [JsonDerivedType(typeof(GroupChanged), "group")]
     public abstract record OfTenant(string Tenant) : FederationRecord;
 
     /// <summary>A tenant was created.</summary>
@@ -57,6 +58,9 @@ public abstract partial record FederationRecord
 
     /// <summary>The rules for one topic of a tenant, or with the empty name for all its topics, are now these.</summary>
     public sealed record PolicySet(string Tenant, string Topic, TopicPolicy Policy) : OfTenant(Tenant);
+
+    /// <summary>What the ledger has about one of a tenant's consumer groups is now this.</summary>
+    public sealed record GroupChanged(string Tenant, string Group, Consumers.GroupEntry Entry) : OfTenant(Tenant);
 
     /// <summary>Tenants were used on a day. Earlier uses of the same kind by the same principals and groups are forgotten.</summary>
     /// <param name="Day">In days since the Unix epoch.</param>

@@ -52,6 +52,11 @@ internal abstract class CoordinatorApi<TRequest, TResponse> : GatewayApi<TReques
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
     {
+        if (HeldGroups.Refuses(r, request))
+        {
+            return r.Write(Refused(r, request, ErrorCode.NotCoordinator));
+        }
+
         var protocolType = ProtocolType(r, request);
         r.ToCluster(request, protocolType: protocolType);
         var key = CoordinatorKey(request);

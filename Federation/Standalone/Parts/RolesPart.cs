@@ -15,7 +15,7 @@ internal sealed class RolesPart : IRegionPart
     private readonly RoleClaims _claims;
     private readonly QuotaPart? _quotas;
 
-    // The parts of the active control node that have findings.
+    // The parts of the active control node that have findings or metrics.
     private volatile IRegionPart[] _active = [];
 
     /// <param name="region">The region as this process reports it; null without the role control.</param>
@@ -39,6 +39,8 @@ internal sealed class RolesPart : IRegionPart
         {
             new MetricWriter(writer, labels).Write("federation_control_active", "gauge", "1 on the region's active control node, 0 on a standby.", _context.IsActive ? 1 : 0);
         }
+
+        Array.ForEach(_active, part => part.WriteMetrics(writer, labels));
     }
 
     public ValueTask DisposeAsync() => _claims.DisposeAsync();
@@ -59,7 +61,7 @@ internal sealed class RolesPart : IRegionPart
             var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
             region.Activate(topics);
             part._quotas?.RestartAllocator();
-            part._active = [new HomesPart(context), new VerificationPart(part._context)];
+            part._active = [new HomesPart(context), new VerificationPart(part._context), new GroupsPart(part._context, region)];
             _running =
             [
                 cluster,

@@ -14,6 +14,9 @@ public sealed record GroupResource
     /// </summary>
     public required bool IsActiveInSeveralRegions { get; init; }
     public required GroupInRegion[] Regions { get; init; }
+
+    /// <summary>The lag above which alerts fire. Only with `?lag=true`.</summary>
+    public GroupLimits? Limits { get; init; }
 }
 
 /// <summary>A consumer group in one region's cluster.</summary>
@@ -28,10 +31,40 @@ public sealed record GroupInRegion
     /// <summary>Records between the group's offsets and the ends of the partitions in this region; -1 if unknown.</summary>
     public required long Lag { get; init; }
     public required GroupPosition[] Positions { get; init; }
+
+    /// <summary>Only with `?lag=true`, and not from regions with an older version.</summary>
+    public GroupDetails? Details { get; init; }
 }
 
+/// <summary>What a region has observed of a group.</summary>
+/// <param name="Type">classic, consumer (KIP-848) or share.</param>
+/// <param name="Topics">Those that the group has offsets for, or that were recently assigned to a member.</param>
+/// <param name="Lag">In all partitions. Absent if a partition has no leader, and outside the home of the group's bundle.</param>
+/// <param name="CrashLoops">The partitions in which one member after the other has ended without committing.</param>
+public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag, SuspectOffsets[] CrashLoops);
+
+/// <summary>The offsets of which one probably crashes a group's members.</summary>
+/// <param name="To">The last of them.</param>
+/// <param name="Members">How many members have ended there.</param>
+public sealed record SuspectOffsets(string Topic, int Partition, long From, long To, int Members);
+
+/// <summary>How far a group is behind. Also the answer of `GET /v1/groups/NAME/lag`.</summary>
+/// <param name="Status">ok, rewound, falling-behind, stalled or stopped.</param>
+/// <param name="LagSeconds">How long the first unread record has waited.</param>
+/// <param name="CatchUpSeconds">When the lag will be 0 at the present rates; absent if it does not shrink.</param>
+/// <param name="RetentionSeconds">When retention may delete the first unread record; absent if it will not.</param>
+/// <param name="DeletedRecords">The records that were deleted before the group had committed them.</param>
+public sealed record LagResource(string Status, long LagRecords, double LagSeconds, double? CatchUpSeconds, double? RetentionSeconds, long DeletedRecords);
+
+/// <summary>The lag above which the alerts for a group fire. An absent one means no limit. Body and answer of `/v1/groups/NAME/limits`.</summary>
+public sealed record GroupLimits(long? Records, long? Seconds);
+
 /// <summary>The next offset that a group reads from a partition, and the partition's end in the region; -1 if unknown.</summary>
-public sealed record GroupPosition(string Topic, int Partition, long Offset, long LogEnd);
+public sealed record GroupPosition(string Topic, int Partition, long Offset, long LogEnd)
+{
+    /// <summary>Only with `?lag=true`, and if the end is known.</summary>
+    public LagResource? Lag { get; init; }
+}
 
 /// <summary>Answer of `GET /v1/groups` and `GET /v1/groups/NAME`.</summary>
 /// <param name="Troubles">Messages about regions that could not be reached.</param>
@@ -43,4 +76,9 @@ public sealed record GroupList(GroupResource[] Groups, string[] Troubles);
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow)]
 [JsonSerializable(typeof(GroupList))]
+[JsonSerializable(typeof(ResetGroupBody))]
+[JsonSerializable(typeof(GroupReset))]
+[JsonSerializable(typeof(GroupDeletion))]
+[JsonSerializable(typeof(ParkBody))]
+[JsonSerializable(typeof(ParkResult))]
 public sealed partial class GroupJson : JsonSerializerContext;

@@ -1,12 +1,13 @@
 using System.Net;
 using Federation.Control.Clusters;
+using Federation.Control.Groups;
 using Hosting;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Tenants.Removal;
 
-/// <summary>Removes all topics and consumer groups from a cluster whose names begin with a tenant's prefix, and aborts its transactions.</summary>
+/// <summary>Removes all topics and groups of any type from a cluster whose names begin with a tenant's prefix, and aborts its transactions.</summary>
 /// <param name="brokers">Brokers of the cluster. Each attempt uses the next one, which names the others.</param>
 /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
 /// <param name="federated">Topics that the reconciler removes at the same time. They are not counted.</param>
@@ -20,9 +21,6 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     // The highest versions that this class understands.
     private const short MetadataVersion = 12;
     private const short DeleteTopicsVersion = 6;
-    private const short ListGroupsVersion = 4;
-    private const short DescribeGroupsVersion = 5;
-    private const short LeaveGroupVersion = 4;
     private const short DeleteGroupsVersion = 2;
 
     private int _turn;
@@ -66,33 +64,20 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
 
     private async Task RemoveGroupsAsync(ClusterCalls calls, DnsEndPoint coordinator, CancellationToken cancel)
     {
-        using var listed = await calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(coordinator, new(), ListGroupsVersion, cancel).ConfigureAwait(false);
-        if (listed.Message.ErrorCode != 0)
-        {
-            throw new IOException($"the broker at {coordinator.Host}:{coordinator.Port} does not list its groups yet: {(ErrorCode)listed.Message.ErrorCode}");
-        }
-
-        var groups = listed.Message.Groups.Select(static group => group.GroupId).Where(group => group.StartsWith(prefix, StringComparison.Ordinal)).ToList();
+        var groups = await new ClusterGroups(calls, coordinator).ListAsync(group => group.StartsWith(prefix, StringComparison.Ordinal), cancel).ConfigureAwait(false);
         if (groups.Count == 0)
         {
             return;
         }
 
         // Consumers that were disconnected are members until their sessions end, and a group with members cannot be deleted.
-        using var described = await calls.CallAsync<DescribeGroupsRequest, DescribeGroupsResponse>(
-            coordinator, new() { Groups = groups }, DescribeGroupsVersion, cancel).ConfigureAwait(false);
-        foreach (var group in described.Message.Groups.Where(static group => group.Members.Count > 0))
+        foreach (var group in groups)
         {
-            var leave = new LeaveGroupRequest
-            {
-                GroupId = group.GroupId,
-                Members = [.. group.Members.Select(static m => new LeaveGroupRequest.MemberIdentity { MemberId = m.MemberId, GroupInstanceId = m.GroupInstanceId })],
-            };
-            using var left = await calls.CallAsync<LeaveGroupRequest, LeaveGroupResponse>(coordinator, leave, LeaveGroupVersion, cancel).ConfigureAwait(false);
+            await new GroupCoordinatorCalls(calls, coordinator, group.Name).RemoveAsync(group.Members, cancel).ConfigureAwait(false);
         }
 
         using var deleted = await calls.CallAsync<DeleteGroupsRequest, DeleteGroupsResponse>(
-            coordinator, new() { GroupsNames = groups }, DeleteGroupsVersion, cancel).ConfigureAwait(false);
+            coordinator, new() { GroupsNames = groups.ConvertAll(static group => group.Name) }, DeleteGroupsVersion, cancel).ConfigureAwait(false);
         Groups += deleted.Message.Results.Count(static r => r.ErrorCode == 0);
         if (deleted.Message.Results.Find(static r => (ErrorCode)r.ErrorCode is not (ErrorCode.None or ErrorCode.GroupIdNotFound)) is { } refused)
         {

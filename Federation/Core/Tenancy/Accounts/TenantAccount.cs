@@ -59,6 +59,9 @@ public sealed record TenantAccount(TenantId Id)
     /// <summary>The operator's rules by topic. Those of the empty name are for all topics.</summary>
     public ImmutableSortedDictionary<string, TopicPolicy> Policies { get; init; } = ImmutableSortedDictionary.Create<string, TopicPolicy>(StringComparer.Ordinal);
 
+    /// <summary>The consumer groups that have lag limits, are held, or were deleted, by the tenant's names.</summary>
+    public ImmutableSortedDictionary<string, Consumers.GroupEntry> Groups { get; init; } = ImmutableSortedDictionary.Create<string, Consumers.GroupEntry>(StringComparer.Ordinal);
+
     /// <summary>The rules for one topic. A rule of the topic itself replaces the same rule for all topics.</summary>
     /// <param name="topic">The topic's name; null if it is unknown.</param>
     /// <param name="otherName">A second name of the topic, whose rules apply if the first name has none; null: the topic has one name.</param>

@@ -53,6 +53,7 @@ public static class TenantRules
                 : NoCredential(account, revoke.Name),
             FederationCommand.ChangeAcls change => Change(account, change),
             FederationCommand.SetPolicy set => PolicyRules.Decide(account, set),
+            FederationCommand.OfGroup group => Consumers.GroupRules.Decide(account, group, now),
             _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
         };
     }
@@ -93,6 +94,7 @@ public static class TenantRules
             FederationRecord.CredentialRevoked revoked => account is null ? null : account with { Credentials = account.Credentials.Remove(revoked.Name) },
             FederationRecord.AclsChanged changed => account is null ? null : account with { Acls = account.Acls.Without(changed.Removed).With(changed.Added) },
             FederationRecord.PolicySet set => account is null ? null : PolicyRules.Apply(account, set),
+            FederationRecord.GroupChanged changed => account is null ? null : Consumers.GroupRules.Apply(account, changed),
             _ => null,
         };
         return after is null ? image

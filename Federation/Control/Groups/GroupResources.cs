@@ -1,0 +1,64 @@
+using Federation.Core.Consumers;
+using Federation.Core.Homes;
+using Kernel;
+using Kernel.Ids;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Groups;
+
+/// <summary>Describes groups for the control API. Pure.</summary>
+internal static class GroupResources
+{
+    /// <summary>A group with one region.</summary>
+    public static GroupResource Describe(GroupLag group, RegionId region, FederationImage image)
+    {
+        var (tenant, name) = GroupRules.Split(group.Name);
+        var (isCurrent, isKnown) = (MeasuredGroups.IsCurrentIn(image, region, tenant, name), group.Partitions.All(static at => at.Lag is not null));
+        return new()
+        {
+            Tenant = tenant,
+            Name = name,
+            IsActiveInSeveralRegions = false,
+            Regions =
+            [
+                new()
+                {
+                    Region = region.Name,
+                    State = group.State,
+                    Members = group.Members,
+                    Lag = isKnown ? group.Partitions.Sum(static at => at.Committed.Lag >= 0 ? at.Committed.Lag : Math.Max(0, at.End - at.Committed.Offset)) : -1,
+                    Positions =
+                    [
+                        .. group.Partitions.Select(at => new GroupPosition(NameOf(at.Partition.Topic), at.Partition.Partition, at.Committed.Offset, at.End)
+                        {
+                            Lag = isCurrent && at.Lag is { } lag ? Describe(lag) : null,
+                        }),
+                    ],
+                    Details = new(
+                        NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown ? Describe(group.Total) : null,
+                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))]),
+                },
+            ],
+        };
+    }
+
+    /// <summary>The group as clients before version 0.3.0 know it. They refuse further members.</summary>
+    public static GroupResource WithoutLag(GroupResource group) => group with
+    {
+        Regions = [.. group.Regions.Select(static region => region with { Details = null, Positions = [.. region.Positions.Select(static at => at with { Lag = null })] })],
+    };
+
+    /// <summary>The lag of several partitions.</summary>
+    public static LagResource Sum(IEnumerable<LagResource> partitions) => Describe(Lag.Of(partitions.Select(static lag => new Lag(
+        Choice.Find<LagStatus>(lag.Status) ?? LagStatus.Ok, lag.LagRecords, lag.LagSeconds, lag.CatchUpSeconds, lag.RetentionSeconds, lag.DeletedRecords))));
+
+    public static string NameOf(GroupType type) => type.ToString().ToLowerInvariant();
+
+    public static string NameOf(LagStatus status) => status == LagStatus.FallingBehind ? "falling-behind" : status.ToString().ToLowerInvariant();
+
+    private static string NameOf(string clusterName) => GroupRules.Split(clusterName).Name;
+
+    private static LagResource Describe(Lag lag) => new(
+        NameOf(lag.Status), lag.Records, Math.Round(lag.Seconds, 1), lag.CatchUpSeconds is { } catchUp ? Math.Ceiling(catchUp) : null,
+        lag.RetentionSeconds is { } retention ? Math.Floor(retention) : null, lag.DeletedRecords);
+}

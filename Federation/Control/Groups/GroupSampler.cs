@@ -1,0 +1,135 @@
+using System.Net;
+using Federation.Control.Clusters;
+using Federation.Core.Consumers;
+using Federation.Core.Homes;
+using Hosting;
+using Kernel.Ids;
+using Protocol.Transport.Clusters;
+using Protocol.Wire;
+
+namespace Federation.Control.Groups;
+
+/// <summary>
+/// Takes samples of the groups of a region's cluster, and passes them to its <see cref="GroupWatch"/>. Requests of operators and the background loop share the watch, so that
+/// answers are both current and based on the past. Thread-safe: it takes one sample at a time.
+/// </summary>
+/// <param name="brokers">Some of the cluster's brokers.</param>
+internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederationView ledger, Clock clock) : IAsyncDisposable
+{
+    // Each of these reads fetches a whole batch. The other partitions have their turn in the next samples.
+    private const int MaxRecordReads = 100;
+    private const int RecordReadBytes = 16 * 1024;
+    private static readonly TimeSpan RecordReadTime = TimeSpan.FromSeconds(2);
+
+    private readonly SemaphoreSlim _one = new(1, 1);
+    private readonly GroupWatch _watch = new();
+    private ClusterCalls? _calls;
+    private int _turn;
+
+    /// <summary>Connections of their own for other work. They begin at the broker that has answered last.</summary>
+    public ClusterCalls Open() => new(brokers[Volatile.Read(ref _turn)], clock);
+
+    /// <summary>Reads groups now. Throws <see cref="IOException"/> when the cluster does not answer.</summary>
+    /// <param name="tenant">The tenant whose groups to read; null for all tenants.</param>
+    /// <param name="name">The tenant's name for one group; null for all groups.</param>
+    /// <returns>The groups, and the errors of those that cannot be read.</returns>
+    public async Task<(List<GroupLag> Groups, Dictionary<string, ErrorCode> Unreadable)> SampleAsync(string? tenant, string? name, CancellationToken cancel)
+    {
+        bool IsWanted(string group) =>
+            name is not null ? group == $"{tenant}.{name}"
+            : tenant is not null ? group.StartsWith($"{tenant}.", StringComparison.Ordinal)
+            : group.Contains('.', StringComparison.Ordinal);
+        await _one.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            var (calls, all) = await ConnectAsync(cancel).ConfigureAwait(false);
+            var (groups, unreadable) = await ClusterGroups.ReadAsync(calls, all, IsWanted, cancel).ConfigureAwait(false);
+            await ObserveAsync(calls, groups, cancel).ConfigureAwait(false);
+            if (tenant is null)
+            {
+                _watch.Retain(groups.Select(static group => group.Name).Concat(unreadable.Keys).ToHashSet(StringComparer.Ordinal));
+            }
+
+            var (image, now) = (ledger.Image, clock.Now);
+            return (groups.ConvertAll(group => _watch.Describe(group.Name, GroupRules.LimitsOf(image, group.Name), now)), unreadable);
+        }
+        catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
+        {
+            // This also closes the connections to brokers that are gone.
+            _watch.NoteOutage();
+            await CloseAsync().ConfigureAwait(false);
+            throw new IOException(e.Message, e);
+        }
+        finally
+        {
+            _one.Release();
+        }
+    }
+
+    public ValueTask DisposeAsync() => CloseAsync();
+
+    private async Task<(ClusterCalls Calls, IReadOnlyList<DnsEndPoint> Brokers)> ConnectAsync(CancellationToken cancel)
+    {
+        for (var left = brokers.Count; ; left--)
+        {
+            var calls = _calls ??= Open();
+            try
+            {
+                return (calls, (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers);
+            }
+            catch (IOException) when (left > 1)
+            {
+                await CloseAsync().ConfigureAwait(false);
+                Volatile.Write(ref _turn, (_turn + 1) % brokers.Count);
+            }
+        }
+    }
+
+    private async Task ObserveAsync(ClusterCalls calls, List<GroupSample> groups, CancellationToken cancel)
+    {
+        var wanted = groups.SelectMany(_watch.PartitionsOf).ToHashSet();
+        if (wanted.Count == 0)
+        {
+            _watch.Observe(groups, new Dictionary<TopicPartition, LogSample>(), clock.Monotonic);
+            return;
+        }
+
+        var cluster = await ClusterLogs.OpenAsync(calls, wanted.Select(static partition => partition.Topic).Distinct(), cancel).ConfigureAwait(false);
+        var bounds = await cluster.BoundsAsync(wanted, cancel).ConfigureAwait(false);
+        var sampledAt = clock.Monotonic;
+        var behind = groups.SelectMany(static group => group.Offsets).Where(at => bounds.GetValueOrDefault(at.Key)?.End > at.Value.Offset).Select(static at => at.Key.Topic).Distinct();
+        var cleanup = await cluster.CleanupAsync(behind, cancel).ConfigureAwait(false);
+        var logs = bounds.ToDictionary(
+            static log => log.Key,
+            log => cleanup.TryGetValue(log.Key.Topic, out var topic) ? log.Value with { RetentionMs = topic.RetentionMs, RetentionBytes = topic.RetentionBytes } : log.Value);
+
+        // A classic member's assignment can name any number of partitions that do not exist. The watch would keep them all.
+        _watch.Observe(groups.Select(group => group with { Members = [.. group.Members.Select(member => WithExisting(member, cluster.Partitions))] }), logs, sampledAt);
+        foreach (var (group, partition, offset) in _watch.RecordsToRead(groups.Select(static group => group.Name), MaxRecordReads, sampledAt))
+        {
+            _watch.NoteRecord(group, partition, await FirstUnreadAsync(cluster, partition, offset, cancel).ConfigureAwait(false), clock.Monotonic);
+            if (clock.Monotonic - sampledAt > RecordReadTime)
+            {
+                return;
+            }
+        }
+    }
+
+    private static GroupMember WithExisting(GroupMember member, IReadOnlySet<TopicPartition> existing) => member with { Assigned = member.Assigned?.Where(existing.Contains).ToList() };
+
+    /// <summary>Null if the partition cannot be read. Its lag is known all the same.</summary>
+    private static async Task<FirstUnread?> FirstUnreadAsync(ClusterLogs cluster, TopicPartition partition, long offset, CancellationToken cancel)
+    {
+        try
+        {
+            var page = await cluster.ReadAsync(new(partition, offset, long.MaxValue, MaxRecords: 1), RecordReadBytes, cancel).ConfigureAwait(false);
+            return page.Records is [var first] ? new(first.Offset, first.TimestampMs, first.StoredBytes) : new(page.Next, null, 0);
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+
+    private ValueTask CloseAsync() => Interlocked.Exchange(ref _calls, null)?.DisposeAsync() ?? default;
+}

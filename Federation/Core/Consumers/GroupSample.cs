@@ -1,0 +1,46 @@
+using Kernel.Ids;
+
+namespace Federation.Core.Consumers;
+
+/// <summary>The protocol with which the members of a group share its work.</summary>
+public enum GroupType
+{
+    /// <summary>JoinGroup and SyncGroup; also a group that only stores offsets.</summary>
+    Classic,
+
+    /// <summary>The consumer protocol (KIP-848).</summary>
+    Consumer,
+
+    /// <summary>A share group (KIP-932).</summary>
+    Share,
+}
+
+/// <summary>A member of a group.</summary>
+/// <param name="Type">The member's own protocol. During a migration, a group of the consumer protocol has classic members too.</param>
+/// <param name="Assigned">Its partitions; null while the group rebalances, or if the assignment cannot be read.</param>
+public sealed record GroupMember(string Id, string? InstanceId, string ClientId, GroupType Type, IReadOnlyList<TopicPartition>? Assigned);
+
+/// <summary>A group's committed offset in a partition, or the start offset of a share group.</summary>
+/// <param name="Lag">The records that a share group has not completed; -1 if the cluster does not say.</param>
+public readonly record struct SampledOffset(long Offset, long Lag = -1);
+
+/// <summary>A group as its coordinator describes it at one moment. Names are the cluster's.</summary>
+/// <param name="State">Kafka's name for it: Stable, Empty and so on.</param>
+public sealed record GroupSample(string Name, GroupType Type, string State, IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets);
+
+/// <summary>A partition's log at one moment.</summary>
+/// <param name="End">The high watermark.</param>
+public sealed record LogSample(long Start, long End)
+{
+    /// <summary>The topic's retention.ms; -1 if records are not deleted by age, or if that is unknown.</summary>
+    public long RetentionMs { get; init; } = -1;
+
+    /// <summary>The topic's retention.bytes; -1 if records are not deleted by size, or if that is unknown.</summary>
+    public long RetentionBytes { get; init; } = -1;
+}
+
+/// <summary>The first record at or after a group's offset. Transaction markers, aborted records and compaction leave offsets without one.</summary>
+/// <param name="Offset">The record's offset. If none was found, the offset at which the search has stopped.</param>
+/// <param name="TimestampMs">Null if no record was found; negative if the record has none.</param>
+/// <param name="BytesPerRecord">The average in the record's batch, as stored.</param>
+public sealed record FirstUnread(long Offset, long? TimestampMs, double BytesPerRecord);

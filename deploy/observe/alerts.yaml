@@ -149,3 +149,50 @@ groups:
         annotations:
           summary: "Gateways in {{ $labels.region }} close new connections, because a tenant has as many as its quota allows, or opens too many per second; `fed quota why TENANT` shows how many"
           runbook: docs/runbooks/connections-refused.md
+  - name: federation-groups
+    rules:
+      # A group has copies of its offsets in other regions. They are a little behind, so they count only while the group has no members anywhere.
+      - alert: FederationGroupLagRecords
+        expr: |
+          max by (tenant, group) (
+            federation_group_lag_records > federation_group_lag_limit_records
+            unless (federation_group_members == 0 and on (tenant, group) federation_group_members > 0))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.tenant }} is {{ $value | humanize }} records behind; `fed group describe` shows where"
+          runbook: docs/runbooks/group-lag.md
+      - alert: FederationGroupLagSeconds
+        expr: |
+          max by (tenant, group) (
+            federation_group_lag_seconds > federation_group_lag_limit_seconds
+            unless (federation_group_members == 0 and on (tenant, group) federation_group_members > 0))
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} of {{ $labels.tenant }} is {{ $value | humanizeDuration }} behind; `fed group describe` shows where"
+          runbook: docs/runbooks/group-lag.md
+      # The second condition leaves out groups that keep up with a topic whose retention is short.
+      - alert: FederationGroupRecordsExpire
+        expr: |
+          min by (tenant, group) (
+            federation_group_retention_seconds < 6 * 3600 < federation_group_lag_seconds
+            unless (federation_group_members == 0 and on (tenant, group) federation_group_members > 0))
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "In {{ $value | humanizeDuration }}, retention may delete records that group {{ $labels.group }} of {{ $labels.tenant }} has not read"
+          runbook: docs/runbooks/group-records-expire.md
+      - alert: FederationGroupCrashLoop
+        expr: max by (region, tenant, group) (federation_group_crash_loops) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Members of group {{ $labels.group }} of {{ $labels.tenant }} in {{ $labels.region }} keep ending at the same offset; `fed status` shows the suspect records"
+          runbook: docs/runbooks/group-crash-loop.md
+      - alert: FederationGroupsNotMeasured
+        expr: max by (region) (federation_groups_sample_age_seconds) > 120
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.region }} cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
+          runbook: docs/runbooks/groups-not-measured.md

@@ -1,3 +1,4 @@
+using Federation.Control.Groups;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
@@ -110,6 +111,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
 
     public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) =>
         Task.FromResult(new GroupList([.. Groups.Where(group => (tenant ?? group.Tenant) == group.Tenant && (name ?? group.Name) == group.Name)], []));
+
+    /// <summary>Answers the steps of commands about groups. By default, its cluster has no topics and accepts every change.</summary>
+    public Func<GroupCall, GroupAnswer> OnGroupCall { get; init; } = static _ => new();
+
+    public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => Task.FromResult(OnGroupCall(call));
 
     /// <summary>The clients that other processes have reported, by process.</summary>
     public Dictionary<string, IReadOnlyList<ConnectedClients>> Clients { get; } = [];

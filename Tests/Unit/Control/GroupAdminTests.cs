@@ -1,8 +1,8 @@
 using System.Net;
-using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
+using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
@@ -63,10 +63,14 @@ public sealed class GroupAdminTests : IDisposable
             {
                 Groups = [new() { GroupId = "acme.billing", Topics = [new() { Name = "acme.orders", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 7 }] }] }],
             },
-            _ => new ListOffsetsResponse { Topics = [new() { Name = "acme.orders", Partitions = [new() { PartitionIndex = 0, Offset = 10 }] }] },
+            ListOffsetsRequest list => new ListOffsetsResponse
+            {
+                Topics = [new() { Name = "acme.orders", Partitions = [new() { PartitionIndex = 0, Offset = list.Topics[0].Partitions[0].Timestamp == ClusterLogs.Latest ? 10 : 0 }] }],
+            },
+            _ => WireTypes.NewResponse(received.Key),
         });
-        await using var calls = new ClusterCalls(new("127.0.0.1", broker.EndPoint.Port), Clock.System);
-        var group = Assert.Single((await ClusterGroups.ReadAsync(calls, "eu", tenant: null, name: null, CancellationToken.None)).Groups);
+        await using var sampler = SamplerOf(broker);
+        var group = GroupResources.WithoutLag(GroupResources.Describe(Assert.Single((await sampler.SampleAsync(null, null, CancellationToken.None)).Groups), new("eu"), FederationImage.Empty));
         var there = Assert.Single(group.Regions);
         Assert.Equal(("acme", "billing", "Stable", 3L), (group.Tenant, group.Name, there.State, there.Lag));
         Assert.Equal([new GroupPosition("orders", 0, 7, 10)], there.Positions);
@@ -78,9 +82,28 @@ public sealed class GroupAdminTests : IDisposable
         await using var broker = new FakeBroker();
         broker.Answer = received => new(
             received.Message is MetadataRequest ? broker.DefaultMetadata() : new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress });
-        await using var calls = new ClusterCalls(new("127.0.0.1", broker.EndPoint.Port), Clock.System);
-        await Assert.ThrowsAsync<IOException>(() => ClusterGroups.ReadAsync(calls, "eu", tenant: null, name: null, CancellationToken.None));
+        await using var sampler = SamplerOf(broker);
+        await Assert.ThrowsAsync<IOException>(() => sampler.SampleAsync(null, null, CancellationToken.None));
     }
+
+    /// <summary>A reset would take it for a group without members, and an autoscaler for one without lag.</summary>
+    [Fact]
+    public async Task A_group_whose_offsets_cannot_be_read_is_not_taken_for_one_without_offsets()
+    {
+        await using var broker = new FakeBroker();
+        broker.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => broker.DefaultMetadata(),
+            ListGroupsRequest => new ListGroupsResponse { Groups = [new() { GroupId = "acme.a" }, new() { GroupId = "acme.b" }] },
+            OffsetFetchRequest => new OffsetFetchResponse { Groups = [new() { GroupId = "acme.b", ErrorCode = (short)ErrorCode.NotCoordinator }] },
+            _ => WireTypes.NewResponse(received.Key),
+        });
+        await using var sampler = SamplerOf(broker);
+        var (groups, unreadable) = await sampler.SampleAsync(null, null, CancellationToken.None);
+        Assert.Equal(("acme.a", "acme.b"), (Assert.Single(groups).Name, Assert.Single(unreadable).Key));
+    }
+
+    private static GroupSampler SamplerOf(FakeBroker broker) => new([new("127.0.0.1", broker.EndPoint.Port)], new MemoryLedger(Clock.System), Clock.System);
 
     private static GroupResource Group(string tenant, string name, string region, int members) => new()
     {

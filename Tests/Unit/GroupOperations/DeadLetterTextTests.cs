@@ -102,7 +102,7 @@ public sealed class DeadLetterTextTests
             }
             catch (CliException e)
             {
-                Assert.Equal(ExitCode.Usage, e.ExitCode);
+                Assert.Equal(2, e.ExitCode);
             }
         }
 

@@ -36,18 +36,6 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     {
         await using var calls = new ClusterCalls(brokers[(int)((uint)_turn++ % (uint)brokers.Count)], clock ?? Clock.System, Limit);
         var metadata = await calls.AskAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, MetadataVersion, cancel).ConfigureAwait(false);
-        var topics = metadata.Topics.Where(topic => topic.Name?.StartsWith(prefix, StringComparison.Ordinal) == true).ToList();
-        if (topics.Count > 0)
-        {
-            var request = new DeleteTopicsRequest { TimeoutMs = TimeoutMs, Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { TopicId = topic.TopicId })] };
-            var deleted = await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false);
-            if (deleted.Responses.Find(static r => (ErrorCode)r.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicId)) is { } refused)
-            {
-                throw new IOException($"topic {refused.Name} is not removed: {(ErrorCode)refused.ErrorCode} {refused.ErrorMessage}");
-            }
-
-            Topics += topics.Count(topic => !federated.Contains(topic.Name!));
-        }
 
         // A transaction that commits later would bring back the offsets of a removed group.
         foreach (var broker in metadata.Brokers)
@@ -59,6 +47,20 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
         foreach (var broker in metadata.Brokers)
         {
             await RemoveGroupsAsync(calls, new(broker.Host, broker.Port), cancel).ConfigureAwait(false);
+        }
+
+        // Topics come last: Apache Kafka needs half a minute to fail the deletion of a share group whose topic has just been deleted.
+        var topics = metadata.Topics.Where(topic => topic.Name?.StartsWith(prefix, StringComparison.Ordinal) == true).ToList();
+        if (topics.Count > 0)
+        {
+            var request = new DeleteTopicsRequest { TimeoutMs = TimeoutMs, Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { TopicId = topic.TopicId })] };
+            var deleted = await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false);
+            if (deleted.Responses.Find(static r => (ErrorCode)r.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicId)) is { } refused)
+            {
+                throw new IOException($"topic {refused.Name} is not removed: {(ErrorCode)refused.ErrorCode} {refused.ErrorMessage}");
+            }
+
+            Topics += topics.Count(topic => !federated.Contains(topic.Name!));
         }
     }
 

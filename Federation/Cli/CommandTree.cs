@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
 using Federation.Cli.Machines;
+using Federation.Cli.Records;
 using Federation.Cli.Schemas;
 using Federation.Cli.Tenants;
 using Protocol.Contracts.Control;
@@ -45,6 +46,8 @@ internal static class CommandTree
             OtherProgram("control", "Shows, saves and recovers the control ledger: fed control --help"),
             OtherProgram("load", "Runs load tests: fed load --help"),
             TopicCommands.Build(),
+            ProduceCommand.Build(),
+            ConsumeCommand.Build(),
             BundleCommands.Build(),
             MirrorCommands.Build(),
             RegionCommands.Build(),
@@ -124,13 +127,13 @@ internal static class CommandTree
 
     /// <summary>
     /// The words to parse. For the parser, `fed help topic` and `fed version` are options. Words after # are a comment: an interactive zsh passes it on when a line is
-    /// copied from a document.
+    /// copied from a document. In kcat's `-K:`, the colon is the option's value; the parser would drop it, and take the next word.
     /// </summary>
     private static string[] WordsOf(string[] args) => args.TakeWhile(static arg => arg != "#").ToArray() switch
     {
         ["help", .. var command] => [.. command, "--help"],
         ["version"] => ["--version"],
-        var words => words,
+        var words => [.. words.SelectMany(static word => word is "-K:" or "-K=" ? [word[..2], word[2..]] : new[] { word })],
     };
 
     /// <summary>Sets a command's action, which gets a client for the region's address. Errors are printed in one line.</summary>

@@ -4,19 +4,39 @@ using System.Text;
 
 namespace Federation.Cli.Records;
 
-/// <summary>Makes text that clients have written safe to print: what a terminal would interpret is escaped.</summary>
+/// <summary>
+/// Makes the text of records safe to print. Control characters could move the cursor, change the clipboard or forge lines, and bidirectional controls reorder what the reader
+/// sees. They are written as in JSON, so compact JSON stays valid and keeps its meaning. Bytes that are not UTF-8 are written as \xFF.
+/// </summary>
 internal static class TerminalText
 {
     public static string Of(string text) => Of(Encoding.UTF8.GetBytes(text));
 
     public static string Of(ReadOnlySpan<byte> bytes)
     {
-        var text = new StringBuilder();
+        if (!bytes.ContainsAnyExceptInRange((byte)' ', (byte)'~'))
+        {
+            return Encoding.ASCII.GetString(bytes);
+        }
+
+        var text = new StringBuilder(bytes.Length);
         for (int length; !bytes.IsEmpty; bytes = bytes[length..])
         {
-            var isValid = Rune.DecodeFromUtf8(bytes, out var rune, out length) == OperationStatus.Done;
-            var isPlain = isValid && Rune.GetUnicodeCategory(rune) is not (UnicodeCategory.Control or UnicodeCategory.Format);
-            text.Append(isPlain ? rune.ToString() : string.Concat(bytes[..length].ToArray().Select(static b => $"\\x{b:x2}")));
+            if (Rune.DecodeFromUtf8(bytes, out var rune, out length) != OperationStatus.Done)
+            {
+                length = 1;
+                text.Append(CultureInfo.InvariantCulture, $"\\x{bytes[0]:X2}");
+                continue;
+            }
+
+            text.Append(rune.Value switch
+            {
+                '\n' => "\\n",
+                '\r' => "\\r",
+                '\t' => "\\t",
+                < 0x20 or (>= 0x7F and <= 0x9F) or 0x061C or 0x200E or 0x200F or (>= 0x2028 and <= 0x202E) or (>= 0x2066 and <= 0x2069) => $"\\u{rune.Value:X4}",
+                _ => rune.ToString(),
+            });
         }
 
         return text.ToString();

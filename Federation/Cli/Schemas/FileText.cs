@@ -8,6 +8,8 @@ namespace Federation.Cli.Schemas;
 /// </summary>
 internal static class FileText
 {
+    public const int MaxMarkBytes = 4;
+
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Longer marks first, because UTF-32's begins with UTF-16's.</summary>
@@ -20,25 +22,25 @@ internal static class FileText
         ([0xFE, 0xFF], new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true)),
     ];
 
-    /// <summary>The text without its byte-order mark. Throws <see cref="CliException"/> for invalid bytes.</summary>
-    public static string Decode(ReadOnlySpan<byte> bytes, string path)
+    /// <summary>The encoding of a text by its first <see cref="MaxMarkBytes"/> bytes, and the length of its byte-order mark.</summary>
+    public static (int Mark, Encoding Encoding) EncodingOf(ReadOnlySpan<byte> bytes)
     {
-        var (length, encoding) = (0, (Encoding)Utf8);
         foreach (var (mark, named) in Marks)
         {
             if (bytes.StartsWith(mark))
             {
-                (length, encoding) = (mark.Length, named);
-                break;
+                return (mark.Length, named);
             }
         }
 
-        if (length == 0 && bytes.Length > 1 && (bytes[0] == 0) != (bytes[1] == 0))
-        {
-            // Schemas have no zero characters, so every second byte being zero means UTF-16 without a byte-order mark.
-            encoding = bytes[0] == 0 ? Marks[^1].Encoding : Marks[^2].Encoding;
-        }
+        // Texts have no zero characters, so every second byte being zero means UTF-16 without a byte-order mark.
+        return (0, bytes.Length < 2 || (bytes[0] == 0) == (bytes[1] == 0) ? Utf8 : bytes[0] == 0 ? Marks[^1].Encoding : Marks[^2].Encoding);
+    }
 
+    /// <summary>The text without its byte-order mark. Throws <see cref="CliException"/> for invalid bytes.</summary>
+    public static string Decode(ReadOnlySpan<byte> bytes, string path)
+    {
+        var (length, encoding) = EncodingOf(bytes);
         try
         {
             // Some old files end lines with \r only. A .proto parser would take everything after the first // for a comment.

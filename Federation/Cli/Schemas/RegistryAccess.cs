@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.Net.Http.Headers;
 using System.Text;
+using Federation.Cli.Tenants;
 
 namespace Federation.Cli.Schemas;
 
-/// <summary>Which registry `fed schema` speaks to, and as whom. The one place where that is decided.</summary>
+/// <summary>Which registry `fed` speaks to, and as whom. The one place where that is decided.</summary>
 internal static class RegistryAccess
 {
     public const string AddressVariable = "FED_REGISTRY";
@@ -14,7 +15,7 @@ internal static class RegistryAccess
     // Behind a region's door stands its registry, or another region's while that one is away.
     private const string BehindTheDoor = "/registry";
 
-    private static readonly Option<string?> Address = new("--registry")
+    public static readonly Option<string?> Address = new("--registry")
     {
         Description = $"Address of the schema registry (or {AddressVariable}; default: {BehindTheDoor} at the region's address, --url)",
         Recursive = true,
@@ -49,20 +50,31 @@ internal static class RegistryAccess
     /// <summary>Gives a command its action, with a client of the registry.</summary>
     public static Command Asks(this Command command, Func<SchemaSession, Task<int>> action) => command.Runs(async (parsed, cancel) =>
     {
-        var named = AddressOf(parsed);
-        var address = HttpAddress.Parse(named ?? CommandTree.UrlOf(parsed).TrimEnd('/') + BehindTheDoor);
-
-        // A region's address can require a certificate. The operator's is not for registries elsewhere.
-        using var client = new RegistryClient(address, Authorization(parsed), named is null ? OperatorToken.NewHandler() : null);
+        using var client = OpenAs(parsed, user: null, authority: null);
         var context = parsed.GetValue(Context) is { Length: > 0 } name ? SubjectText.Context(name) : null;
         return await action(new SchemaSession(client, parsed, context, cancel)).ConfigureAwait(false);
     });
+
+    /// <summary>A client of the registry that the command line or the environment names.</summary>
+    /// <param name="user">name:password of a tenant's credential, used unless they name another one.</param>
+    /// <param name="authority">The credential's CA certificates as PEM, used unless FED_AUTHORITY names others.</param>
+    public static RegistryClient OpenAs(ParseResult parsed, string? user, string? authority)
+    {
+        var named = AddressOf(parsed);
+        var address = HttpAddress.Parse(named ?? CommandTree.UrlOf(parsed).TrimEnd('/') + BehindTheDoor);
+        var authorization = Authorization(parsed, user);
+
+        // A region's address can require a certificate. The operator's is not for registries elsewhere.
+        var handler = named is null ? OperatorToken.NewHandler() : new();
+        CredentialClients.Trust(handler, authority);
+        return new(address, authorization, handler);
+    }
 
     /// <summary>The address that the user names; null if it is that of the region.</summary>
     private static string? AddressOf(ParseResult parsed) =>
         parsed.GetValue(Address) ?? (Environment.GetEnvironmentVariable(AddressVariable) is { Length: > 0 } url ? url : null);
 
-    private static AuthenticationHeaderValue? Authorization(ParseResult parsed)
+    private static AuthenticationHeaderValue? Authorization(ParseResult parsed, string? otherwise)
     {
         // No defaults of the options: --help shows those. What the command line says goes before what the environment says.
         var user = parsed.GetValue(User);
@@ -72,7 +84,7 @@ internal static class RegistryAccess
             return new("Bearer", token);
         }
 
-        user ??= Environment.GetEnvironmentVariable(UserVariable)?.TrimEnd('\r', '\n');
+        user ??= Environment.GetEnvironmentVariable(UserVariable)?.TrimEnd('\r', '\n') is { Length: > 0 } set ? set : otherwise;
         return string.IsNullOrEmpty(user) ? null
             : user.Contains(':') ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))
             : throw new CliException("--user: name:password is expected", ExitCode.Usage);

@@ -67,6 +67,20 @@ internal sealed class RegistryClient : IDisposable
         return SendAsync(method, path, content, type, cancel);
     }
 
+    /// <summary>Sends a request for a <see cref="SchemaRegistry.Serdes.SchemaCatalog"/>, which reads answers and errors itself.</summary>
+    public async Task<HttpResponseMessage> CallAsync(HttpMethod method, string path, HttpContent? body, CancellationToken cancel)
+    {
+        using var request = new HttpRequestMessage(method, path) { Content = body };
+        try
+        {
+            return await _http.SendAsync(request, cancel).ConfigureAwait(false);
+        }
+        catch (HttpRequestException e)
+        {
+            throw new IOException($"{Address}: {HttpFailure.ReasonOf(e)}. Another address: --url or --registry");
+        }
+    }
+
     /// <summary>Reads one version of a subject; "latest" is allowed.</summary>
     public Task<SchemaVersion> VersionAsync(string subject, string version, CancellationToken cancel) => GetAsync(
         $"subjects/{SubjectText.Segment(subject)}/versions/{Uri.EscapeDataString(version)}", RegistryJson.Plain.SchemaVersion, cancel);

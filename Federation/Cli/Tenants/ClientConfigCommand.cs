@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using Federation.Cli.Schemas;
-using Kernel;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Tenants;
@@ -9,8 +6,6 @@ namespace Federation.Cli.Tenants;
 /// <summary>`fed client-config`: a client's configuration for a credential, ready to be pasted.</summary>
 internal static class ClientConfigCommand
 {
-    private const int MaxBytes = 1024 * 1024;
-
     public static Command Build()
     {
         var kind = new Option<string>("--for") { Description = $"The client that the configuration is for: {string.Join(", ", ClientConfigs.Names)}", Required = true };
@@ -28,13 +23,13 @@ internal static class ClientConfigCommand
         };
         return new Command("client-config", "Prints a Kafka client's configuration for a new credential") { kind, region, caFile, file }.Runs(async (parsed, cancel) =>
         {
-            var credential = await ReadAsync(parsed.GetValue(file), cancel).ConfigureAwait(false);
-            var name = parsed.GetValue(region) ?? DefaultRegionOf(credential, parsed.InvocationConfiguration.Error);
-            if (!credential.Bootstrap.TryGetValue(name, out var bootstrap))
+            if (parsed.GetValue(file) is null && !Console.IsInputRedirected)
             {
-                throw new CliException($"the credential has no address in region '{name}'; it has {string.Join(", ", credential.Bootstrap.Keys)}", ExitCode.Usage);
+                throw new CliException("pass the credential: fed credential create NAME --tenant TENANT -o json | fed client-config --for java", ExitCode.Usage);
             }
 
+            var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(parsed.GetValue(file), cancel).ConfigureAwait(false));
+            var bootstrap = credential.Bootstrap[CredentialFile.RegionOf(credential, parsed.GetValue(region), parsed.InvocationConfiguration.Error)];
             await PrintAsync(parsed.GetValue(kind)!, credential, bootstrap, parsed.GetValue(caFile)!, cancel).ConfigureAwait(false);
             return ExitCode.Ok;
         });
@@ -65,27 +60,5 @@ internal static class ClientConfigCommand
         }
 
         return region;
-    }
-
-    private static async Task<IssuedCredential> ReadAsync(FileInfo? file, CancellationToken cancel)
-    {
-        if (file is null && !Console.IsInputRedirected)
-        {
-            throw new CliException("pass the credential: fed credential create NAME --tenant TENANT -o json | fed client-config --for java", ExitCode.Usage);
-        }
-
-        try
-        {
-            await using var input = file?.OpenRead() ?? Console.OpenStandardInput();
-            var bytes = new byte[MaxBytes + 1];
-            var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
-            var text = length <= MaxBytes ? FileText.Decode(bytes.AsSpan(0, length), file?.Name ?? "standard input") : throw new JsonException($"it has more than {MaxBytes} bytes");
-            var type = TenantJson.Default.IssuedCredential;
-            return AnswerShape.Check(JsonSerializer.Deserialize(text, type) ?? throw new JsonException("it is null"), type);
-        }
-        catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
-        {
-            throw new CliException($"this is not what `fed credential create … -o json` prints: {(e is JsonException json ? JsonProblem.Of(json) : e.Message)}", ExitCode.Usage);
-        }
     }
 }

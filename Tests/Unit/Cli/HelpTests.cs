@@ -49,7 +49,7 @@ public sealed partial class HelpTests
     /// <summary>The errors in a command, without its redirection.</summary>
     private static IReadOnlyList<string> ErrorsIn(string line)
     {
-        var words = CommandLineParser.SplitCommandLine(line).Skip(1).TakeWhile(static word => word != ">").ToArray();
+        var words = CommandLineParser.SplitCommandLine(line).Skip(1).TakeWhile(static word => word is not (">" or "|")).ToArray();
         return words is ["up" or "run" or "control", ..] ? [.. UpCommand.Parse(words).Errors.Select(static error => error.Message)] : CommandTree.ErrorsIn(words);
     }
 

@@ -1,0 +1,47 @@
+using SchemaRegistry.Serdes;
+
+namespace Federation.Cli.Records;
+
+/// <summary>
+/// Converts keys and values with a schema to JSON. A record that cannot be decoded does not stop the reader: it is shown as it is, and the first one of each kind gets a
+/// warning. One owner.
+/// </summary>
+internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<string> warn, TimeProvider time)
+{
+    /// <summary>How long the registry is not asked after a failure. Otherwise each record would wait for its time limit.</summary>
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(30);
+
+    private readonly HashSet<(string Part, SchemaLookupFailure? Failure)> _warned = [];
+    private long? _failedAt;
+
+    /// <summary>Null if the bytes have no schema, or cannot be decoded.</summary>
+    /// <param name="part">key or value.</param>
+    public async ValueTask<Decoded?> DecodeAsync(TopicRecord record, string part, CancellationToken cancel)
+    {
+        var bytes = part == "key" ? record.Key : record.Value;
+        if (bytes is not [0, ..] || (_failedAt is { } since && time.GetElapsedTime(since) < PauseAfterFailure))
+        {
+            return null;
+        }
+
+        try
+        {
+            return await schemas.OfRecordAsync(bytes, $"{topic}-{part}", cancel).ConfigureAwait(false) is { } schema ? new(schema.Id, schema.ToJson(bytes, AvroJson.Plain)) : null;
+        }
+        catch (Exception e) when (e is SchemaLookupException or ConversionException)
+        {
+            var failure = (e as SchemaLookupException)?.Failure;
+            if (failure is SchemaLookupFailure.Unavailable or SchemaLookupFailure.Denied or SchemaLookupFailure.Throttled)
+            {
+                _failedAt = time.GetTimestamp();
+            }
+
+            if (_warned.Add((part, failure)))
+            {
+                warn($"the {part} at partition {record.Partition}, offset {record.Offset} seems to have a schema, but is shown as it is, as are others like it: {e.Message}");
+            }
+
+            return null;
+        }
+    }
+}

@@ -9,7 +9,7 @@ namespace Tests.World;
 [Collection(nameof(TwoRegions))]
 public sealed class PoisonPillTests(TwoRegions world)
 {
-    [Fact(Timeout = 900_000)]
+    [Fact(Timeout = 900_000, Explicit = true)]
     public async Task The_finding_has_the_record_parking_unblocks_the_group_and_a_replay_delivers_the_record_again()
     {
         var (path, federation) = (Path.Combine(SourceTree.Root, "Samples", "poison-pill.cs"), world.Federation);

@@ -80,6 +80,7 @@ internal static class GroupCommands
                     row.At.LogEnd < 0 ? "?" : $"{row.At.Lag?.LagRecords ?? Math.Max(0, row.At.LogEnd - row.At.Offset)}", SecondsOf(row.At.Lag),
                     row.At.Lag is null ? "?" : Roughly(row.At.Lag.CatchUpSeconds), row.At.Lag is null ? "?" : Roughly(row.At.Lag.RetentionSeconds), row.At.Lag?.Status ?? "?",
                 ]));
+            Output.SayIfEmpty(parsed, rows.ToArray(), "The group has committed no offset, so its lag is unknown.");
             Say(parsed, list.Groups.SelectMany(Explain), list.Troubles);
             return code;
         });

@@ -35,7 +35,7 @@ internal static class GroupResources
                         }),
                     ],
                     Details = new(
-                        NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown ? Describe(group.Total) : null,
+                        NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown && group.Partitions.Count + group.CrashLoops.Count > 0 ? Describe(group.Total) : null,
                         [.. group.CrashLoops.Select(static loop => new SuspectOffsets(NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))]),
                 },
             ],

@@ -39,7 +39,7 @@ public sealed record GroupInRegion
 /// <summary>What a region has observed of a group.</summary>
 /// <param name="Type">classic, consumer (KIP-848) or share.</param>
 /// <param name="Topics">Those that the group has offsets for, or that were recently assigned to a member.</param>
-/// <param name="Lag">In all partitions. Absent if a partition has no leader, and outside the home of the group's bundle.</param>
+/// <param name="Lag">In all partitions. Absent if the group has no offsets, if a partition has no leader, and outside the home of the group's bundle.</param>
 /// <param name="CrashLoops">The partitions in which one member after the other has ended without committing.</param>
 public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag, SuspectOffsets[] CrashLoops);
 

@@ -101,6 +101,9 @@ public sealed class GroupAdminTests : IDisposable
         await using var sampler = SamplerOf(broker);
         var (groups, unreadable) = await sampler.SampleAsync(null, null, CancellationToken.None);
         Assert.Equal(("acme.a", "acme.b"), (Assert.Single(groups).Name, Assert.Single(unreadable).Key));
+
+        // The other group has no offsets, so nothing says that it is ok.
+        Assert.Null(GroupResources.Describe(groups[0], new("eu"), FederationImage.Empty).Regions[0].Details!.Lag);
     }
 
     private static GroupSampler SamplerOf(FakeBroker broker) => new([new("127.0.0.1", broker.EndPoint.Port)], new MemoryLedger(Clock.System), Clock.System);

@@ -12,7 +12,7 @@ namespace Federation.Standalone;
 
 /// <summary>
 /// The tenants of the schema registries: those of the tenants file, or without a file the open development tenant, and all tenants of the federation. These use the
-/// credentials with which their Kafka clients sign in. The federation's gateways can read the schemas of all its tenants. Thread-safe.
+/// credentials with which their Kafka clients sign in. The federation's gateways can read the schemas of all its tenants, and act for their clients. Thread-safe.
 /// </summary>
 /// <param name="listed">The tenants of the file, or the development tenant.</param>
 /// <param name="secret">The federation's secret.</param>
@@ -43,6 +43,11 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
             return new(200, tenant, GatewayRights.Instance);
         }
 
+        if (question is { PathTenant: { } name, Authorization: { } header } && tenants.Find(name) is { } signedIn && GatewayToken.PrincipalOf(secret.Span, name, header) is { } principal)
+        {
+            return Admit(signedIn, principal);
+        }
+
         var answer = listed.Find(question);
         if (Read(question.Authorization) is not var (user, password) || user.IndexOf('.', StringComparison.Ordinal) is not (>= 0 and var dot))
         {
@@ -69,12 +74,15 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
         }
 
         // The host name may belong to another tenant of the file.
-        var isAllowed = (question.PathTenant ?? account.Id.Name) == account.Id.Name
-            && (IsOpen || answer.Tenant.Length == 0 || answer.Tenant == account.Id.Name)
-            && account.State is TenantState.Active or TenantState.ReadOnly
-            && (region is not { } here || account.WhyRefused(here) is null);
-        return isAllowed ? new(200, account.Id.Name, new TopicRights(account.Acls, Acl.UserPrefix + credential.Principal)) : TenantAnswer.Unauthorized;
+        var isOwn = (question.PathTenant ?? account.Id.Name) == account.Id.Name && (IsOpen || answer.Tenant.Length == 0 || answer.Tenant == account.Id.Name);
+        return isOwn ? Admit(account, credential.Principal) : TenantAnswer.Unauthorized;
     }
+
+    /// <summary>The rights of a principal that has proved who it is.</summary>
+    private TenantAnswer Admit(TenantAccount account, string principal) =>
+        account.State is TenantState.Active or TenantState.ReadOnly && (region is not { } here || account.WhyRefused(here) is null)
+            ? new(200, account.Id.Name, new TopicRights(account.Acls, Acl.UserPrefix + principal))
+            : TenantAnswer.Unauthorized;
 
     /// <summary>User name and password of an Authorization header; null if it has none.</summary>
     private static (string User, byte[] Password)? Read(string? authorization)

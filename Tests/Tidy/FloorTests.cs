@@ -32,9 +32,12 @@ public class FloorTests
 
         // A gateway holds quota leases. QuotaService.Core has the rules for both sides: the gateway that holds a lease, and the quota service that grants it.
         ["Federation.Gateway"] = ["Federation.Core", "QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
+
+        // It is a Kafka client of the gateway, so it must not use the gateway's code.
+        ["Federation.Bridge"] = ["Federation.Core", "SchemaRegistry.Serdes", "Hosting", "Protocol.Transport", "Protocol.Contracts"],
         ["Federation.Mirror"] = ["Federation.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
         ["Federation.Control"] = ["Federation.Core", "QuotaService.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
-        ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
+        ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Bridge", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
         ["Federation.Cli"] = ["Protocol.Contracts", "SchemaRegistry.Serdes", "Kernel"],
 
         // Puts both programs into one package.

@@ -20,7 +20,7 @@ public sealed class ToolTests : IDisposable
         await Run.AsyncOk("dotnet", ["tool", "install", "Federation.Tool", "--tool-path", installed, "--source", _folder]);
         var program = Assert.Single(Directory.GetFiles(installed, "Federation.Tool.dll", SearchOption.AllDirectories));
 
-        var offset = Ports.Offset([9092, 9093, 19092, 8080, 8081, 8082, 8083, 18080]);
+        var offset = Ports.Offset([9092, 9093, 19092, 8080, 8081, 8082, 8083, 8084, 18080]);
         var url = $"http://127.0.0.1:{8080 + offset}";
         await using var region = new ServerProcess(program, ["up", "--regions", "eu", "--data", Path.Combine(_folder, "data"), "--port-offset", $"{offset}"]);
         await region.UntilReadyAsync(url);

@@ -17,14 +17,17 @@ internal static class BundleEndpoints
     {
         var bundles = options.Control.Bundles;
         app.MapMethods("/v1/bundles", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
-            Results.Json(new BundleList(await bundles.ListAsync(tenant, null, cancel).ConfigureAwait(false)), BundleJson.Default.BundleList));
-        app.MapMethods("/v1/bundles/{name}", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => DescribeAsync(bundles, tenant ?? DevelopmentTenant, name, cancel));
-        app.MapPost("/v1/bundles", (string? tenant, BundleWish body, CancellationToken cancel) => CreateAsync(options, tenant ?? DevelopmentTenant, body, cancel));
+            Results.Json(new BundleList(await bundles.ListAsync(tenant, null, cancel).ConfigureAwait(false)), BundleJson.Default.BundleList)).Produces<BundleList>();
+        app.MapMethods("/v1/bundles/{name}", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => DescribeAsync(bundles, tenant ?? DevelopmentTenant, name, cancel))
+            .Produces<BundleResource>();
+        app.MapPost("/v1/bundles", (string? tenant, BundleWish body, CancellationToken cancel) => CreateAsync(options, tenant ?? DevelopmentTenant, body, cancel))
+            .ProducesChange<BundleResource>(isCreated: true);
         app.MapPatch("/v1/bundles/{name}", (string name, string? tenant, AlterBundleBody body, CancellationToken cancel) =>
-            AlterAsync(bundles, tenant ?? DevelopmentTenant, name, body, cancel));
+            AlterAsync(bundles, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<BundleResource>();
         app.MapDelete("/v1/bundles/{name}", async (string name, string? tenant, CancellationToken cancel) =>
-            Answer(await bundles.DeleteAsync(tenant ?? DevelopmentTenant, name, cancel).ConfigureAwait(false)));
-        app.MapDelete("/v1/bundles/{name}/move", (string name, string? tenant, CancellationToken cancel) => CancelMoveAsync(options.Control, tenant ?? DevelopmentTenant, name, cancel));
+            Answer(await bundles.DeleteAsync(tenant ?? DevelopmentTenant, name, cancel).ConfigureAwait(false))).ProducesChange<BundleResource>();
+        app.MapDelete("/v1/bundles/{name}/move", (string name, string? tenant, CancellationToken cancel) => CancelMoveAsync(options.Control, tenant ?? DevelopmentTenant, name, cancel))
+            .ProducesChange<BundleResource>();
     }
 
     private static async Task<IResult> DescribeAsync(BundleAdmin bundles, string tenant, string name, CancellationToken cancel) =>

@@ -27,7 +27,8 @@ internal static class HealthEndpoints
     {
         // A degraded region still answers 200: load balancers must not remove it because another region is unreachable.
         app.MapMethods("/health", Reads.Methods, async (CancellationToken cancel) =>
-            Results.Json(await HealthAsync(options, cancel).ConfigureAwait(false), ControlJson.Default.HealthResource, statusCode: options.IsReady() ? 200 : 503));
+            Results.Json(await HealthAsync(options, cancel).ConfigureAwait(false), ControlJson.Default.HealthResource, statusCode: options.IsReady() ? 200 : 503))
+            .Produces<HealthResource>();
         app.MapMethods(LivePath, Reads.Methods, LiveAsync);
         app.MapMethods(ReadyPath, Reads.Methods, context => ReadyAsync(context, options));
         app.MapMethods("/metrics", Reads.Methods, () =>

@@ -19,16 +19,19 @@ internal static class MoveEndpoints
         {
             var (problem, plan) = await control.Planner.PlanAsync(region, to, cancel).ConfigureAwait(false);
             return plan is null ? Problems.Result(Core.Homes.FederationError.Invalid, problem) : Results.Json(plan, MoveJson.Default.FailoverPlan);
-        });
+        }).Produces<FailoverPlan>();
         app.MapMethods("/v1/moves", Reads.Methods, (string? tenant, bool? evidence) => Results.Json(
-            ListOf(moves.List(tenant), evidence) with { Forks = evidence == true ? forks.List(tenant) : null }, MoveJson.Default.MoveList));
-        app.MapPost("/v1/moves", (MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) => MoveAsync(moves, body, evidence, staying, cancel));
+            ListOf(moves.List(tenant), evidence) with { Forks = evidence == true ? forks.List(tenant) : null }, MoveJson.Default.MoveList)).Produces<MoveList>();
+        app.MapPost("/v1/moves", (MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) => MoveAsync(moves, body, evidence, staying, cancel))
+            .ProducesChange<MoveList>();
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
-            CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel));
+            CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>();
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
-            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel));
-        app.MapPost("/v1/forks/{fork}/reconcile", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: false, cancel));
-        app.MapDelete("/v1/forks/{fork}", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: true, cancel));
+            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>();
+        app.MapPost("/v1/forks/{fork}/reconcile", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: false, cancel))
+            .ProducesChange<ForkResource>();
+        app.MapDelete("/v1/forks/{fork}", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: true, cancel))
+            .ProducesChange<ForkResource>();
     }
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>

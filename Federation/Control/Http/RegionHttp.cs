@@ -28,6 +28,9 @@ public sealed class RegionHttp : IAsyncDisposable
     /// <summary>The address on which it listens.</summary>
     public Uri Url => new(_app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First());
 
+    /// <summary>Its routes, for the OpenAPI document.</summary>
+    public EndpointDataSource Routes => _app.Services.GetRequiredService<EndpointDataSource>();
+
     /// <summary>Returns when it listens. Throws <see cref="IOException"/> when the port is in use.</summary>
     public static async Task<RegionHttp> StartAsync(RegionHttpOptions options, CancellationToken cancel = default)
     {
@@ -67,6 +70,10 @@ public sealed class RegionHttp : IAsyncDisposable
         });
         var app = builder.Build();
         app.Use((context, next) => HealthEndpoints.AnswerProbeAsync(context, next, options));
+        app.Use(static (context, next) => context.Request is var request && !Reads.Methods.Contains(request.Method)
+            && Kernel.WebOrigin.IsForeign(request.Headers["Sec-Fetch-Site"], request.Headers.Origin, request.Host.Value)
+                ? Problems.WriteAsync(context, StatusCodes.Status403Forbidden, "a web page of another origin cannot change the federation")
+                : next(context));
         app.UseRouting();
         app.Use(Problems.CatchAsync);
         if (options.Operators is { } operators)

@@ -8,5 +8,6 @@ namespace Federation.Control.Http;
 internal static class StatusEndpoint
 {
     public static void Map(WebApplication app, RegionHttpOptions options) => app.MapMethods("/v1/status", Reads.Methods, async (CancellationToken cancel) =>
-        Results.Json(await options.Control.StatusAsync(options.Region, Quorum.QuorumEndpoint.Describe(options.Quorum), cancel).ConfigureAwait(false), StatusJson.Default.StatusResource));
+        Results.Json(await options.Control.StatusAsync(options.Region, Quorum.QuorumEndpoint.Describe(options.Quorum), cancel).ConfigureAwait(false), StatusJson.Default.StatusResource))
+        .Produces<StatusResource>();
 }

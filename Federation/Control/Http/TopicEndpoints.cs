@@ -20,7 +20,7 @@ internal static class TopicEndpoints
             var others = local == true ? options.Control.LocalTopics.ListAsync(tenant, cancel) : Task.FromResult(new TopicList([]));
             var federated = await options.Control.TopicsAsync(tenant, cancel).ConfigureAwait(false);
             return Results.Json(await others.ConfigureAwait(false) with { Topics = federated }, ControlJson.Default.TopicList);
-        });
+        }).Produces<TopicList>();
         app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
@@ -30,11 +30,12 @@ internal static class TopicEndpoints
             return topic is not null
                 ? Results.Json(await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false), ControlJson.Default.TopicResource)
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no federated topic {name}");
-        });
-        app.MapPost("/v1/topics", (CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, body, cancel));
+        }).Produces<TopicResource>();
+        app.MapPost("/v1/topics", (CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, body, cancel)).ProducesChange<TopicResource>(isCreated: true);
         app.MapPatch("/v1/topics/{name}", (string name, string? tenant, AlterTopicBody body, CancellationToken cancel) =>
-            AlterAsync(options, tenant ?? DevelopmentTenant, name, body, cancel));
-        app.MapDelete("/v1/topics/{name}", (string name, string? tenant, CancellationToken cancel) => DeleteAsync(options, tenant ?? DevelopmentTenant, name, cancel));
+            AlterAsync(options, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<TopicResource>();
+        app.MapDelete("/v1/topics/{name}", (string name, string? tenant, CancellationToken cancel) => DeleteAsync(options, tenant ?? DevelopmentTenant, name, cancel))
+            .ProducesChange<TopicResource>();
     }
 
     private static async Task<IResult> CreateAsync(RegionHttpOptions options, CreateTopicBody body, CancellationToken cancel)

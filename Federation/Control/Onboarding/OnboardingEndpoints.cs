@@ -45,11 +45,11 @@ internal static class OnboardingEndpoints
             result = registries == true ? await onboarder.WithRegistriesAsync(result, cancel).ConfigureAwait(false) : result;
             result = result with { Steps = steps == true ? result.Steps : null, WithoutRecord = records == true ? result.WithoutRecord : null };
             return Results.Json(result, OnboardingJson.Default.OnboardingResource, statusCode: result.IsComplete ? StatusCodes.Status201Created : StatusCodes.Status202Accepted);
-        });
+        }).ProducesChange<OnboardingResource>(isCreated: true);
 
         app.MapMethods("/v1/onboardings/{tenant}", Reads.Methods, (string tenant) => onboarder.Find(tenant) is { } state
             ? Results.Json(state, OnboardingJson.Default.OnboardingStateResource)
-            : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant} was not created by `fed tenant create` or `fed apply`"));
+            : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant} was not created by `fed tenant create` or `fed apply`")).Produces<OnboardingStateResource>();
 
         var tenants = options.Control.Tenants;
         var wishes = new TenantWishes(options.Region.Name, tenants.Ledger, options.Control, onboarder, tenants.Clock);
@@ -58,7 +58,7 @@ internal static class OnboardingEndpoints
             var result = await wishes.ApplyAsync(body, cancel).ConfigureAwait(false);
             return Results.Json(
                 result, ApplyJson.Default.ApplyResult, statusCode: result.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
-        });
+        }).ProducesChange<ApplyResult>();
     }
 
     /// <summary>The command for a body, or why the body is invalid.</summary>

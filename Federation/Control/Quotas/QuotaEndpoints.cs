@@ -20,7 +20,7 @@ internal static class QuotaEndpoints
             return;
         }
 
-        app.MapMethods("/v1/quotas", Reads.Methods, (string? tenant) => Results.Json(new QuotaList(quotas.List(tenant)), ControlJson.Default.QuotaList));
+        app.MapMethods("/v1/quotas", Reads.Methods, (string? tenant) => Results.Json(new QuotaList(quotas.List(tenant)), ControlJson.Default.QuotaList)).Produces<QuotaList>();
         app.MapMethods("/v1/quotas/usage", Reads.Methods, async (string? tenant, bool? regions, CancellationToken cancel) =>
         {
             var name = tenant ?? DevelopmentTenant;
@@ -30,7 +30,7 @@ internal static class QuotaEndpoints
                 ? await quotas.UsageInRegionsAsync(name, cancel).ConfigureAwait(false)
                 : new QuotaUsageList(await quotas.UsageAsync(name, cancel).ConfigureAwait(false));
             return Results.Json(usage, ControlJson.Default.QuotaUsageList);
-        });
+        }).Produces<QuotaUsageList>();
         app.MapPost("/v1/quotas", async (SetQuotasBody body, CancellationToken cancel) =>
         {
             var tenant = body.Tenant ?? DevelopmentTenant;
@@ -40,11 +40,11 @@ internal static class QuotaEndpoints
             }
 
             return await SetAsync(quotas, new QuotaEntity(tenant, body.Application ?? "", body.Client ?? ""), body, cancel).ConfigureAwait(false);
-        });
+        }).Produces<QuotaList>();
         app.MapPost("/v1/quotas/capacity", (SetQuotasBody body, CancellationToken cancel) =>
             body is { Tenant: null, Application: null, Client: null }
                 ? SetAsync(quotas, QuotaEntity.AllTenants, body, cancel)
-                : Task.FromResult(Problems.Result(StatusCodes.Status400BadRequest, "a region's capacity is for all tenants together")));
+                : Task.FromResult(Problems.Result(StatusCodes.Status400BadRequest, "a region's capacity is for all tenants together"))).Produces<QuotaList>();
     }
 
     private static async Task<IResult> SetAsync(QuotaControl quotas, QuotaEntity entity, SetQuotasBody body, CancellationToken cancel)

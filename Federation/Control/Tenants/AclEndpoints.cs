@@ -18,12 +18,14 @@ internal static class AclEndpoints
         app.MapMethods("/v1/tenants/{tenant}/acls", Reads.Methods, (string tenant) =>
             ledger.Image.Tenants.Find(tenant) is { State: not TenantState.Deleted } account
                 ? Results.Json(ListOf(account), TenantJson.Default.AclList)
-                : Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}"));
+                : Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}")).Produces<AclList>();
 
         // An ACL that allows takes access away too: a resource without ACLs is open to all principals.
         app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel))
+            .Produces<AclList>()
             .AddEndpointFilter(access);
         app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel))
+            .Produces<AclList>()
             .AddEndpointFilter(access);
     }
 

@@ -13,8 +13,9 @@ internal static class PolicyEndpoints
 {
     public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
     {
-        app.MapMethods("/v1/tenants/{tenant}/policies", Reads.Methods, (string tenant) => Show(ledger, tenant));
-        app.MapPost("/v1/tenants/{tenant}/policies", (string tenant, SetPolicyBody body, CancellationToken cancel) => SetAsync(ledger, tenant, body, cancel)).AddEndpointFilter(access);
+        app.MapMethods("/v1/tenants/{tenant}/policies", Reads.Methods, (string tenant) => Show(ledger, tenant)).Produces<PolicyList>();
+        app.MapPost("/v1/tenants/{tenant}/policies", (string tenant, SetPolicyBody body, CancellationToken cancel) => SetAsync(ledger, tenant, body, cancel))
+            .Produces<PolicyList>().AddEndpointFilter(access);
     }
 
     private static async Task<IResult> SetAsync(IControlLedger ledger, string tenant, SetPolicyBody body, CancellationToken cancel)

@@ -22,7 +22,7 @@ namespace Federation.Gateway.Http;
 
 /// <summary>
 /// A region's one HTTP address. `/registry/**` goes to the region's schema registry, and to another region's while that one is unhealthy; all
-/// else goes to the region's control API. Routes come from the region table and follow it. Made by a process of its own or embedded; it holds
+/// else goes to the region's control API, apart from the routes that the host adds. Routes come from the region table and follow it. Made by a process of its own or embedded; it holds
 /// nothing that must survive it.
 /// </summary>
 public sealed partial class FrontDoor : IAsyncDisposable
@@ -74,6 +74,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = Limits.MaxSchemaRequestBytes;
+            kestrel.Limits.MaxRequestLineSize += Limits.MaxCursorChars;
             kestrel.Limits.MaxConcurrentConnections = Limits.MaxFrontDoorConnections;
             kestrel.Listen(options.Bind, listen => listen.Protocols = HttpProtocols.Http1);
             if (options.Https is { } https)
@@ -97,6 +98,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
             app.Use(quotas.HandleAsync);
         }
 
+        options.MapOwn?.Invoke(app);
         var failover = new Failover(options.Region, metrics);
         app.MapReverseProxy(pipeline =>
         {

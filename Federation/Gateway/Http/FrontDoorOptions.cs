@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.Regions;
 using Federation.Gateway.Quotas;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -40,6 +41,9 @@ public sealed record FrontDoorOptions
 
     /// <summary>The federation's secret, with which operators' certificates are passed on to the control API; empty: they are not.</summary>
     public ReadOnlyMemory<byte> Secret { get; init; }
+
+    /// <summary>Adds routes that this process serves itself; null: all requests are forwarded.</summary>
+    public Action<IEndpointRouteBuilder>? MapOwn { get; init; }
 
     /// <summary>Limits the requests of tenants to the schema registry; null: nothing is limited.</summary>
     public HttpQuota? Quotas { get; init; }

@@ -18,6 +18,12 @@ internal sealed class Reception(RegionId region, FrontDoorMetrics metrics)
 
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
+        if (RegionRoutes.IsOwn(context))
+        {
+            await next(context).ConfigureAwait(false);
+            return;
+        }
+
         var isRegistry = RegionRoutes.IsRegistry(context);
         if (Refusal(context, isRegistry) is { } refusal)
         {

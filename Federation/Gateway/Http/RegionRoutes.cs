@@ -48,6 +48,9 @@ internal static class RegionRoutes
         },
     ];
 
+    /// <summary>Whether this process serves a request itself (<see cref="FrontDoorOptions.MapOwn"/>).</summary>
+    public static bool IsOwn(HttpContext context) => context.GetEndpoint() is { } endpoint && endpoint.Metadata.GetMetadata<RouteModel>() is null;
+
     /// <summary>Whether a request goes to a schema registry.</summary>
     public static bool IsRegistry(HttpContext context) => context.GetEndpoint()?.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == Registry;
 

@@ -13,6 +13,7 @@ using Federation.Core.Tenancy.Accounts;
 using Federation.Standalone.Regions;
 using Hosting;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Routing;
 using SchemaRegistry.Service.Tenants;
 
 namespace Federation.Standalone.Parts;
@@ -30,6 +31,9 @@ internal sealed class ControlPart : IRegionPart
 
     /// <summary>The region as this process reports it.</summary>
     public LocalRegion Region => _region;
+
+    /// <inheritdoc cref="RegionHttp.Routes"/>
+    public EndpointDataSource? Routes => _http?.Routes;
 
     /// <param name="host">The region, with its other parts.</param>
     public static async Task<ControlPart> StartAsync(RegionContext context, ControlRole role, RegionHost host, CancellationToken cancel)

@@ -33,6 +33,8 @@ internal sealed class GatewayPart : IRegionPart
 
     public string? NotReadyReason => IsReady ? null : "gateway: does not reach its cluster";
 
+    public GatewayNode Node => _gateway;
+
     /// <summary>The tenants' quotas at this gateway; null if the region has no quota service here.</summary>
     public LeasedQuotas? Quotas => _quotas;
 
@@ -67,9 +69,7 @@ internal sealed class GatewayPart : IRegionPart
             HomeOfCopy = name => ledger.Image.Topics.TryGetValue(name, out var topic) && topic.Mirrors.Contains(region) ? topic.Home : null,
             ClusterOf = home => AddressOfCluster(context, home) is { } address ? [new(address.IdnHost, address.Port)] : [],
             LinkOf = context.Federation.IsAcrossMachines ? home => context.AddressesOf(home)?.Link : null,
-            RegistryOf = other => other == region && context.Options.Registry is { } registry ? registry.Listener.LocalUrl
-                : context.AddressesOf(other) is { } there ? (other == region ? null : there.Schemas) ?? there.Registry
-                : null,
+            RegistryOf = other => RegistryOf(context, other),
             SecureConnections = context.Federation.SecureConnections,
             MaxConnectionRate = role.MaxConnectionRate,
             Quotas = leases,
@@ -87,6 +87,10 @@ internal sealed class GatewayPart : IRegionPart
             throw;
         }
     }
+
+    /// <summary>The address at which this process reaches a region's schema registry; null if the region has none.</summary>
+    public static Uri? RegistryOf(RegionContext context, RegionId region) => region == context.Region && context.Options.Registry is { } registry ? registry.Listener.LocalUrl
+        : context.AddressesOf(region) is { } there ? (region == context.Region ? null : there.Schemas) ?? there.Registry : null;
 
     /// <summary>The listener with SASL authentication, to show with new credentials: one with TLS if there is one; null if the region has none.</summary>
     public static SignInAddress? SignInOf(RegionOptions region) =>

@@ -3,6 +3,7 @@ using Federation.Core.Regions;
 using Federation.Gateway.Http;
 using Federation.Gateway.Quotas;
 using Federation.Standalone.Regions;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using SchemaRegistry.Service.Http;
@@ -22,7 +23,9 @@ internal sealed class HttpPart : IRegionPart
     /// <param name="gateway">The tenants' quotas at the gateway in this process; null without one.</param>
     /// <param name="service">The region's quota service in this process; null: requests to the schema registry are not limited.</param>
     /// <param name="whyNotReady">Returns why this process is not ready; null if it is.</param>
-    public static async Task<HttpPart> StartAsync(RegionContext context, HttpRole role, LeasedQuotas? gateway, QuotaPart? service, Func<string?> whyNotReady, CancellationToken cancel)
+    /// <param name="mapOwn">See <see cref="FrontDoorOptions.MapOwn"/>.</param>
+    public static async Task<HttpPart> StartAsync(
+        RegionContext context, HttpRole role, LeasedQuotas? gateway, QuotaPart? service, Func<string?> whyNotReady, Action<IEndpointRouteBuilder> mapOwn, CancellationToken cancel)
     {
         // Read the certificates first: if they cannot be used, nothing has to be closed.
         var https = HttpsOf(role.Https, context.Logger("http"));
@@ -42,6 +45,7 @@ internal sealed class HttpPart : IRegionPart
             SecureConnections = context.Federation.SecureConnections,
             Secret = context.Federation.Secret,
             Quotas = hasRegistry && (gateway ?? own) is { } quotas ? new HttpQuota(quotas, TenantOf) : null,
+            MapOwn = mapOwn,
             Loggers = context.Federation.Loggers,
         };
         try

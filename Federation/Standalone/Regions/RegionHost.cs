@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using Federation.Bridge;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Health;
@@ -6,6 +7,7 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Standalone.Parts;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Routing;
 
 namespace Federation.Standalone.Regions;
 
@@ -115,8 +117,19 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
         if (Options.Http is { } http)
         {
-            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), () => NotReadyReason, cancel).ConfigureAwait(false);
+            if (Find<GatewayPart>() is { } gateway)
+            {
+                Add(await BridgePart.StartAsync(_context, http, gateway.Node, cancel).ConfigureAwait(false));
+            }
+
+            _http = await HttpPart.StartAsync(_context, http, Find<GatewayPart>()?.Quotas, Find<QuotaPart>(), () => NotReadyReason, MapOwn, cancel).ConfigureAwait(false);
             Add(_http);
+        }
+
+        void MapOwn(IEndpointRouteBuilder server)
+        {
+            (Find<BridgePart>() is { } bridge ? bridge.Node.Map : (Action<IEndpointRouteBuilder>)BridgeNode.MapAbsent)(server);
+            ApiDocument.Map(server, Find<ControlPart>()?.Routes);
         }
     }
 
@@ -173,6 +186,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 _parts.Remove(http);
             }
 
+            await (Find<BridgePart>()?.Node.EndStreamsAsync() ?? Task.CompletedTask).ConfigureAwait(false);
             await http.DisposeAsync().ConfigureAwait(false);
         }
     }

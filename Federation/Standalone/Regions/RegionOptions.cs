@@ -181,9 +181,25 @@ public sealed record RegistryRole(ListenerOptions Listener, string DataFolder);
 /// <param name="Store">The region's Redis, as `host:port,password=…`; null for a store in this process.</param>
 public sealed record QuotaRole(ListenerOptions Listener, string? Store = null);
 
-/// <summary>The region's HTTP front end, which forwards requests to the control API and to a schema registry.</summary>
+/// <summary>The region's HTTP front end, which forwards requests to the control API and to a schema registry. With a gateway in the process, it serves records too.</summary>
 /// <param name="Https">A second listener, for clients that connect with TLS; null: none.</param>
-public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https = null);
+public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https = null)
+{
+    /// <summary>The listener for gRPC; null: none.</summary>
+    public ListenerOptions? Grpc { get; init; }
+
+    /// <summary>The origins whose web pages may read and write records.</summary>
+    public IReadOnlyList<string> Origins { get; init; } = [];
+
+    /// <summary>Whether clients without a credential may use records where an open Kafka listener is as reachable.</summary>
+    public bool AllowsAnonymous { get; init; } = true;
+
+    /// <summary>An origin as browsers send it; null if the text is none.</summary>
+    public static string? ParseOrigin(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", PathAndQuery: "/", Fragment: "", UserInfo: "" }
+            ? $"{url.Scheme}://{(url.HostNameType == UriHostNameType.IPv6 ? url.Host : url.IdnHost)}{(url.IsDefaultPort ? "" : $":{url.Port}")}"
+            : null;
+}
 
 /// <summary>
 /// The roles of one region that run in this process. A null or empty role does not run here. Immutable.
@@ -238,7 +254,7 @@ public sealed record RegionOptions
     [
         .. Gateways.SelectMany(static gateway => gateway.Listeners).Select(static listener => (listener, ClientsOf(listener))),
         .. Brokers.SelectMany(static broker => broker.Listeners).Select(static listener => (listener, "the broker")),
-        .. One(Http?.Listener, "HTTP"), .. One(Http?.Https, "HTTPS"), .. One(Registry?.Listener, "the schema registry"), .. One(Control?.Api, "the control API"),
+        .. One(Http?.Listener, "HTTP"), .. One(Http?.Https, "HTTPS"), .. One(Http?.Grpc, "gRPC"), .. One(Registry?.Listener, "the schema registry"), .. One(Control?.Api, "the control API"),
         .. One(Control?.Peers, "other control nodes"),
         .. One(Link?.Listener, "other regions' links"), .. One(Quotas?.Listener, "the quota service"),
         .. One(Metrics, "metrics"),

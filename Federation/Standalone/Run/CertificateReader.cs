@@ -33,7 +33,7 @@ internal sealed class CertificateReader(TlsFiles? machine)
             {
                 if (value is not null)
                 {
-                    listener.Mistake(name, "is only for listeners with TLS; write `security: sasl`, or remove the line");
+                    listener.Mistake(name, $"is only for listeners with TLS; write `security: {(listener.Place.EndsWith(".grpc", StringComparison.Ordinal) ? "tls" : "sasl")}`, or remove the line");
                 }
             }
 

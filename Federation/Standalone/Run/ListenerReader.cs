@@ -74,14 +74,25 @@ internal sealed class ListenerReader
     /// <param name="isUsed">Whether this process runs the node.</param>
     public IReadOnlyList<ListenerOptions> ReadBroker(ConfigNode role, bool isUsed) => ReadAny(role, ("internal", 19092), isUsed ? SecureBroker : SecureForMachines);
 
-    /// <summary>Reads the listener of the region's HTTP address, and the one with TLS, which is null if no setting names it.</summary>
-    public (ListenerOptions Http, ListenerOptions? Https) ReadHttp(ConfigNode role)
+    /// <summary>Reads the role http. It has a listener with TLS, and one for gRPC, only if a setting names them.</summary>
+    public HttpRole ReadHttp(ConfigNode role)
     {
         var section = role.Section("listeners");
-        var (http, https) = (section.Section("http"), section.Section("https"));
-        return (
-            Read(http, "http", 8080, Open),
-            section.Names.Contains("https") || https.Text("bind") is not null ? Read(https, "https", 8443, SecureForHttp) : null);
+        var origins = role.List("origins") ?? [];
+        foreach (var origin in origins.Where(static origin => HttpRole.ParseOrigin(origin) is null))
+        {
+            role.Mistake("origins", $"'{origin}' is not an origin; write a scheme, a host and an optional port, as https://shop.example");
+        }
+
+        return new(Read(section.Section("http"), "http", 8080, Open), IfNamed("https", 8443, SecureForHttp))
+        {
+            Grpc = IfNamed("grpc", 8084, SecureForGrpc),
+            Origins = [.. origins.Select(HttpRole.ParseOrigin).OfType<string>()],
+            AllowsAnonymous = role.Choice("anonymous", true, ("true", true), ("false", false)),
+        };
+
+        ListenerOptions? IfNamed(string name, int port, Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
+            section.Section(name) is var listener && (section.Names.Contains(name) || listener.Text("bind") is not null) ? Read(listener, name, port, secure) : null;
     }
 
     /// <summary>Adds a mistake for each listener of the roles that uses the port of another one.</summary>
@@ -235,6 +246,9 @@ internal sealed class ListenerReader
         return listener with { Security = security, Certificate = certificate is null ? null : certificate with { ClientAuthority = clientAuthority } };
     }
 
+    private ListenerOptions SecureForGrpc(ConfigNode section, ListenerOptions listener) =>
+        WithCertificates(section, listener, section.Choice("security", ListenerSecurity.Open, ("open", ListenerSecurity.Open), ("tls", ListenerSecurity.Tls), ("mtls", ListenerSecurity.Mtls)));
+
     private ListenerOptions SecureForTenants(ConfigNode section, ListenerOptions listener)
     {
         var security = section.Choice(
@@ -245,6 +259,11 @@ internal sealed class ListenerReader
             ("sasl", ListenerSecurity.Sasl),
             ("sasl-plaintext", ListenerSecurity.SaslPlaintext),
             ("mtls", ListenerSecurity.Mtls));
+        return WithCertificates(section, listener, security);
+    }
+
+    private ListenerOptions WithCertificates(ConfigNode section, ListenerOptions listener, ListenerSecurity security)
+    {
         var certificate = _certificates.Read(section, security is ListenerSecurity.Tls or ListenerSecurity.Sasl or ListenerSecurity.Mtls, listener.Advertised.Host);
         var clientAuthority = CertificateReader.ReadClientAuthority(section, isRequired: security == ListenerSecurity.Mtls, isPossible: security == ListenerSecurity.Mtls);
         return listener with { Security = security, Certificate = certificate is null ? null : certificate with { ClientAuthority = clientAuthority } };

@@ -78,7 +78,7 @@ internal sealed class RegionFile
         var isStandby = controlSection.Choice("standby", false, ("true", true), ("false", false));
         var control = _listeners.Read(controlSection, ("api", 8082), ("peers", 18082));
         var (registry, tenants) = ReadRegistry();
-        var (http, https) = _listeners.ReadHttp(_root.Section("http"));
+        var http = ReadHttp();
         var quota = _root.Section("quota");
         var store = quota.Secret("store", RedisAddress.HasPassword);
         if (store is not null && RedisAddress.WhyInvalid(store) is { } why)
@@ -98,7 +98,7 @@ internal sealed class RegionFile
             Link = Has("link") ? new(link[0] with { Security = security }) : null,
             Control = Has("control") ? new(control[0], control[1] with { Security = security }) : null,
             Registry = Has("registry") ? new(registry, Path.Combine(folder, "registry")) : null,
-            Http = Has("http") ? new(http, https) : null,
+            Http = Has("http") ? http : null,
             Quotas = Has("quota") ? new(quotas[0], store) : null,
             Metrics = ReadMetrics(),
         };
@@ -119,7 +119,7 @@ internal sealed class RegionFile
             _root.Mistake("control-nodes", $"needs at least {MinQuorum} nodes for the role witness, with this one; name it {_region}, as in `region`");
         }
 
-        if (Has("control") && operators is null && adminToken is null && new[] { control[0], http, https }.OfType<ListenerOptions>().Any(static l => !IPAddress.IsLoopback(l.Bind.Address)))
+        if (Has("control") && operators is null && adminToken is null && new[] { control[0], http.Listener, http.Https }.OfType<ListenerOptions>().Any(static l => !IPAddress.IsLoopback(l.Bind.Address)))
         {
             _root.Mistake("control", "can be reached from other machines and has no operators: name a file, as `control: {operators: operators}`, which `fed operator` writes, "
                 + "or set FED_CONTROL_ADMIN_TOKEN");
@@ -305,6 +305,19 @@ internal sealed class RegionFile
             MaxSession = gateway.Seconds("max-session-seconds"),
             MaxConnectionRate = gateway.Rate("max-connection-rate", Gateway.GatewayOptions.DefaultMaxConnectionRate),
         };
+    }
+
+    private HttpRole ReadHttp()
+    {
+        var section = _root.Section("http");
+        var http = _listeners.ReadHttp(section);
+        if (http.Grpc is null || !Has("http") || Has("gateway"))
+        {
+            return http;
+        }
+
+        section.Section("listeners").Mistake("grpc", "has no effect without the role gateway; add the role, or remove the listener", preventsStart: false);
+        return http with { Grpc = null };
     }
 
     private (ListenerOptions Listener, string? Tenants) ReadRegistry()

@@ -16,7 +16,7 @@ public readonly record struct Ports(int Region, int Offset)
     /// <summary>The region's first broker. The others have the following ports.</summary>
     public int Broker => 19092 + Shift;
 
-    /// <summary>The region's front door: health, metrics, the control API, and the schema registry under /registry.</summary>
+    /// <summary>The region's front door: health, metrics, the control API, records under /kafka, and the schema registry under /registry.</summary>
     public int Http => 8080 + Shift;
 
     /// <summary>Behind the front door: health, metrics and the control API themselves.</summary>
@@ -27,6 +27,9 @@ public readonly record struct Ports(int Region, int Offset)
 
     /// <summary>The quota service.</summary>
     public int Quotas => 8083 + Shift;
+
+    /// <summary>Records over gRPC.</summary>
+    public int Grpc => 8084 + Shift;
 
     /// <summary>Where other regions' links come in.</summary>
     public int Link => 18080 + Shift;

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Broker.Node;
 using Federation.Cli;
 using Federation.Control.Topics;
+using Federation.Standalone.Regions;
 using Federation.Standalone.Run;
 using Kernel.Ids;
 
@@ -50,6 +51,8 @@ internal static class UpCommand
         Description = "File with tenants of the schema registry, their credentials and permissions. Without it, everybody may use the schemas of the tenant demo",
     };
 
+    private static readonly Option<string[]> Origin = new("--origin") { Description = "Lets web pages of this origin read and write records, as http://localhost:3000. Repeatable" };
+
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "More log lines" };
 
     /// <summary>Parses a command line. Words after # are a comment: an interactive zsh passes it on when a line is copied from a document.</summary>
@@ -59,7 +62,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Runs several regions in one process. Each has brokers, a gateway for Kafka clients, a schema registry and an HTTP address")
         {
-            Regions, Brokers, Data, PortOffset, Flush, Set, Tenants, Verbose,
+            Regions, Brokers, Data, PortOffset, Flush, Set, Tenants, Origin, Verbose,
         };
         up.SetAction((parsed, cancel) => RunAsync(parsed, cancel));
 
@@ -149,6 +152,13 @@ internal static class UpCommand
             }
         }
 
+        var origins = parsed.GetValue(Origin) ?? [];
+        if (Array.Find(origins, static origin => HttpRole.ParseOrigin(origin) is null) is { } noOrigin)
+        {
+            wrong = $"--origin {noOrigin}: a scheme, a host and an optional port are expected, as http://localhost:3000";
+            return null;
+        }
+
         return new UpOptions
         {
             Regions = [.. names.Select(n => new RegionId(n))],
@@ -157,6 +167,7 @@ internal static class UpCommand
             PortOffset = offset,
             Flush = parsed.GetValue(Flush) == "os" ? FlushMode.Os : FlushMode.Batch,
             Properties = properties,
+            Origins = [.. origins.Select(static origin => HttpRole.ParseOrigin(origin)!)],
             TenantsFile = parsed.GetValue(Tenants) is { } file ? Path.GetFullPath(file) : null,
         };
     }

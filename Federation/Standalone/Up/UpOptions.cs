@@ -24,6 +24,9 @@ public sealed record UpOptions
     /// <summary>File with the schema registry's tenants, credentials and rights; null: the development tenant, open to all.</summary>
     public string? TenantsFile { get; init; }
 
+    /// <summary>The origins whose web pages may read and write records.</summary>
+    public IReadOnlyList<string> Origins { get; init; } = [];
+
     /// <summary>Kafka's broker properties, for the brokers of all regions.</summary>
     public IReadOnlyDictionary<string, string> Properties { get; init; } = new Dictionary<string, string>();
 }

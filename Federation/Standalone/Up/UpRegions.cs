@@ -37,7 +37,7 @@ internal static class UpRegions
             Link = new(ListenerOptions.Loopback("link", ports.Link)),
             Control = new(ListenerOptions.Loopback("control", ports.Control)),
             Registry = new(ListenerOptions.Loopback("registry", ports.Registry), Path.Combine(folder, "registry")),
-            Http = new(ListenerOptions.Loopback("http", ports.Http)),
+            Http = new(ListenerOptions.Loopback("http", ports.Http)) { Grpc = ListenerOptions.Loopback("grpc", ports.Grpc), Origins = options.Origins },
             Quotas = new(ListenerOptions.Loopback("quotas", ports.Quotas)),
         };
     }

@@ -59,6 +59,11 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
         }
 
         var headers = http.Request.Headers;
+        if (!HttpMethods.IsGet(http.Request.Method) && !HttpMethods.IsHead(http.Request.Method) && Kernel.WebOrigin.IsForeign(headers["Sec-Fetch-Site"], headers.Origin, http.Request.Host.Value))
+        {
+            return Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, "A web page of another origin cannot change schemas"));
+        }
+
         var tenant = directory.Find(new TenantQuestion(http.Request.Host.Host, path.Tenant, headers.Authorization));
         if (tenant.Status != StatusCodes.Status200OK)
         {

@@ -26,7 +26,7 @@ public sealed class TopicSettingsTests : IDisposable
     [Fact]
     public async Task Operators_and_clients_change_settings_that_follow_the_topic_to_other_regions()
     {
-        var offset = Ports.Offset([.. new[] { 9092, 9093, 19092, 8080, 8081, 8082, 8083, 18080 }.SelectMany(static port => new[] { port, port + 100 })]);
+        var offset = Ports.Offset([.. new[] { 9092, 9093, 19092, 8080, 8081, 8082, 8083, 8084, 18080 }.SelectMany(static port => new[] { port, port + 100 })]);
         var data = Path.Combine(_folder, "data");
         var regions = Up.UpRegions.Of(new Up.UpOptions { Regions = [new("eu"), new("us")], DataFolder = data, PortOffset = offset });
         await using var federation = await FederationHost.StartAsync(new() { DataFolder = data, Regions = regions }, NullLoggerFactory.Instance, CancellationToken.None);

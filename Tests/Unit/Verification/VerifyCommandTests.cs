@@ -20,7 +20,7 @@ public sealed class VerifyCommandTests : IDisposable
     [Fact]
     public async Task A_byte_that_has_changed_on_the_disk_of_a_mirror_is_found()
     {
-        var offset = Ports.Offset([.. new[] { 9092, 9093, 19092, 8080, 8081, 8082, 8083, 18080 }.SelectMany(static port => new[] { port, port + 100 })]);
+        var offset = Ports.Offset([.. new[] { 9092, 9093, 19092, 8080, 8081, 8082, 8083, 8084, 18080 }.SelectMany(static port => new[] { port, port + 100 })]);
         var regions = Up.UpRegions.Of(new Up.UpOptions { Regions = [new("eu"), new("us")], DataFolder = _folder, PortOffset = offset });
         await using var federation = await FederationHost.StartAsync(new() { DataFolder = _folder, Regions = regions }, NullLoggerFactory.Instance, CancellationToken.None);
         var url = $"http://127.0.0.1:{8080 + offset}";

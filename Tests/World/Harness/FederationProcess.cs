@@ -20,7 +20,7 @@ internal sealed class FederationProcess : IAsyncDisposable
         Regions = regions;
         _extra = extra;
         DataFolder = Directory.CreateTempSubdirectory("federation-world-").FullName;
-        PortOffset = Ports.Offset([.. regions.SelectMany((_, i) => new[] { 9092, 9093, 19092, 19093, 19094, 8080, 8081, 8082, 8083, 18080 }.Select(port => port + (100 * i)))]);
+        PortOffset = Ports.Offset([.. regions.SelectMany((_, i) => new[] { 9092, 9093, 19092, 19093, 19094, 8080, 8081, 8082, 8083, 8084, 18080 }.Select(port => port + (100 * i)))]);
     }
 
     public string[] Regions { get; }
@@ -43,6 +43,9 @@ internal sealed class FederationProcess : IAsyncDisposable
 
     /// <summary>A region's HTTP address.</summary>
     public string Url(string region) => $"http://127.0.0.1:{8080 + Port(region)}";
+
+    /// <summary>A region's address for gRPC.</summary>
+    public string Grpc(string region) => $"127.0.0.1:{8084 + Port(region)}";
 
     /// <summary>A region's control API, behind its HTTP address.</summary>
     public string Control(string region) => $"http://127.0.0.1:{8082 + Port(region)}";

@@ -1,0 +1,76 @@
+using System.Net;
+using Hosting;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Transport;
+
+namespace Federation.Bridge;
+
+/// <summary>The listener for gRPC. Without TLS, one port cannot serve both gRPC and HTTP/1.1.</summary>
+/// <param name="Bind">Port 0 takes a free one.</param>
+public sealed record GrpcListener(IPEndPoint Bind)
+{
+    /// <summary>The address for clients; null: the bound one.</summary>
+    public Uri? Advertised { get; init; }
+
+    /// <summary>Sets up TLS; null for none.</summary>
+    public Action<ListenOptions>? Encrypt { get; init; }
+
+    /// <summary>Whether the certificates that this listener has verified are those of tenants' clients.</summary>
+    public bool TakesCertificates { get; init; }
+}
+
+/// <summary>The configuration of a <see cref="BridgeNode"/>. Clients can sign in only in those ways for which the gateway has a Kafka listener.</summary>
+public sealed record BridgeOptions
+{
+    /// <summary>The gateway's open listener; null: requests need a credential.</summary>
+    public MemoryListener? Open { get; init; }
+
+    /// <summary>The addresses to which the gateway's open listeners are bound. At other addresses of this machine, requests need a credential.</summary>
+    public IReadOnlyList<IPAddress> OpenAddresses { get; init; } = [];
+
+    /// <summary>The gateway's listener for passwords and tokens; null if it has none.</summary>
+    public MemoryListener? Sasl { get; init; }
+
+    /// <summary>The gateway's listener for client certificates; null if it has none.</summary>
+    public MemoryListener? Certificates { get; init; }
+
+    /// <summary>Whether the certificates that the HTTPS listener has verified are those of tenants' clients, and not only those of operators.</summary>
+    public bool HttpsTakesCertificates { get; init; }
+
+    /// <summary>Null: gRPC is not served.</summary>
+    public GrpcListener? Grpc { get; init; }
+
+    /// <summary>The origins whose web pages may read and write records, such as `https://shop.example`.</summary>
+    public IReadOnlyList<string> Origins { get; init; } = [];
+
+    /// <summary>The federation's secret, for cursors and tickets, and for the schema registry.</summary>
+    public required ReadOnlyMemory<byte> Secret { get; init; }
+
+    /// <summary>Returns the address of the region's schema registry; null if it has none.</summary>
+    public Func<Uri?> Registry { get; init; } = static () => null;
+
+    /// <summary>Sets up TLS for connections to the schema registry; null for none.</summary>
+    public Action<SocketsHttpHandler>? SecureConnections { get; init; }
+
+    /// <summary>Returns whether this region mirrors a tenant's topic. A cursor may then be ahead of it.</summary>
+    public Func<string, string, bool> IsMirror { get; init; } = static (_, _) => false;
+
+    /// <summary>Returns whether the gateway reaches its cluster, for gRPC's health checks.</summary>
+    public Func<bool> IsReady { get; init; } = static () => true;
+
+    /// <summary>How long the bridge repeats a request that the gateway cannot serve at present. The client then gets an error, and can try again.</summary>
+    public TimeSpan RetryTime { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a client may take to read a part of an answer. Its request is then aborted, so that the memory is free again.</summary>
+    public TimeSpan SendTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>The memory for the requests and answers of one tenant. All tenants together get twice as much.</summary>
+    public long TenantBytes { get; init; } = Math.Max(128 * 1024 * 1024, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16);
+
+    public Clock Clock { get; init; } = Clock.System;
+
+    /// <summary>The bridge's own log.</summary>
+    public ILogger Logger { get; init; } = NullLogger.Instance;
+}

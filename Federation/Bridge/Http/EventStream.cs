@@ -1,0 +1,147 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Text;
+using System.Text.Json;
+using Federation.Bridge.Reading;
+using Federation.Bridge.Sessions;
+using Kernel;
+using Microsoft.AspNetCore.Http;
+
+namespace Federation.Bridge.Http;
+
+/// <summary>
+/// Streams records as server-sent events. The id of each event is the cursor after it, so a client that connects again, to any region, misses nothing and gets nothing twice.
+/// One for each request.
+/// </summary>
+internal sealed class EventStream(HttpCall call, ReadQuery query)
+{
+    /// <summary>Proxies close connections that are silent for much longer.</summary>
+    private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
+
+    private readonly RecordJson _records = new(call, query.Format);
+    private readonly PipeWriter _body = call.Context.Response.BodyWriter;
+    private Utf8JsonWriter? _json;
+    private string? _lastId;
+
+    public static bool IsWanted(HttpRequest request) => request.Headers.Accept.Any(static types => types?.Contains(MediaTypes.Events, StringComparison.OrdinalIgnoreCase) == true);
+
+    /// <summary>Writes a problem as the last event, also if it is the first one. A browser gives up after an error status, but connects again when a stream ends.</summary>
+    public static void End(HttpCall call, Problem problem)
+    {
+        call.Problem = problem;
+        var body = call.Context.Response.BodyWriter;
+        using var json = call.HasBegun ? new(body, Answers.Style) : Open(call);
+        body.Write("event: problem\ndata: "u8);
+        json.WriteStartObject();
+        Answers.WriteProblem(json, problem, problem.Code);
+        json.WriteEndObject();
+        json.Flush();
+        body.Write("\n\n"u8);
+    }
+
+    public async Task RunAsync(CancellationToken cancel)
+    {
+        try
+        {
+            var reader = await TopicReader.OpenAsync(call.Session, query.Options, cancel).ConfigureAwait(false);
+            if (reader.Cursor.IsDone && call.Header("Last-Event-ID") is not null)
+            {
+                // After this status, browsers do not connect again.
+                call.Context.Response.StatusCode = StatusCodes.Status204NoContent;
+                return;
+            }
+
+            // The first page does not wait, so that a cursor which cannot be used gets an error status.
+            for (var wait = TimeSpan.Zero; ; wait = NextWait())
+            {
+                using var page = await reader.ReadAsync(Limits.MaxBridgeRecords, wait, cancel).ConfigureAwait(false);
+                await SendAsync(reader, page).ConfigureAwait(false);
+                if (reader.Cursor.IsDone)
+                {
+                    return;
+                }
+            }
+        }
+        catch (Exception e) when (e is ProblemException or OperationCanceledException && call.HasBegun && !call.Aborted.IsCancellationRequested)
+        {
+            End(call, call.Services.ProblemOf(e));
+        }
+        finally
+        {
+            _json?.Dispose();
+        }
+    }
+
+    private static Utf8JsonWriter Open(HttpCall call)
+    {
+        // nginx would otherwise collect the events.
+        call.Context.Response.Headers["X-Accel-Buffering"] = "no";
+        var json = call.Begin(mediaType: MediaTypes.Events);
+        call.Context.Response.BodyWriter.Write("retry: 1000\n"u8);
+        return json;
+    }
+
+    private TimeSpan NextWait() => call.ExpiresMs - call.Session.Clock.WallMs is not { } leftMs ? KeepAlive
+        : leftMs > 0 ? TimeSpan.FromMilliseconds(Math.Min(leftMs, KeepAlive.TotalMilliseconds))
+        : throw ReadTickets.Expired();
+
+    private async Task SendAsync(TopicReader reader, Page page)
+    {
+        await _records.PrepareAsync(page.Records).ConfigureAwait(false);
+        var cursor = page.Start.Copy();
+        if (_lastId is null)
+        {
+            WriteCursor("position", reader.TextOf(cursor));
+        }
+
+        foreach (var record in page.Records)
+        {
+            cursor.Move(record.Partition, record.Offset + 1, record.Epoch);
+            var isLast = ReferenceEquals(record, page.Records[^1]);
+            _records.Write(Begin(name: null, reader.TextOf(isLast ? reader.Cursor : cursor)), record);
+            EndEvent();
+            if (_body.UnflushedBytes >= ReadRoute.PartBytes)
+            {
+                await call.FlushAsync().ConfigureAwait(false);
+            }
+        }
+
+        // The cursor also moves without records, past transaction markers and aborted records.
+        var next = reader.TextOf(reader.Cursor);
+        if (reader.Cursor.IsDone || next != _lastId)
+        {
+            WriteCursor(reader.Cursor.IsDone ? "end" : "position", next);
+        }
+        else if (page.Records.Count == 0)
+        {
+            _body.Write(":\n\n"u8);
+        }
+
+        await call.FlushAsync().ConfigureAwait(false);
+    }
+
+    private void WriteCursor(string name, string cursor)
+    {
+        var json = Begin(name, cursor);
+        json.WriteStartObject();
+        json.WriteString("cursor"u8, cursor);
+        json.WriteEndObject();
+        EndEvent();
+    }
+
+    /// <param name="name">Null for a record.</param>
+    private Utf8JsonWriter Begin(string? name, string id)
+    {
+        _json ??= Open(call);
+        _lastId = id;
+        Encoding.UTF8.GetBytes($"{(name is null ? "" : $"event: {name}\n")}id: {id}\ndata: ", _body);
+        _json.Reset();
+        return _json;
+    }
+
+    private void EndEvent()
+    {
+        _json!.Flush();
+        _body.Write("\n\n"u8);
+    }
+}

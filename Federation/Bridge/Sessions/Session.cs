@@ -1,0 +1,120 @@
+using Federation.Bridge.Writing;
+using Hosting;
+using SchemaRegistry.Serdes;
+
+namespace Federation.Bridge.Sessions;
+
+/// <summary>
+/// The Kafka client of one <see cref="Caller"/>, with its connections and its producers. When a credential is revoked, the gateway closes the connections, and no new one can
+/// sign in. A request gets the session from <see cref="SessionPool.EnterAsync"/>, and disposes it once. Thread-safe.
+/// </summary>
+internal sealed class Session : IDisposable
+{
+    private const int Ended = -1;
+
+    /// <summary>A request waits at most this long for the end of a pause that a quota has caused. Otherwise it is refused.</summary>
+    private static readonly TimeSpan MaxThrottleWait = TimeSpan.FromSeconds(1);
+
+    private readonly TenantShare _share;
+    private int _requests;
+
+    public Session(Caller caller, GatewayConnection first, ConnectionPool connections, TenantShare share, BridgeServices services)
+    {
+        (Caller, Connections, _share, Services) = (caller, connections, share, services);
+        (Tenant, Principal) = (first.Status.Tenant!, first.Status.Principal!);
+        Writers = new(this);
+        connections.Add(first);
+    }
+
+    public Caller Caller { get; }
+
+    public string Tenant { get; }
+
+    public string Principal { get; }
+
+    /// <summary>The id of the tenant's cluster; null until a request has needed it.</summary>
+    public string? ClusterId { get; set; }
+
+    public BridgeServices Services { get; }
+
+    public Clock Clock => Services.Options.Clock;
+
+    public ConnectionPool Connections { get; }
+
+    public TopicWriters Writers { get; }
+
+    public TenantShare Share => _share;
+
+    /// <summary>Throws <see cref="ProblemException"/> if a request on this connection would wait long because of a quota.</summary>
+    public static void RefuseIfThrottled(GatewayConnection connection)
+    {
+        if (connection.ThrottledFor is var pause && pause > MaxThrottleWait)
+        {
+            throw new ProblemException(Throttled(connection, pause));
+        }
+    }
+
+    public static Problem Throttled(GatewayConnection connection, TimeSpan pause) => ProblemKind.Throttled.Because(
+        $"tenant {connection.Status.Tenant} has exceeded a quota; repeat the request in {Math.Max(1, Math.Ceiling(pause.TotalSeconds))} s. `fed quota why {connection.Status.Tenant}` shows more") with
+    {
+        RetryAfter = pause,
+    };
+
+    /// <summary>The tenant's schemas, as far as the caller may use them. Throws <see cref="ProblemException"/> if its credential is no longer valid.</summary>
+    public async ValueTask<SchemaCatalog> SchemasAsync()
+    {
+        // The registry trusts the gateway's word for the caller, so the gateway must still accept it.
+        using var lease = await Connections.ShareAsync().ConfigureAwait(false);
+        return _share.SchemasOf(Caller.IsAnonymous ? null : Principal, Services);
+    }
+
+    /// <summary>Memory for a request. Dispose it when the request ends.</summary>
+    public Allowance NewAllowance() => new(_share.Memory, Clock);
+
+    /// <summary>The time for which a request that cannot be served is repeated.</summary>
+    public Attempts NewAttempts() => new(Clock, Services.Options.RetryTime);
+
+    /// <summary>Sends short requests, and repeats them while the brokers are unavailable. Throws <see cref="ProblemException"/>.</summary>
+    /// <param name="isPatient">Whether the client waits if it has exceeded a quota, as in a stream.</param>
+    public async Task<T> AskAsync<T>(Func<GatewayConnection, Task<T>> ask, CancellationToken cancel, bool isPatient = false)
+    {
+        var attempts = NewAttempts();
+        while (true)
+        {
+            try
+            {
+                using var lease = await Connections.ShareAsync().ConfigureAwait(false);
+                if (!isPatient)
+                {
+                    RefuseIfThrottled(lease.Connection);
+                }
+
+                return await ask(lease.Connection).ConfigureAwait(false);
+            }
+            catch (ProblemException e) when (attempts.Allows(e.Problem))
+            {
+                await attempts.PauseAsync(cancel).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Counts a request. Returns false if the session has ended.</summary>
+    public bool TryEnter()
+    {
+        for (var requests = Volatile.Read(ref _requests); requests != Ended; requests = Volatile.Read(ref _requests))
+        {
+            if (Interlocked.CompareExchange(ref _requests, requests + 1, requests) == requests)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Ends the session, unless a request uses it.</summary>
+    public bool TryEnd() => Interlocked.CompareExchange(ref _requests, Ended, 0) == 0;
+
+    /// <summary>A request has ended.</summary>
+    public void Dispose() => Interlocked.Decrement(ref _requests);
+}

@@ -1,0 +1,45 @@
+using Federation.Bridge;
+using Federation.Core.Homes;
+using Federation.Gateway;
+using Federation.Standalone.Regions;
+
+namespace Federation.Standalone.Parts;
+
+/// <summary>Records over HTTP and gRPC, through the gateway of this process.</summary>
+internal sealed class BridgePart : IRegionPart
+{
+    private BridgePart(BridgeNode node) => Node = node;
+
+    public BridgeNode Node { get; }
+
+    public static async Task<BridgePart> StartAsync(RegionContext context, HttpRole role, GatewayNode gateway, CancellationToken cancel)
+    {
+        var (listeners, logger) = (context.Options.Gateways[0].Listeners, context.Logger("bridge"));
+        var options = new BridgeOptions
+        {
+            Open = role.AllowsAnonymous ? gateway.OpenInMemory : null,
+            OpenAddresses = [.. listeners.Where(static listener => listener.Security is ListenerSecurity.Open or ListenerSecurity.Tls).Select(static listener => listener.Bind.Address)],
+            Sasl = gateway.SaslInMemory,
+            Certificates = gateway.CertificatesInMemory,
+            HttpsTakesCertificates = TrustsTenants(role.Https),
+            Grpc = role.Grpc is { } grpc ? new(grpc.Bind) { Advertised = grpc.Url, Encrypt = grpc.Secure(logger), TakesCertificates = TrustsTenants(grpc) } : null,
+            Origins = role.Origins,
+            Secret = context.Federation.Secret,
+            Registry = () => GatewayPart.RegistryOf(context, context.Region),
+            SecureConnections = context.Federation.SecureConnections,
+            IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy($"{tenant}.{ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic}") is not null,
+            IsReady = () => gateway.IsReady,
+            Clock = context.Clock,
+            Logger = logger,
+        };
+        return new(await BridgeNode.StartAsync(options, cancel).ConfigureAwait(false));
+
+        // Another CA, such as that of the operators, may sign any name.
+        bool TrustsTenants(ListenerOptions? own) => own?.Certificate?.ClientAuthority is { } authority
+            && listeners.Any(listener => listener.Security == ListenerSecurity.Mtls && listener.Certificate?.ClientAuthority == authority);
+    }
+
+    public void WriteMetrics(TextWriter writer, string labels) => Node.WriteMetrics(writer, labels);
+
+    public ValueTask DisposeAsync() => Node.DisposeAsync();
+}

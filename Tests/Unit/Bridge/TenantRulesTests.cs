@@ -1,0 +1,268 @@
+using System.Text.Json;
+using Grpc.Core;
+using Kernel.Machines;
+
+namespace Tests.Unit.Bridge;
+
+/// <summary>The gateway's rules for credentials, ACLs, policies and quotas, and the separation of tenants, over HTTP and over gRPC.</summary>
+[Collection(nameof(BridgeWorld))]
+public sealed class TenantRulesTests(BridgeWorld world)
+{
+    private const string Ok = "ok";
+
+    public static TheoryData<bool> Protocols => [false, true];
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_credential_works_until_it_is_revoked_or_its_tenant_is_suspended(bool isGrpc)
+    {
+        var tenant = await world.TenantAsync();
+        var (first, second) = (Connect(isGrpc, await world.CredentialAsync(tenant)), Connect(isGrpc, await world.CredentialAsync(tenant, "second")));
+        Assert.Equal((Ok, Ok), (await first.WriteAsync("orders", "a"), await second.WriteAsync("orders", "b")));
+        foreach (var header in (string[])[Caller.Basic($"{tenant}.app", "wrong"), Caller.Basic("", ""), "Basic ?", "Digest x", "Bearer token"])
+        {
+            Assert.Equal("unauthenticated", await Connect(isGrpc, header).ReadAsync("orders"));
+        }
+
+        await world.FedAsync("credential", "revoke", "app", "--tenant", tenant);
+        await Wait.UntilAsync(async () => await first.ReadAsync("orders") == "unauthenticated");
+        Assert.Equal(("unauthenticated", "a b"), (await first.WriteAsync("orders", "c"), await second.ReadAsync("orders")));
+        await world.Eu.ControlAsync($"/v1/tenants/{tenant}/suspend", new { });
+        await Wait.UntilAsync(async () => await second.ReadAsync("orders") == "unauthenticated");
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task ACLs_apply_by_principal_topic_and_address(bool isGrpc)
+    {
+        var tenant = await world.TenantAsync();
+        var (writer, reader) = (Connect(isGrpc, await world.CredentialAsync(tenant, "writer")), Connect(isGrpc, await world.CredentialAsync(tenant, "reader")));
+        Assert.Equal((Ok, Ok), (await reader.WriteAsync("orders", "a"), await writer.WriteAsync("secret", "s")));
+        await AclAsync("writer", "write");
+        await AclAsync("reader", "read");
+
+        Assert.Equal((Ok, "forbidden"), (await writer.WriteAsync("orders", "b"), await reader.WriteAsync("orders", "c")));
+        Assert.Equal(("forbidden", "a b"), (await writer.ReadAsync("orders"), await reader.ReadAsync("orders")));
+
+        // A topic that a client may not see looks the same whether or not it exists.
+        foreach (var topic in (string[])["secret", "unknown"])
+        {
+            Assert.Equal(("forbidden", "forbidden"), (await writer.WriteAsync(topic, "x"), await reader.ReadAsync(topic)));
+        }
+
+        Assert.Equal(["orders"], (await reader.Caller.GetAsync("topics")).Ok().AsArray().GetValues<string>());
+        await AclAsync("reader", "read", "--deny", "--host", "192.0.2.1");
+        Assert.Equal("a b", await reader.ReadAsync("orders"));
+        await AclAsync("reader", "read", "--deny", "--host", "127.0.0.1");
+        Assert.Equal("forbidden", await reader.ReadAsync("orders"));
+
+        Task AclAsync(string principal, string operation, params string[] more) =>
+            world.FedAsync(["acl", "add", "--tenant", tenant, "--principal", principal, "--operation", operation, "--topic", "orders", .. more]);
+    }
+
+    [Fact]
+    public async Task The_registry_applies_the_callers_ACLs_and_principals_do_not_share_idempotency_keys()
+    {
+        var tenant = await world.TenantAsync();
+        var (one, other) = (world.Connect(await world.CredentialAsync(tenant, "one")), world.Connect(await world.CredentialAsync(tenant, "other")));
+        Assert.Equal(0, (int)(await one.PostAsync("topics/orders/records", "a", ("Idempotency-Key", "1"))).Ok()["offset"]!);
+        Assert.Equal(1, (int)(await other.PostAsync("topics/orders/records", "a", ("Idempotency-Key", "1"))).Ok()["offset"]!);
+
+        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "one", "--operation", "write", "--topic", "orders");
+        var body = $$"""{"value_schema":{{JsonSerializer.Serialize("\"string\"")}},"records":[{"value":"a"}]}""";
+        (await one.V2Async("orders", "avro", body)).Ok();
+        var refused = await other.V2Async("orders", "avro", body);
+        Assert.Equal(("403 40301 forbidden", true), (refused.Error, refused.Message.StartsWith("value_schema: ", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Policies_apply(bool isGrpc)
+    {
+        var tenant = await world.TenantAsync();
+        var client = Connect(isGrpc, await world.CredentialAsync(tenant));
+        Assert.Equal((Ok, Ok), (await client.WriteAsync("orders", "a"), await client.WriteAsync("typed", "a")));
+        await world.FedAsync("policy", "set", tenant, "acks=all", "idempotence=required", "max-record=200", "topic-names=orders,typed");
+        await world.FedAsync("policy", "set", $"{tenant}/typed", "value-schema=registered");
+
+        Assert.Equal((Ok, "refused"), (await client.WriteAsync("orders", "b"), await client.WriteAsync("orders", new('x', 300))));
+        Assert.Equal(("refused", "unknown_topic"), (await client.WriteAsync("typed", "no schema"), await client.WriteAsync("misnamed", "x")));
+        Assert.Equal((Ok, "a b c"), (await client.WriteAsync("orders", "c"), await client.ReadAsync("orders")));
+    }
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_tenant_above_its_quota_is_told_to_wait_and_another_one_is_not(bool isGrpc)
+    {
+        var (tenant, value) = (await world.TenantAsync(), new string('x', 100_000));
+        var client = Connect(isGrpc, await world.CredentialAsync(tenant));
+        await world.FedAsync("quota", "set", tenant, "produce=10kB/s");
+
+        var stored = 0;
+        await Wait.UntilAsync(async () =>
+        {
+            var result = await client.WriteAsync("orders", value);
+            Assert.Contains(result, (string[])[Ok, "throttled"]);
+            stored += result == Ok ? 1 : 0;
+            return result != Ok;
+        });
+
+        Assert.True(client.RetryAfter > TimeSpan.Zero);
+        Assert.Equal(Ok, await Connect(isGrpc, null).WriteAsync("unlimited", value));
+        Assert.Equal(stored, (await client.ReadAsync("orders")).Split(' ').Length);
+    }
+
+    [Fact]
+    public async Task Reading_and_connections_have_their_quotas()
+    {
+        var tenant = await world.TenantAsync();
+        var client = world.Connect(await world.CredentialAsync(tenant));
+        await client.WriteAsync("orders", new string('x', 200_000));
+        await world.FedAsync("quota", "set", tenant, "fetch=10kB/s");
+        await Wait.UntilAsync(async () => (await client.ReadAsync("orders")) is { Status: 429, Headers.RetryAfter: not null });
+        await client.WriteAsync("orders", "writing is not throttled");
+
+        // Each new credential needs a connection.
+        await world.FedAsync("quota", "set", tenant, "new-connections=1");
+        List<Caller> others = [];
+        for (var n = 0; n < 4; n++)
+        {
+            others.Add(world.Connect(await world.CredentialAsync(tenant, $"other{n}")));
+        }
+
+        Assert.Contains(await Task.WhenAll(others.Select(static other => other.GetAsync("topics"))), static answer => answer.Status == 429 && answer.Message.Contains("connections", StringComparison.Ordinal));
+    }
+
+    /// <summary>Two tenants send the same random requests. A third one uses their names, keys and cursors between the requests of one of them.</summary>
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Another_tenant_changes_nothing_and_is_never_seen(bool isGrpc)
+    {
+        var seed = (ulong)RandomSeed.Choose(usual: 1);
+        var (alone, watched, hostile) = (await NewAsync(), await NewAsync(), await NewAsync());
+        var expected = await TraceAsync(alone, static (_, _) => Task.CompletedTask);
+        var seen = await TraceAsync(watched, async (topic, key) =>
+        {
+            await hostile.WriteAsync(topic, "hostile", key);
+            await hostile.WriteAsync($"{watched.Tenant}.{topic}", "hostile", key);
+            Assert.All((await hostile.ReadAsync(topic)).Split(' '), static value => Assert.Equal("hostile", value));
+            if (watched.Cursors.TryGetValue(topic, out var cursor))
+            {
+                Assert.Equal("invalid_cursor", await hostile.ReadAsync(topic, cursor));
+            }
+        });
+        Assert.Equal(expected, seen);
+
+        async Task<Client> NewAsync()
+        {
+            var tenant = await world.TenantAsync();
+            return Connect(isGrpc, await world.CredentialAsync(tenant)) with { Tenant = tenant };
+        }
+
+        async Task<List<string>> TraceAsync(Client client, Func<string, string, Task> between)
+        {
+            var (random, trace) = (new Prng(seed), new List<string>());
+            for (var step = 0; step < 40; step++)
+            {
+                var (topic, key) = ($"t{random.Next(3)}", $"k{random.Next(8)}");
+                await between(topic, key);
+                trace.Add(random.Next(4) switch
+                {
+                    0 => await client.WriteAsync(topic, $"v{step}"),
+                    1 => await client.WriteAsync(topic, $"v{random.Next(2)}", key),
+                    2 => await client.ReadAsync(topic),
+                    _ => (await client.Caller.GetAsync("topics")).Text,
+                });
+            }
+
+            return trace;
+        }
+    }
+
+    [Fact]
+    public async Task Pages_of_other_origins_cannot_write_unless_they_are_allowed()
+    {
+        var path = $"topics/{world.NewName("topic")}/records";
+        (string, string)[][] foreign =
+        [
+            [("Origin", "http://evil.example")], [("Origin", "null")], [("Origin", "http://127.0.0.1:1"), ("Sec-Fetch-Site", "same-site")],
+
+            // The page's name points to this machine.
+            [("Origin", "http://evil.example"), ("Host", "evil.example")],
+        ];
+        foreach (var headers in foreign)
+        {
+            Assert.Equal("403 40301 forbidden", (await world.Eu.PostAsync(path, "x", headers)).Error);
+        }
+
+        foreach (var other in (string[])["/v1/tenants/demo/suspend", "/registry/subjects/a/versions"])
+        {
+            Assert.Equal(403, (await world.Eu.PostAsync(other, "", foreign[0])).Status);
+        }
+
+        Assert.Equal(401, (await world.Eu.PostAsync(path, "x", ("X-Forwarded-For", "192.0.2.1"))).Status);
+        Assert.Equal(403, (await world.Eu.SendAsync(HttpMethod.Options, path, null, foreign[0])).Status);
+        var allowed = ("Origin", BridgeWorld.Origin);
+        Assert.Equal(204, (await world.Eu.SendAsync(HttpMethod.Options, path, null, allowed, ("Access-Control-Request-Method", "POST"))).Status);
+        Assert.Equal([BridgeWorld.Origin], (await world.Eu.PostAsync(path, "allowed", allowed)).Headers.GetValues("Access-Control-Allow-Origin"));
+        (await world.Eu.PostAsync(path, "own", ("Origin", $"http://127.0.0.1:{world.Port(8080)}"))).Ok();
+        var read = await world.Eu.GetAsync(path, foreign[0]);
+        Assert.Equal(["allowed", "own"], read.Values);
+        Assert.False(read.Headers.Contains("Access-Control-Allow-Origin"));
+    }
+
+    private Client Connect(bool isGrpc, string? authorization) => new(world.Connect(authorization), isGrpc);
+
+    /// <summary>Does the same over either protocol. Its methods return the reason of an error.</summary>
+    private sealed record Client(Caller Caller, bool IsGrpc)
+    {
+        public string? Tenant { get; init; }
+
+        /// <summary>The last cursor for each topic.</summary>
+        public Dictionary<string, string> Cursors { get; } = [];
+
+        /// <summary>The wait that the last error has asked for.</summary>
+        public TimeSpan? RetryAfter { get; private set; }
+
+        public Task<string> WriteAsync(string topic, string value, string? key = null) => CallAsync(
+            () => Caller.PostAsync($"topics/{topic}/records", value, key is null ? [] : [("Idempotency-Key", key)]),
+            static _ => Ok,
+            async () => await Caller.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcTests.Of(value) }, IdempotencyKey = key ?? "" }) is { Results: [{ Offset: >= 0 }] } ? Ok : "no offset");
+
+        /// <summary>The values, with spaces between them.</summary>
+        public Task<string> ReadAsync(string topic, string from = "") => CallAsync(
+            () => Caller.ReadAsync(topic, $"from={from}&max_bytes=8000000"),
+            answer => Note(topic, answer.Cursor, answer.Values),
+            async () =>
+            {
+                var pages = await Caller.Grpc.Read(new() { Topic = topic, From = from }).ResponseStream.ReadAllAsync().ToListAsync();
+                return Note(topic, pages[^1].Cursor, pages.SelectMany(static page => page.Records).Select(static record => record.Value.ToStringUtf8()));
+            });
+
+        private string Note(string topic, string cursor, IEnumerable<string?> values)
+        {
+            Cursors[topic] = cursor;
+            return string.Join(' ', values);
+        }
+
+        private async Task<string> CallAsync(Func<Task<Reply>> http, Func<Reply, string> read, Func<Task<string>> grpc)
+        {
+            if (!IsGrpc)
+            {
+                var answer = await http();
+                RetryAfter = answer.Headers.RetryAfter?.Delta;
+                return answer.Status == 200 ? read(answer) : (string)answer.Json["reason"]!;
+            }
+
+            try
+            {
+                return await grpc();
+            }
+            catch (RpcException e)
+            {
+                RetryAfter = TimeSpan.FromMilliseconds(int.Parse(e.Trailers.GetValue("grpc-retry-pushback-ms") ?? "0"));
+                return e.Trailers.GetValue("error-reason") ?? e.Message;
+            }
+        }
+    }
+}

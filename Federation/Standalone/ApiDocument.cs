@@ -94,15 +94,13 @@ internal static class ApiDocument
     {
         var (document, segments) = (context.Document!, context.Description.RelativePath!.Split('/'));
         var route = context.Description.ActionDescriptor.EndpointMetadata.OfType<BridgeRoute>().FirstOrDefault();
-        if (route is not null)
-        {
-            operation.Parameters =
-            [
-                .. segments.Where(static segment => segment.StartsWith('{')).Select(static segment => ParameterOf(segment[1..^1], ParameterLocation.Path, null)),
-                .. route.Parameters.Select(static parameter => ParameterOf(parameter.Name, parameter.IsHeader ? ParameterLocation.Header : ParameterLocation.Query, parameter.Description)),
-            ];
-        }
-
+        var declared = operation.Parameters ?? [];
+        operation.Parameters =
+        [
+            .. segments.Where(static segment => segment.StartsWith('{')).Select(static segment => ParameterOf(segment[1..^1], ParameterLocation.Path, null)),
+            .. declared.Where(static parameter => parameter.In != ParameterLocation.Path),
+            .. route?.Parameters.Select(static parameter => ParameterOf(parameter.Name, parameter.IsHeader ? ParameterLocation.Header : ParameterLocation.Query, parameter.Description)) ?? [],
+        ];
         operation.Tags = new HashSet<OpenApiTagReference> { new(route is not null ? "records" : segments is ["v1", var resource, ..] ? resource : "health", document) };
 
         // Whether a credential is needed depends on the configuration.

@@ -17,7 +17,8 @@ internal static class DeadLetterEndpoints
             topics.FindAsync(regions.TenantOf(tenant), name, regions.RegionOf(region), cancel);
 
         app.MapMethods("/v1/dead-letters", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
-            Results.Json(await topics.ListTopicsAsync(tenant is null ? null : regions.TenantOf(tenant), cancel).ConfigureAwait(false), DeadLetterJson.Default.DeadLetterTopicList));
+            Results.Json(await topics.ListTopicsAsync(tenant is null ? null : regions.TenantOf(tenant), cancel).ConfigureAwait(false), DeadLetterJson.Default.DeadLetterTopicList))
+            .Produces<DeadLetterTopicList>();
         app.MapMethods(
             "/v1/dead-letters/{name}",
             Reads.Methods,
@@ -26,19 +27,19 @@ internal static class DeadLetterEndpoints
                 var topic = await FindAsync(name, tenant, region, cancel).ConfigureAwait(false);
                 var list = await topics.ListAsync(topic, new(partition ?? 0, offset ?? 0), group, limit ?? Limits.MaxListedDeadLetters, cancel).ConfigureAwait(false);
                 return Results.Json(list, DeadLetterJson.Default.DeadLetterList);
-            });
+            }).Produces<DeadLetterList>();
 
         // The answer has a tenant's data. With POST, it needs the role admin, and the audit log has the request.
         app.MapPost("/v1/dead-letters/{name}/read", async (string name, string? tenant, string? region, DeadLetterPosition body, CancellationToken cancel) =>
         {
             var topic = await FindAsync(name, tenant, region, cancel).ConfigureAwait(false);
             return Results.Json(await topics.ShowAsync(topic, body, cancel).ConfigureAwait(false), DeadLetterJson.Default.DeadLetterContent);
-        });
+        }).Produces<DeadLetterContent>();
         app.MapPost("/v1/dead-letters/{name}/replay", async (string name, string? tenant, string? region, ReplayBody body, CancellationToken cancel) =>
         {
             var topic = await FindAsync(name, tenant, region, cancel).ConfigureAwait(false);
             var result = await new DeadLetterReplay(regions, regions.TenantOf(tenant), topic).RunAsync(body, cancel).ConfigureAwait(false);
             return Results.Json(result, DeadLetterJson.Default.ReplayResult, statusCode: result.Failure is null ? StatusCodes.Status200OK : StatusCodes.Status202Accepted);
-        });
+        }).ProducesChange<ReplayResult>();
     }
 }

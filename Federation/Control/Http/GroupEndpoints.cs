@@ -27,7 +27,7 @@ internal static class GroupEndpoints
             GroupJson.Default.GroupList);
 
         app.MapMethods("/v1/groups", Reads.Methods, async (string? tenant, bool? lag, CancellationToken cancel) =>
-            Show(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false), lag));
+            Show(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false), lag)).Produces<GroupList>();
         app.MapMethods("/v1/groups/{name}", Reads.Methods, async (HttpContext http, string? tenant, bool? lag, CancellationToken cancel) =>
         {
             var whose = tenant ?? TenantId.Development.Name;
@@ -35,34 +35,34 @@ internal static class GroupEndpoints
             return found.Groups.Length > 0 ? Show(found, lag)
                 : found.Troubles.Length > 0 ? Problems.Result(StatusCodes.Status503ServiceUnavailable, string.Join("; ", found.Troubles))
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no consumer group {NameOf(http)} in any region");
-        });
+        }).Produces<GroupList>();
         app.MapMethods("/v1/groups/{name}/lag", Reads.Methods, async (HttpContext http, string? tenant, string? region, string? topic, CancellationToken cancel) =>
         {
             var group = await regions.FindGroupAsync(regions.TenantOf(tenant), NameOf(http), cancel, regions.RegionOf(region)).ConfigureAwait(false);
             return Results.Json(LagOf(group, topic, regions.Image), GroupJson.Default.LagResource);
-        });
+        }).Produces<LagResource>();
         app.MapMethods("/v1/groups/{name}/limits", Reads.Methods, (HttpContext http, string? tenant) =>
-            Results.Json(LimitsOf(regions.TenantOf(tenant), NameOf(http)), GroupJson.Default.GroupLimits));
+            Results.Json(LimitsOf(regions.TenantOf(tenant), NameOf(http)), GroupJson.Default.GroupLimits)).Produces<GroupLimits>();
         app.MapPost("/v1/groups/{name}/limits", async (HttpContext http, string? tenant, GroupLimits body, CancellationToken cancel) =>
         {
             await regions.ExecuteAsync(new FederationCommand.SetLagLimits(regions.TenantOf(tenant), NameOf(http), new(body.Records, body.Seconds)), cancel).ConfigureAwait(false);
             return Results.Json(body, GroupJson.Default.GroupLimits);
-        });
+        }).Produces<GroupLimits>();
         app.MapPost("/v1/groups/{name}/reset", async (HttpContext http, string? tenant, ResetGroupBody body, CancellationToken cancel) =>
         {
             var reset = await GroupResets.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, cancel).ConfigureAwait(false);
             return Results.Json(reset, GroupJson.Default.GroupReset, statusCode: StatusOf(reset.Troubles));
-        });
+        }).ProducesChange<GroupReset>();
         app.MapPost("/v1/groups/{name}/park", async (HttpContext http, string? tenant, ParkBody body, CancellationToken cancel) =>
         {
             var parked = await GroupParking.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, clock, cancel).ConfigureAwait(false);
             return Results.Json(parked, GroupJson.Default.ParkResult, statusCode: StatusOf(parked.Troubles));
-        });
+        }).ProducesChange<ParkResult>();
         app.MapDelete("/v1/groups/{name}", async (HttpContext http, string? tenant, bool? skipUnreachable, CancellationToken cancel) =>
         {
             var deletion = await GroupDeletions.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), skipUnreachable == true, cancel).ConfigureAwait(false);
             return Results.Json(deletion, GroupJson.Default.GroupDeletion, statusCode: StatusOf(deletion.Troubles));
-        });
+        }).ProducesChange<GroupDeletion>();
     }
 
     /// <summary>The lag where the group consumes. An unknown lag is an error: an autoscaler would take 0 as a reason to stop the consumers.</summary>

@@ -309,14 +309,13 @@ internal sealed class RegionFile
 
     private HttpRole ReadHttp()
     {
-        var section = _root.Section("http");
-        var http = _listeners.ReadHttp(section);
+        var http = _listeners.ReadHttp(_root.Section("http"));
         if (http.Grpc is null || !Has("http") || Has("gateway"))
         {
             return http;
         }
 
-        section.Section("listeners").Mistake("grpc", "has no effect without the role gateway; add the role, or remove the listener", preventsStart: false);
+        _root.Mistake("roles", "lacks gateway, without which http.listeners.grpc has no effect; add the role, or remove the listener", preventsStart: false);
         return http with { Grpc = null };
     }
 

@@ -30,7 +30,7 @@ public sealed class BridgeListenerTests : IDisposable
     [InlineData("http: {origins: ['https://shop.example/cart']}", "is not an origin")]
     [InlineData("http: {listeners: {grpc: {bind: '127.0.0.1:8080'}}}", "uses port 8080")]
     [InlineData("http: {listeners: {grpc: {security: tls}}}", "needs a certificate")]
-    [InlineData("roles: [broker, http]\nhttp: {listeners: {grpc: {}}}", "has no effect without the role gateway")]
+    [InlineData("roles: [broker, control, link, http]\nhttp: {listeners: {grpc: {}}}", "lacks gateway")]
     public void A_wrong_setting_is_named(string text, string mistake) => Assert.Contains(mistake, Assert.Single(Read($"region: eu\n{text}").Mistakes).ToString(), StringComparison.Ordinal);
 
     [Fact]

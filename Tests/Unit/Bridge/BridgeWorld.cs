@@ -59,12 +59,11 @@ public sealed class BridgeWorld : IAsyncLifetime
 
     internal string NewName(string kind) => $"{kind}{Interlocked.Increment(ref _names)}";
 
-    /// <summary>Runs `fed`, which must succeed. Returns its output.</summary>
-    internal async Task<string> FedAsync(params string[] arguments)
+    /// <summary>Runs `fed`, which must succeed.</summary>
+    internal async Task FedAsync(params string[] arguments)
     {
         var run = await Fed.RunAsync([.. arguments, "--url", $"http://127.0.0.1:{Port(8080)}"]);
         Assert.True(run.Code == 0, run.Errors);
-        return run.Output;
     }
 
     /// <summary>Creates a topic whose home is eu.</summary>

@@ -20,7 +20,7 @@ public sealed class GrpcTests(BridgeWorld world)
         var topic = await world.TopicAsync(1, "--mirror", "us", "--config", "retention.ms=-1");
         var full = new NewRecord { Key = ByteString.Empty, Value = ByteString.CopyFrom(0xFF, 0), TimestampMs = 7, Headers = { new Header { Name = "h" }, new Header { Name = "h", Value = ByteString.Empty } } };
         var written = await world.Us.Grpc.ProduceAsync(new() { Topic = topic, Records = { full, new NewRecord { TimestampMs = 8 } } });
-        Assert.Equal([new() { TimestampMs = 7 }, new ProduceResult { Offset = 1, TimestampMs = 8 }], written.Results);
+        Assert.Equal([new ProduceResult { TimestampMs = 7 }, new ProduceResult { Offset = 1, TimestampMs = 8 }], written.Results);
 
         var first = await Eu.Read(new() { Topic = topic, Limit = 1 }).ResponseStream.ReadAllAsync().ToListAsync();
         Assert.Equal(new Record { Key = full.Key, Value = full.Value, TimestampMs = 7, Headers = { full.Headers } }, Assert.Single(first.SelectMany(static page => page.Records)));
@@ -64,9 +64,9 @@ public sealed class GrpcTests(BridgeWorld world)
     [Fact]
     public async Task Messages_that_would_take_much_memory_are_refused_before_they_do()
     {
-        var (topic, gzip) = (await world.TopicAsync(), new Metadata { { "grpc-internal-encoding-request", "gzip" } });
+        var (topic, gzip) = (await world.TopicAsync(), new Grpc.Core.Metadata { { "grpc-internal-encoding-request", "gzip" } });
         await Eu.ProduceAsync(new() { Topic = topic, Records = { Of(new('x', 100_000)) } }, gzip);
-        (ProduceRequest Request, Metadata? Headers, string Message)[] refused =
+        (ProduceRequest Request, Grpc.Core.Metadata? Headers, string Message)[] refused =
         [
             (new() { Topic = topic, Records = { Enumerable.Repeat(new NewRecord(), 2 * Limits.MaxBridgeRecords) } }, null, "or as many acknowledgements"),
             (new() { Topic = topic, Records = { new NewRecord { Headers = { Enumerable.Repeat(new Header(), 2 * Limits.MaxBridgeHeaders) } } } }, null, "headers in all"),
@@ -85,7 +85,7 @@ public sealed class GrpcTests(BridgeWorld world)
     public async Task Health_checks_and_reflection_need_no_credential()
     {
         var channel = world.Connect(Caller.Basic("no", "body")).Channel;
-        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await new Health.HealthClient(channel).CheckAsync(new() { Service = RecordService.Descriptor.FullName })).Status);
+        Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, (await new Grpc.Health.V1.Health.HealthClient(channel).CheckAsync(new() { Service = RecordService.Descriptor.FullName })).Status);
         using var reflection = new ServerReflection.ServerReflectionClient(channel).ServerReflectionInfo();
         await reflection.RequestStream.WriteAsync(new() { ListServices = "" });
         Assert.True(await reflection.ResponseStream.MoveNext());

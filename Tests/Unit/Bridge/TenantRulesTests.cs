@@ -38,6 +38,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
         var tenant = await world.TenantAsync();
         var (writer, reader) = (Connect(isGrpc, await world.CredentialAsync(tenant, "writer")), Connect(isGrpc, await world.CredentialAsync(tenant, "reader")));
         Assert.Equal((Ok, Ok), (await reader.WriteAsync("orders", "a"), await writer.WriteAsync("secret", "s")));
+        await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--topic", "*");
         await AclAsync("writer", "write");
         await AclAsync("reader", "read");
 

@@ -14,6 +14,7 @@ using Broker.Node.Metadata;
 using Broker.Node.Partitions;
 using Broker.Node.Producing;
 using Broker.Node.Replication;
+using Broker.Node.Sharing;
 using Broker.Node.Transactions;
 using Broker.Node.Waiting;
 using Hosting;
@@ -74,6 +75,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
         _isrCounts = new IsrCounts(options.NodeId);
         Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger);
+        Shares = new ShareBroker(options, Partitions, metadata, Groups, Wheel);
         Markers = new MarkerWriter(Partitions, Groups.WriteMarkerAsync);
         CommitParts = new CommitParts(Partitions, Groups);
         Transactions = new TransactionCoordinator(options, Partitions, metadata, ProducerIds, Wheel, Markers, new CommitRecorder(options, metadata, Bundles, CommitParts));
@@ -120,6 +122,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
     /// <summary>The incremental fetch sessions.</summary>
     internal FetchSessions FetchSessions { get; }
 
+    /// <summary>Delivers records to share groups.</summary>
+    internal ShareBroker Shares { get; }
+
     /// <summary>The groups.</summary>
     public GroupCoordinator Groups { get; }
 
@@ -143,7 +148,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Volatile.Read(ref _stop) is not null ? $"broker {Options.NodeId}: stopping"
         : !HasController ? $"broker {Options.NodeId}: reaches no controller"
         : _hasJoinedIsrs || (_hasJoinedIsrs = InSyncCheck.HasJoined(Metadata.Image.Topics.Values.SelectMany(static topic => topic.Partitions), Options.NodeId)) ? null
-        : DivergedReplicas().Any() ? $"broker {Options.NodeId}: has committed records that their leaders lack"
+        : ReplicaProblems.OfDiverged(Partitions).Any() ? $"broker {Options.NodeId}: has committed records that their leaders lack"
         : $"broker {Options.NodeId}: has not joined the ISRs of its partitions yet";
 
     /// <summary>Whether the broker reaches the controller of its cluster. If not, the broker may be cut off from the others.</summary>
@@ -190,8 +195,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
             troubles.Add(new(BrokerProblemKind.Disk, $"{failed} of the broker's logs failed and acknowledge nothing until it is started again"));
         }
 
-        troubles.AddRange(RpoTroubles());
-        troubles.AddRange(DivergedReplicas());
+        troubles.AddRange(ReplicaProblems.OfRpo(Partitions));
+        troubles.AddRange(ReplicaProblems.OfDiverged(Partitions));
+        troubles.AddRange(Shares.Problems());
         return troubles;
     }
 
@@ -308,28 +314,18 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_refused_appends_total", "counter", "Appends that the disk refused.", Partitions.RefusedAppends);
         metrics.Write("broker_metadata_version", "gauge", "Records that led to the cluster's metadata.", image.Version);
         metrics.Write("broker_epoch", "gauge", "How often the only broker of a cluster has started, minus one.", image.BrokerEpoch);
-        metrics.Write("broker_rpo_waiting_topics", "gauge", "Topics whose producers wait longer than usual for other regions.", RpoTroubles().Count());
+        metrics.Write("broker_rpo_waiting_topics", "gauge", "Topics whose producers wait longer than usual for other regions.", ReplicaProblems.OfRpo(Partitions).Count());
         metrics.Write("broker_has_controller", "gauge", "1 while the broker reaches a controller. Otherwise its metrics of replicas are out of date.", HasController ? 1 : 0);
         Cleaner.Metrics.Write(metrics);
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
         Transactions.WriteMetrics(metrics);
+        Shares.WriteMetrics(metrics);
         TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
         metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
         metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", _isrCounts.Expands);
     }
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
-
-    /// <summary>The topics whose producers wait longer than usual for other regions, with the reasons.</summary>
-    private IEnumerable<BrokerProblem> RpoTroubles() => Partitions.Topics.Where(static topic => topic.Settings.Rpo is not null)
-        .Select(static topic => (topic.Name, Why: topic.Partitions.Select(static partition => partition.RpoTrouble).FirstOrDefault(static why => why is not null)))
-        .Where(static topic => topic.Why is not null).Select(static topic => new BrokerProblem(BrokerProblemKind.Rpo, $"producers to {topic.Name} wait: {topic.Why}", topic.Name));
-
-    /// <summary>One problem for each topic, with the names of the partitions' folders.</summary>
-    private IEnumerable<BrokerProblem> DivergedReplicas() => Partitions.Topics.SelectMany(static topic => topic.Partitions).Where(static partition => partition.HasDiverged)
-        .GroupBy(static partition => partition.Topic.Name, static partition => partition.Name)
-        .Select(static topic => new BrokerProblem(
-            BrokerProblemKind.Diverged, $"the replicas of {string.Join(", ", topic)} have committed records that their leaders lack, and do not follow", topic.Key));
 
     private static string LogDirectoryOf(BrokerOptions options) => Path.Combine(options.DataDirectory, "logs");
 
@@ -454,6 +450,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         await _listeners.CloseAsync(Drain).ConfigureAwait(false);
         await _verifier.DisposeAsync().ConfigureAwait(false);
         await Transactions.DisposeAsync().ConfigureAwait(false);
+        await Shares.DisposeAsync().ConfigureAwait(false);
         Groups.Dispose();
         await Replication.DisposeAsync().ConfigureAwait(false);
         Cleaner.Dispose();

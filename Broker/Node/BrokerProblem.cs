@@ -17,6 +17,9 @@ public enum BrokerProblemKind
 
     /// <summary>Its replicas of a topic have committed records that their leaders lack, so they do not follow.</summary>
     Diverged,
+
+    /// <summary>A share group's dead letters for a topic cannot be stored, so its records wait.</summary>
+    DeadLetters,
 }
 
 /// <summary>A current problem of a broker.</summary>

@@ -41,7 +41,10 @@ public static partial class BrokerConfigs
         "follower.replication.throttled.rate", "leader.replication.throttled.rate",
         "fetch.max.bytes", "replica.selector.class", "max.incremental.fetch.session.cache.slots", "log.retention.check.interval.ms",
         "replica.lag.time.max.ms", "replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "max.request.partition.size.limit",
-    }.Concat(TopicConfigs.All.Where(d => TopicConfigs.HasEffect(d.Name)).SelectMany(d => d.Synonyms).Select(s => s.Name)).ToFrozenSet(StringComparer.Ordinal);
+    }.Concat(TopicConfigs.All.Where(d => TopicConfigs.HasEffect(d.Name)).SelectMany(d => d.Synonyms).Select(s => s.Name))
+        .Concat(ByName.Keys.Where(static name => (name.StartsWith("group.consumer.", StringComparison.Ordinal) || name.StartsWith("group.share.", StringComparison.Ordinal))
+            && name is not ("group.share.assignors" or "group.share.max.partition.max.record.locks")))
+        .ToFrozenSet(StringComparer.Ordinal);
 
     // The broker has command-line options for these, so they cannot also be set as properties.
     private static readonly FrozenSet<string> Options = new[]

@@ -74,51 +74,5 @@ public sealed class ConfigRule
     }
 
     private static string? CheckOffsetReset(string value)
-    {
-        const string ByDuration = "by_duration:";
-        if (value is "latest" or "earliest")
-        {
-            return null;
-        }
-
-        return value.StartsWith(ByDuration, StringComparison.Ordinal) && Duration.IsLegal(value.AsSpan(ByDuration.Length))
-            ? null
-            : "must be latest, earliest or by_duration: with an ISO 8601 duration";
-    }
-
-    /// <summary>The durations that by_duration takes: PnDTnHnMn.nS with at least one part, not negative.</summary>
-    private static class Duration
-    {
-        public static bool IsLegal(ReadOnlySpan<char> text)
-        {
-            if (text.Length < 3 || text[0] is not ('P' or 'p'))
-            {
-                return false;
-            }
-
-            var units = "DTHMS".AsSpan();
-            var parts = 0;
-            var digits = 0;
-            foreach (var c in text[1..])
-            {
-                if (char.IsAsciiDigit(c) || (c == '.' && digits > 0))
-                {
-                    digits++;
-                    continue;
-                }
-
-                var at = units.IndexOf(char.ToUpperInvariant(c));
-                if (at < 0 || (char.ToUpperInvariant(c) == 'T') != (digits == 0))
-                {
-                    return false;
-                }
-
-                parts += digits > 0 ? 1 : 0;
-                digits = 0;
-                units = units[(at + 1)..];
-            }
-
-            return digits == 0 && parts > 0;
-        }
-    }
+        => value is "latest" or "earliest" || OffsetResetDuration.Read(value) is not null ? null : "must be latest, earliest or by_duration: with an ISO 8601 duration";
 }

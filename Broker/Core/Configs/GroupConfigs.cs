@@ -1,9 +1,10 @@
 using System.Collections.Frozen;
 using System.Globalization;
+using Protocol.Wire.Records;
 
 namespace Broker.Core.Configs;
 
-/// <summary>The settings of groups (KIP-848, 932, 1071), as in Apache Kafka 4.3. Their bounds are settings of the broker.</summary>
+/// <summary>The settings of groups (KIP-848, 932, 1071), as in Apache Kafka 4.3, and those of dead letters (KIP-1191). Their bounds are settings of the broker.</summary>
 public static class GroupConfigs
 {
     private static readonly FrozenDictionary<string, ConfigDefinition> ByName = Define().ToFrozenDictionary(d => d.Name, StringComparer.Ordinal);
@@ -71,6 +72,8 @@ public static class GroupConfigs
         yield return Number("consumer.assignment.interval.ms", "1000");
         yield return Number("consumer.heartbeat.interval.ms", "5000");
         yield return Number("consumer.session.timeout.ms", "45000");
+        yield return Own(DeadLetter.CopySetting, ConfigType.Boolean, "true", ConfigRule.Any);
+        yield return Own(DeadLetter.TopicSetting, ConfigType.String, "", ConfigRule.Any);
         yield return Number("share.assignment.interval.ms", "1000");
         yield return Own("share.auto.offset.reset", ConfigType.String, "latest", ConfigRule.OffsetReset);
         yield return Number("share.delivery.count.limit", "5");

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using Protocol.Wire.Records;
 
 namespace Broker.Core.Configs;
 
@@ -11,9 +12,10 @@ public static class TopicConfigs
     /// <summary>All that Apache Kafka has, in the order of their names.</summary>
     public static IReadOnlyList<ConfigDefinition> All { get; } = [.. Define().OrderBy(d => d.Name, StringComparer.Ordinal)];
 
-    /// <summary>Settings that Apache Kafka does not have. Clients see them only for topics that have them.</summary>
+    /// <summary>Settings that Apache Kafka 4.3 does not have. Clients see them only for topics that have them.</summary>
     public static IReadOnlyList<ConfigDefinition> Own { get; } =
     [
+        new(DeadLetter.EnableSetting, ConfigType.Boolean, "false", ConfigRule.Any),
         new(Rpo.MaxConfig, ConfigType.String, null, ConfigRule.Time),
         new(Rpo.RegionsConfig, ConfigType.Int, "1", ConfigRule.Between(1, Kernel.Limits.MaxRegions - 1)),
     ];
@@ -27,7 +29,7 @@ public static class TopicConfigs
         "cleanup.policy", "compression.type", "file.delete.delay.ms", "index.interval.bytes", "max.message.bytes", "message.timestamp.after.max.ms",
         "message.timestamp.before.max.ms", "message.timestamp.type", "retention.bytes", "retention.ms", "segment.bytes", "segment.index.bytes", "segment.ms",
         "min.insync.replicas", "unclean.leader.election.enable", "follower.replication.throttled.replicas", "leader.replication.throttled.replicas",
-        "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", Rpo.MaxConfig, Rpo.RegionsConfig,
+        "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", Rpo.MaxConfig, Rpo.RegionsConfig, DeadLetter.EnableSetting,
     }.ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>Whether the broker behaves differently for it.</summary>

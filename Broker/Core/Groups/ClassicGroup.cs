@@ -5,23 +5,27 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <summary>
-/// One live classic group: members, generation, votes. Owned by the <see cref="GroupMachine"/>, which decides what happens; this class
+/// One live classic group: members, generation, votes. Owned by <see cref="ClassicGroups"/>, which decides what happens; this class
 /// keeps its parts in step with each other.
 /// </summary>
-internal sealed partial class ClassicGroup
+internal sealed partial class ClassicGroup : Group
 {
     private readonly ClassicMembers _members = new();
     private readonly Dictionary<string, string> _memberByInstance = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _offers = new(StringComparer.Ordinal);
 
     public ClassicGroup(string groupId)
+        : base(groupId)
     {
-        GroupId = groupId;
         JoinDeadline = new GroupDeadline(DeadlineKind.Join, this);
         SyncDeadline = new GroupDeadline(DeadlineKind.Sync, this);
     }
 
-    public string GroupId { get; }
+    public override GroupType Type => GroupType.Classic;
+
+    public override bool IsEmpty => State == GroupState.Empty;
+
+    public override GroupListing Listing => new(GroupId, ProtocolType ?? "", State);
 
     public GroupState State { get; private set; } = GroupState.Empty;
 
@@ -71,9 +75,6 @@ internal sealed partial class ClassicGroup
     /// <summary>The last generation whose assignments were appended to the log. If the leader sends them again, they are ignored.</summary>
     public int AssignedGeneration { get; set; } = -1;
 
-    /// <summary>The last append of the machine that has records of this group.</summary>
-    public long LastAppend { get; set; }
-
     public bool IsConsumerGroup => ProtocolType == SubscribedTopics.ConsumerProtocolType;
 
     /// <summary>The longest rebalance timeout of a member: how long all are waited for.</summary>
@@ -88,10 +89,8 @@ internal sealed partial class ClassicGroup
 
     public bool HaveAllJoined => AwaitingJoinCount == _members.Count && _pending.Count == 0;
 
-    /// <summary>
-    /// Whether a member may be reading the topic, so that its committed offsets must stay. If the subscriptions cannot be read, this is so for every topic.
-    /// </summary>
-    public bool IsSubscribedTo(string topic) => Topics?.Contains(topic) ?? IsConsumerGroup;
+    /// <summary>If the subscriptions cannot be read, this is so for every topic.</summary>
+    public override bool IsSubscribedTo(string topic) => Topics?.Contains(topic) ?? IsConsumerGroup;
 
     /// <summary>Whether a member with these protocols can join the group.</summary>
     public bool Accepts(string protocolType, IReadOnlyList<MemberProtocol> protocols)
@@ -160,7 +159,7 @@ internal sealed partial class ClassicGroup
         SetProtocols(member, protocols);
     }
 
-    /// <summary>Removes a member. The <see cref="GroupMachine"/> must answer its waiting requests first.</summary>
+    /// <summary>Removes a member. The caller must answer its waiting requests first.</summary>
     public void Remove(ClassicMember member)
     {
         Ensure.That(member.JoinRequest is null && member.SyncRequest is null, "a waiting request is answered before its member goes");

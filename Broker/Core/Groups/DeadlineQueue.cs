@@ -3,11 +3,11 @@ using Kernel.Machines;
 namespace Broker.Core.Groups;
 
 /// <summary>The deadline of a member's session or of a part of a rebalance. Owned by the group, and used with one <see cref="DeadlineQueue"/>.</summary>
-internal sealed class GroupDeadline(DeadlineKind kind, ClassicGroup group, string? memberId = null)
+internal sealed class GroupDeadline(DeadlineKind kind, Group group, string? memberId = null)
 {
     public DeadlineKind Kind { get; } = kind;
 
-    public ClassicGroup Group { get; } = group;
+    public Group Group { get; } = group;
 
     /// <summary>The member whose session it is; null if the deadline concerns the whole group.</summary>
     public string? MemberId { get; } = memberId;
@@ -28,7 +28,7 @@ internal enum DeadlineKind
     /// <summary>A member, or one that has only asked for its id, was silent for too long.</summary>
     Session,
 
-    /// <summary>Members had enough time to join again.</summary>
+    /// <summary>Members had enough time to join again, or one to revoke partitions.</summary>
     Join,
 
     /// <summary>Members had enough time to sync.</summary>

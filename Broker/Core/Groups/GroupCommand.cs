@@ -58,7 +58,11 @@ public readonly record struct TopicKey(string Name, Guid Id);
 /// <summary>An offset that was committed in another region.</summary>
 /// <param name="CommitTimestampMs">The time of the commit, by the other region's clock.</param>
 /// <param name="IsStored">A lower offset was stored for this commit before, because the log was shorter.</param>
-public readonly record struct ImportedOffset(OffsetToCommit Offset, long CommitTimestampMs, bool IsStored = false);
+public readonly record struct ImportedOffset(OffsetToCommit Offset, long CommitTimestampMs, bool IsStored = false)
+{
+    /// <inheritdoc cref="Protocol.Wire.Messages.ImportOffsetsRequest.ImportedOffset.IsShare"/>
+    public bool IsShare { get; init; }
+}
 
 /// <summary>A position to be stored.</summary>
 /// <param name="Metadata">The client's own text; null is stored as "".</param>

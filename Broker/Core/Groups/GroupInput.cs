@@ -1,5 +1,7 @@
 using Broker.Core.Append;
 using Broker.Core.Coordinators;
+using Broker.Core.Groups.Modern;
+using Broker.Core.Sharing;
 
 namespace Broker.Core.Groups;
 
@@ -50,6 +52,47 @@ public abstract record GroupInput
     /// <summary>LeaveGroup. Answer: <see cref="GroupReply.Left"/>.</summary>
     public sealed record Leave(long Request, string GroupId, IReadOnlyList<LeavingMember> Members) : GroupInput;
 
+    /// <summary>ConsumerGroupHeartbeat or ShareGroupHeartbeat. What is null has not changed. Answer: <see cref="GroupReply.Assigned"/>.</summary>
+    /// <param name="MemberEpoch">0 to join, -1 to leave, -2 for a static member that will return.</param>
+    public sealed record ModernHeartbeat(long Request, string GroupId, GroupType Type, string MemberId, int MemberEpoch, string ClientId, string ClientHost) : GroupInput
+    {
+        /// <summary>group.instance.id of a static member.</summary>
+        public string? InstanceId { get; init; }
+
+        /// <summary>client.rack.</summary>
+        public string? RackId { get; init; }
+
+        /// <summary>How long the member may need to revoke partitions; -1 if it has not changed.</summary>
+        public int RebalanceTimeoutMs { get; init; } = -1;
+
+        /// <summary>The topics that the member subscribes to by name.</summary>
+        public IReadOnlyList<string>? Topics { get; init; }
+
+        /// <summary>The regular expression with which it subscribes; empty for none.</summary>
+        public string? Pattern { get; init; }
+
+        /// <summary>The assignor that it prefers.</summary>
+        public string? Assignor { get; init; }
+
+        /// <summary>The partitions that it has now.</summary>
+        public IReadOnlySet<PartitionId>? Owned { get; init; }
+    }
+
+    /// <summary>ConsumerGroupDescribe or ShareGroupDescribe, for one group. Answer: <see cref="GroupReply.DescribedModern"/>.</summary>
+    public sealed record DescribeModern(long Request, string GroupId, GroupType Type) : GroupInput;
+
+    /// <summary>A partition's leader reads or writes its state of a share group. Answer: <see cref="GroupReply.Shared"/>, once the state is committed.</summary>
+    public sealed record AccessShareState(long Request, string GroupId, TopicKey Topic, int Partition, ShareCall Call) : GroupInput;
+
+    /// <summary>AlterShareGroupOffsets. Answer: <see cref="GroupReply.Plain"/>.</summary>
+    public sealed record SetStartOffsets(long Request, string GroupId, IReadOnlyList<OffsetToCommit> Offsets) : GroupInput;
+
+    /// <summary>DeleteShareGroupOffsets. Answer: <see cref="GroupReply.Offsets"/>, with an error for each topic.</summary>
+    public sealed record DeleteStartOffsets(long Request, string GroupId, IReadOnlyList<string> Topics) : GroupInput;
+
+    /// <summary>The cluster's metadata has changed. Groups notice that with their next heartbeats. Not answered.</summary>
+    public sealed record ClusterChanged(GroupCluster Cluster) : GroupInput;
+
     /// <summary>OffsetCommit or TxnOffsetCommit. Answer: <see cref="GroupReply.Offsets"/>.</summary>
     /// <param name="Generation">-1 for a commit without membership.</param>
     /// <param name="RetentionMs">How long the positions live; -1: by the group's rules.</param>
@@ -67,6 +110,9 @@ public abstract record GroupInput
 
         /// <summary>From the verification of that transaction. The shard checks it before the machine gets the input.</summary>
         public VerificationGuard Guard { get; init; }
+
+        /// <summary>The request is an OffsetCommit before version 9, which members of the consumer protocol must not use.</summary>
+        public bool IsOldVersion { get; init; }
     }
 
     /// <summary>
@@ -91,7 +137,14 @@ public abstract record GroupInput
 
     /// <summary>OffsetFetch. Answer: <see cref="GroupReply.Fetched"/>, once everything it shows is committed.</summary>
     /// <param name="Keys">Null: all.</param>
-    public sealed record FetchOffsets(long Request, string GroupId, IReadOnlyList<OffsetKey>? Keys) : GroupInput;
+    public sealed record FetchOffsets(long Request, string GroupId, IReadOnlyList<OffsetKey>? Keys) : GroupInput
+    {
+        /// <summary>The member that asks, if it uses the consumer protocol.</summary>
+        public (string? Id, int Epoch) Member { get; init; } = (null, -1);
+
+        /// <summary>The request is for the start offsets of a share group, instead of committed offsets.</summary>
+        public bool IsShare { get; init; }
+    }
 
     /// <summary>OffsetDelete. Answer: <see cref="GroupReply.Offsets"/>.</summary>
     public sealed record DeleteOffsets(long Request, string GroupId, IReadOnlyList<OffsetKey> Keys) : GroupInput;

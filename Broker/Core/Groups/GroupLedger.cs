@@ -1,3 +1,5 @@
+using Broker.Core.Groups.Modern;
+using Broker.Core.Sharing;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -16,7 +18,10 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     private readonly Dictionary<string, StoredGroup> _groups = new(StringComparer.Ordinal);
 
     /// <summary>All groups of which there is a record, in no order.</summary>
-    public IEnumerable<string> GroupIds => _groups.Keys.Union(Pending.GroupIds, StringComparer.Ordinal);
+    public IEnumerable<string> GroupIds => _groups.Keys.Union(Pending.GroupIds, StringComparer.Ordinal).Union(Memberships.GroupIds, StringComparer.Ordinal);
+
+    /// <summary>The members of consumer groups and share groups.</summary>
+    internal Memberships Memberships { get; } = new();
 
     /// <summary>The offsets of transactions that have not ended yet.</summary>
     public PendingOffsets Pending { get; } = new();
@@ -25,9 +30,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     public int OffsetCount { get; private set; }
 
     /// <summary>Whether anything is stored of the group.</summary>
-    public bool Contains(string groupId) => _groups.ContainsKey(groupId) || Pending.Contains(groupId);
+    public bool Contains(string groupId) => _groups.ContainsKey(groupId) || Pending.Contains(groupId) || Memberships.Find(groupId) is not null;
 
-    /// <summary>The group as last stored; null when only positions, or nothing, are known of it.</summary>
+    /// <summary>The classic group as last stored; null when only positions, or nothing, are known of it.</summary>
     public GroupImage? FindGroup(string groupId) => _groups.GetValueOrDefault(groupId)?.Image;
 
     /// <summary>A group's positions; empty when there are none.</summary>
@@ -86,6 +91,11 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 yield return new GroupRecord.OffsetStored(groupId, key.Topic, key.Partition, value);
             }
         }
+
+        foreach (var record in Memberships.GroupIds.SelectMany(Memberships.RecordsOf))
+        {
+            yield return record;
+        }
     }
 
     /// <summary>Decides a command. Never changes anything.</summary>
@@ -93,13 +103,13 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     {
         GroupCommand.StoreGroup c => DecideStore(c),
         GroupCommand.CommitOffsets c => DecideCommit(c, now),
-        GroupCommand.ImportOffsets c => DecideImport(c),
+        GroupCommand.ImportOffsets c => DecideImport(c, now),
         GroupCommand.ReplaceOffsets c => DecideReplace(c, now),
         GroupCommand.DeleteOffsets c => DecideDeleteOffsets(c),
         GroupCommand.DeleteGroup c => DecideDeleteGroup(c),
         GroupCommand.ExpireOffsets c => DecideExpire(c, now),
         GroupCommand.RemoveTopics c => DecideRemoveTopics(c),
-        GroupCommand.LowerOffsets c => DecideLower(c),
+        GroupCommand.LowerOffsets c => DecideLower(c, now),
         _ => throw new InvariantBrokenException($"a command of no known kind: {command}"),
     };
 
@@ -127,6 +137,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 break;
             case GroupRecord.TransactionEnded ended:
                 Pending.End(ended.ProducerId, ended.IsCommit).ForEach(Store);
+                break;
+            case MembershipRecord membership:
+                Memberships.Apply(membership);
                 break;
         }
     }
@@ -178,14 +191,14 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// Regions keep the offset with the latest timestamp. So a commit gets a later timestamp than the offset that it replaces, even if that one was committed
     /// while a clock was ahead.
     /// </summary>
-    private static long TimeOfCommit(CommittedOffset? replaced, Now now)
+    internal static long TimeOfCommit(CommittedOffset? replaced, Now now)
         => replaced is null ? now.WallMs : Math.Max(now.WallMs, Math.Min(replaced.CommitTimestampMs, long.MaxValue - 1) + 1);
 
     /// <summary>
     /// The newest commit wins, whichever region it was made in. If the local log is shorter than the committed offset, the log's end is stored; the caller
     /// sends the same commit again when the log has grown.
     /// </summary>
-    private Decision<GroupRecord, LedgerReply> DecideImport(GroupCommand.ImportOffsets command)
+    private Decision<GroupRecord, LedgerReply> DecideImport(GroupCommand.ImportOffsets command, Now now)
     {
         var records = new List<GroupRecord>();
         var errors = new ErrorCode[command.Offsets.Count];
@@ -199,13 +212,16 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 continue;
             }
 
+            // Apache Kafka does not say when a start offset was stored. Then the higher one wins.
+            var isShare = command.Offsets[i].IsShare;
+            committedMs = isShare && committedMs < 0 ? present?.CommitTimestampMs ?? 0 : committedMs;
             var isNewer = present is null || committedMs > present.CommitTimestampMs
                 || (committedMs == present.CommitTimestampMs && offset.Offset > present.Offset);
             if (isNewer && GroupStrings.Fits(command.GroupId) && (offset.Metadata?.Length ?? 0) <= settings.OffsetMetadataMaxUnits)
             {
                 records.Add(new GroupRecord.OffsetStored(
                     command.GroupId, offset.Topic, offset.Partition,
-                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, -1, offset.TopicId)));
+                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, -1, offset.TopicId) { Share = isShare ? ShareState.After(present?.Share, now) : null }));
             }
         }
 
@@ -260,6 +276,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             records.Add(new GroupRecord.GroupRemoved(command.GroupId));
         }
 
+        records.AddRange(Memberships.TombstonesOf(command.GroupId));
         return new(records, LedgerReply.Done);
     }
 
@@ -314,7 +331,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// groups read the new records. The commit timestamp rises by one millisecond: other regions keep the offset with the latest timestamp, so they take the
     /// lower offset, unless the group has committed again since.
     /// </summary>
-    private Decision<GroupRecord, LedgerReply> DecideLower(GroupCommand.LowerOffsets command)
+    private Decision<GroupRecord, LedgerReply> DecideLower(GroupCommand.LowerOffsets command, Now now)
     {
         var records = new List<GroupRecord>();
         foreach (var groupId in GroupIds)
@@ -330,7 +347,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                     ? value with { Offset = end, LeaderEpoch = -1, CommitTimestampMs = value.CommitTimestampMs + 1 }
                     : null;
 
-                var lower = Lowered(FindOffset(groupId, key.Topic, key.Partition));
+                // The leader of a share partition may have delivered records beyond the new end, so it must read its state again.
+                var present = FindOffset(groupId, key.Topic, key.Partition);
+                var lower = present?.Share is { } share ? (Lowered(present) ?? present) with { Share = share.Before(end, now) } : Lowered(present);
                 if (lower is not null)
                 {
                     records.Add(new GroupRecord.OffsetStored(groupId, key.Topic, key.Partition, lower));

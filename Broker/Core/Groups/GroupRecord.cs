@@ -1,8 +1,9 @@
 using Broker.Core.Coordinators;
+using Broker.Core.Sharing;
 
 namespace Broker.Core.Groups;
 
-/// <summary>What happened to groups and offsets: the records of __consumer_offsets that this broker writes and understands. A closed hierarchy.</summary>
+/// <summary>What happened to groups and offsets: the records of __consumer_offsets that this broker writes and understands. A closed hierarchy, with <see cref="Modern.MembershipRecord"/>.</summary>
 public abstract record GroupRecord(string GroupId)
 {
     /// <summary>A group's generation, with its members and their assignments. Replaces what was there.</summary>
@@ -67,4 +68,8 @@ public sealed record CommittedOffset(
     string Metadata,
     long CommitTimestampMs,
     long ExpireTimestampMs,
-    Guid TopicId);
+    Guid TopicId)
+{
+    /// <summary>If the offset is the start offset of a share group: what is known about the records from it on.</summary>
+    public ShareState? Share { get; init; }
+}

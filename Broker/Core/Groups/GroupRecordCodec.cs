@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using Broker.Core.Groups.Modern;
+using Broker.Core.Sharing;
 using Kernel;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -39,6 +41,9 @@ public static class GroupRecordCodec
             case GroupRecord.OffsetRemoved removed:
                 WriteOffsetKey(writer, removed.GroupId, removed.Topic, removed.Partition);
                 break;
+            case MembershipRecord membership:
+                MembershipCodec.WriteKey(membership, writer);
+                break;
             default:
                 throw new InvariantBrokenException($"a record of no known kind: {record}");
         }
@@ -59,7 +64,7 @@ public static class GroupRecordCodec
                 ToMessage(stored.Value).Write(writer, version);
                 return true;
             default:
-                return false;
+                return record is MembershipRecord membership && MembershipCodec.TryWriteValue(membership, writer);
         }
     }
 
@@ -105,8 +110,8 @@ public static class GroupRecordCodec
                 var groupKey = new GroupMetadataKey();
                 groupKey.Read(ref reader, KeyVersion);
                 return ReadGroup(groupKey, value);
-            default:
-                return null;
+            case var type:
+                return MembershipCodec.Read(type, ref reader, value);
         }
     }
 
@@ -123,7 +128,10 @@ public static class GroupRecordCodec
                 key.Group,
                 key.Topic,
                 key.Partition,
-                new CommittedOffset(message.Offset, message.LeaderEpoch, message.Metadata, message.CommitTimestamp, message.ExpireTimestamp, message.TopicId))
+                new CommittedOffset(message.Offset, message.LeaderEpoch, message.Metadata, message.CommitTimestamp, message.ExpireTimestamp, message.TopicId)
+                {
+                    Share = message.ShareState.IsEmpty ? null : ShareState.Decode(message.ShareState),
+                })
             : null;
     }
 
@@ -160,7 +168,8 @@ public static class GroupRecordCodec
             new GroupImage(message.ProtocolType, message.Generation, message.Protocol, message.Leader, message.CurrentStateTimestamp, members));
     }
 
-    private static bool TryReadValue<T>(T message, ReadOnlyMemory<byte> bytes)
+    /// <summary>Returns false if the value has an unknown version.</summary>
+    internal static bool TryReadValue<T>(T message, ReadOnlyMemory<byte> bytes)
         where T : IWireMessage<T>, new()
     {
         if (bytes.Length < VersionBytes)
@@ -195,6 +204,7 @@ public static class GroupRecordCodec
         CommitTimestamp = value.CommitTimestampMs,
         ExpireTimestamp = value.ExpireTimestampMs,
         TopicId = value.TopicId,
+        ShareState = value.Share?.Encode(),
     };
 
     private static GroupMetadataValue ToMessage(GroupImage image)

@@ -1,3 +1,5 @@
+using Broker.Core.Groups.Modern;
+using Broker.Core.Sharing;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -50,7 +52,24 @@ public abstract record GroupReply(ErrorCode Error)
     }
 
     /// <summary>To <see cref="GroupInput.Describe"/>.</summary>
-    public sealed record Described(ErrorCode Error, GroupDescription Group) : GroupReply(Error);
+    public sealed record Described(ErrorCode Error, GroupDescription Group) : GroupReply(Error)
+    {
+        /// <summary>With GROUP_ID_NOT_FOUND: the group exists, but is not a classic one.</summary>
+        public bool IsOfOtherType { get; init; }
+    }
+
+    /// <summary>An error with a text for the client.</summary>
+    public sealed record Denied(ErrorCode Error, string Message) : GroupReply(Error);
+
+    /// <summary>To <see cref="GroupInput.ModernHeartbeat"/>.</summary>
+    /// <param name="Partitions">Null if they have not changed.</param>
+    public sealed record Assigned(string MemberId, int MemberEpoch, int HeartbeatIntervalMs, IReadOnlyCollection<PartitionId>? Partitions) : GroupReply(ErrorCode.None);
+
+    /// <summary>To <see cref="GroupInput.DescribeModern"/>.</summary>
+    public sealed record DescribedModern(GroupState State, int Epoch, int AssignmentEpoch, string Assignor, IReadOnlyList<ModernMember> Members) : GroupReply(ErrorCode.None);
+
+    /// <summary>To <see cref="GroupInput.AccessShareState"/>.</summary>
+    public sealed record Shared(ShareAnswer Answer) : GroupReply(Answer.Error);
 
     /// <summary>To <see cref="GroupInput.List"/>.</summary>
     public sealed record Listed(ErrorCode Error, IReadOnlyList<GroupListing> Groups) : GroupReply(Error);
@@ -63,7 +82,11 @@ public abstract record GroupReply(ErrorCode Error)
 public readonly record struct JoinedMember(string MemberId, string? InstanceId, ReadOnlyMemory<byte> Metadata);
 
 /// <summary>A group as ListGroups shows it.</summary>
-public readonly record struct GroupListing(string GroupId, string ProtocolType, GroupState State);
+public readonly record struct GroupListing(string GroupId, string ProtocolType, GroupState State)
+{
+    /// <summary>The protocol of the group.</summary>
+    public GroupType Type { get; init; }
+}
 
 /// <summary>A group as DescribeGroups shows it. Subscriptions are shown in a stable group only, assignments as they were last given.</summary>
 public sealed record GroupDescription(

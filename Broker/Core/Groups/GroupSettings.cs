@@ -39,6 +39,11 @@ public sealed record GroupSettings
     /// <summary>offsets.topic.segment.bytes of __consumer_offsets when it is made.</summary>
     public int OffsetsTopicSegmentBytes { get; init; } = 104_857_600;
 
+    internal GroupBug Bug { get; init; }
+
+    /// <summary>Whether a classic member may have this session timeout.</summary>
+    public bool AllowsSession(int timeoutMs) => TimeSpan.FromMilliseconds(timeoutMs) is var timeout && timeout >= MinSessionTimeout && timeout <= MaxSessionTimeout;
+
     /// <summary>The settings that a broker was started with. Kafka lets none of them change while the broker runs.</summary>
     public static GroupSettings Of(BrokerConfigView configs) => new()
     {

@@ -1,6 +1,6 @@
 namespace Broker.Core.Groups;
 
-/// <summary>The state of a classic group. DescribeGroups and ListGroups return these names.</summary>
+/// <summary>The state of a group. The APIs that list and describe groups return these names.</summary>
 public enum GroupState
 {
     /// <summary>No members; perhaps offsets.</summary>
@@ -17,4 +17,10 @@ public enum GroupState
 
     /// <summary>There is no such group.</summary>
     Dead,
+
+    /// <summary>Consumer protocol: the members or their topics have changed, and the coordinator has not computed the new assignment yet.</summary>
+    Assigning,
+
+    /// <summary>Consumer protocol: some members do not have their new assignment yet.</summary>
+    Reconciling,
 }

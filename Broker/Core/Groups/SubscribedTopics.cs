@@ -1,5 +1,4 @@
-using System.Buffers.Binary;
-using Protocol.Wire.Codec;
+using Broker.Core.Groups.Modern;
 using Protocol.Wire.Messages;
 
 namespace Broker.Core.Groups;
@@ -14,29 +13,8 @@ public static class SubscribedTopics
     /// <param name="subscription">The version as int16, then the message. Newer versions than the known ones begin with the same fields.</param>
     public static bool TryAdd(ReadOnlyMemory<byte> subscription, HashSet<string> topics)
     {
-        if (subscription.Length < sizeof(short))
-        {
-            return false;
-        }
-
-        var version = BinaryPrimitives.ReadInt16BigEndian(subscription.Span);
-        if (version < 0)
-        {
-            return false;
-        }
-
-        var message = new ConsumerProtocolSubscription();
-        try
-        {
-            var reader = new WireReader(subscription[sizeof(short)..]);
-            message.Read(ref reader, Math.Min(version, ConsumerProtocolSubscription.Versions.Max));
-        }
-        catch (WireFormatException)
-        {
-            return false;
-        }
-
-        topics.UnionWith(message.Topics);
-        return true;
+        var message = ConsumerProtocol.Read<ConsumerProtocolSubscription>(subscription);
+        topics.UnionWith(message?.Topics ?? []);
+        return message is not null;
     }
 }

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Broker.Core.Configs;
+using Broker.Core.Sharing;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 
 namespace Broker.Core.Metadata;
 
@@ -199,6 +201,12 @@ public sealed partial class ClusterLedger
         if (refusal is null && GroupConfigs.WhyIllegal(after, view) is { } problem)
         {
             refusal = Refusal.BadConfig(problem);
+        }
+
+        if (refusal is null && after.GetValueOrDefault(DeadLetter.TopicSetting) is { Length: > 0 } topic && topic != before.GetValueOrDefault(DeadLetter.TopicSetting)
+            && DeadLetterTopics.WhyUnusable(Image, topic, tenantPrefix: null) is { } why)
+        {
+            refusal = Refusal.BadConfig(why);
         }
 
         return refusal ?? Record(resource, before, after, records);

@@ -10,7 +10,7 @@ public sealed class ClusterLedgerCodec(StaticBrokerConfigs configs) : ILedgerCod
 {
     public int Level => FeatureRules.MetadataLevel;
 
-    public int LevelOf(ClusterRecord record) => record is ClusterRecord.FeatureChanged ? FeatureRules.MetadataLevel : 1;
+    public int LevelOf(ClusterRecord record) => FeatureRules.MetadataLevelOf(record);
 
     public void WriteRecord(IBufferWriter<byte> to, ClusterRecord record) => ClusterRecordCodec.Write(to, record);
 

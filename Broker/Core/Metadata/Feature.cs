@@ -10,8 +10,14 @@ public sealed record Feature(string Name, short MaxLevel)
     /// <summary>At level 2, clients that can do so use the transaction protocol of KIP-890. At levels 0 and 1, all use the earlier one.</summary>
     public static readonly Feature Transactions = new("transaction.version", 2);
 
+    /// <summary>At level 1, consumers may use the group protocol of KIP-848.</summary>
+    public static readonly Feature ConsumerGroups = new("group.version", 1);
+
+    /// <summary>At level 1, the cluster has share groups (KIP-932).</summary>
+    public static readonly Feature ShareGroups = new("share.version", 1);
+
     /// <summary>The features that this version supports.</summary>
-    public static readonly IReadOnlyList<Feature> All = [EligibleLeaderReplicas, Transactions];
+    public static readonly IReadOnlyList<Feature> All = [EligibleLeaderReplicas, ConsumerGroups, ShareGroups, Transactions];
 
     /// <summary>The finalized level; null until all nodes support the feature.</summary>
     public short? LevelIn(ClusterImage image) => this == EligibleLeaderReplicas ? MaxLevel : image.Features.TryGetValue(Name, out var level) ? level : null;

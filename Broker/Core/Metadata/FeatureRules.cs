@@ -7,13 +7,16 @@ namespace Broker.Core.Metadata;
 public static class FeatureRules
 {
     /// <summary>
-    /// The level of the metadata log from which it can have <see cref="ClusterRecord.FeatureChanged"/>. Nodes report what they read with each fetch of that log. The
-    /// quorum raises its level once all do, and refuses older nodes from then on. Nodes of this level also read transactions and compacted logs.
+    /// The highest level of the metadata log that this version reads. Nodes report what they read with each fetch of that log. The quorum raises its level once all do,
+    /// and refuses older nodes from then on. Nodes of level 2 also read transactions and compacted logs, and those of level 3 consumer groups and share groups.
     /// </summary>
-    public const int MetadataLevel = 2;
+    public const int MetadataLevel = 3;
 
     private const sbyte Upgrade = 1;
     private const sbyte UnsafeDowngrade = 3;
+
+    /// <summary>The level of the metadata log from which it can have the record.</summary>
+    public static int MetadataLevelOf(ClusterRecord record) => record is not ClusterRecord.FeatureChanged changed ? 1 : changed.Name == Feature.Transactions.Name ? 2 : 3;
 
     /// <summary>The records that give the highest level to each feature without one. A level that an operator has lowered stays.</summary>
     public static IReadOnlyList<ClusterRecord> Missing(ClusterImage image)

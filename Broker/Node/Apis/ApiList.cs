@@ -59,6 +59,9 @@ public static class ApiList
         // Groups and transactions
         new FindCoordinatorApi(node.Groups, node.Transactions, brokers),
         .. GroupApis.Create(node.Groups),
+        new DescribeShareGroupOffsetsApi(node.Groups, new PartitionEnds(node.Partitions, node.Cluster)),
+        new ShareFetchApi(node.Shares, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
+        new ShareAcknowledgeApi(node.Shares, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
         .. TransactionApis.Create(node.Transactions, node.Groups),
         new TxnOffsetCommitApi(node.Groups, node.TransactionCheck),
 
@@ -73,5 +76,6 @@ public static class ApiList
         new DescribeRangesApi(node.CommitParts),
         new AppendCommitApi(node.CommitParts, new ApiProofs(node.Options)),
         new HoldRecordsApi(node.Bundles, new ApiProofs(node.Options)),
+        new ShareStateApi(node.Groups, new ApiProofs(node.Options)),
     ];
 }

@@ -49,7 +49,7 @@ internal sealed class DescribeGroupsApi(GroupCoordinator coordinator) : Api<Desc
     private static DescribedGroup Describe(short version, string groupId, GroupReply reply, bool withOperations)
     {
         var answer = new DescribedGroup { GroupId = groupId, ErrorCode = (short)reply.Error };
-        if (reply is not GroupReply.Described { Group: var group })
+        if (reply is not GroupReply.Described { Group: var group } described)
         {
             return answer;
         }
@@ -58,7 +58,7 @@ internal sealed class DescribeGroupsApi(GroupCoordinator coordinator) : Api<Desc
         if (reply.Error == ErrorCode.GroupIdNotFound)
         {
             answer.ErrorCode = (short)(version >= FirstWithGroupIdNotFound ? reply.Error : ErrorCode.None);
-            answer.ErrorMessage = $"Group {groupId} not found.";
+            answer.ErrorMessage = described.IsOfOtherType ? $"Group {groupId} is not a classic group." : $"Group {groupId} not found.";
             return answer;
         }
 

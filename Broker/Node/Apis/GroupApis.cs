@@ -17,5 +17,11 @@ internal static class GroupApis
         new DescribeGroupsApi(coordinator),
         new ListGroupsApi(coordinator),
         new DeleteGroupsApi(coordinator),
+        new ConsumerGroupHeartbeatApi(coordinator),
+        new ConsumerGroupDescribeApi(coordinator),
+        new ShareGroupHeartbeatApi(coordinator),
+        new ShareGroupDescribeApi(coordinator),
+        new AlterShareGroupOffsetsApi(coordinator),
+        new DeleteShareGroupOffsetsApi(coordinator),
     ];
 }

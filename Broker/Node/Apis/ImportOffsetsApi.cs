@@ -5,9 +5,7 @@ using Broker.Node.Groups;
 using Broker.Node.Partitions;
 using Kernel.Ids;
 using Protocol.Wire;
-using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
-using AskedPartition = Protocol.Wire.Messages.ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition;
 
 namespace Broker.Node.Apis;
 
@@ -16,8 +14,6 @@ namespace Broker.Node.Apis;
 internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTable partitions, ClusterMember? cluster, ApiProofs proofs)
     : Api<ImportOffsetsRequest, ImportOffsetsResponse>
 {
-    private const short ListOffsetsVersion = 7;
-
     /// <summary>The topic that an offset was committed for; null if the cluster lacks it, or has another one with its name.</summary>
     /// <param name="id">Zero if it is not known.</param>
     internal static TopicImage? TopicOf(ClusterImage image, string name, Guid id) => image.Find(name) is { } named && (id == Guid.Empty || id == named.Id) ? named : null;
@@ -29,7 +25,8 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
             return new() { Groups = request.Groups.ConvertAll(static _ => new ImportOffsetsResponse.GroupResult { ErrorCode = (short)ErrorCode.ClusterAuthorizationFailed }) };
         }
 
-        var ends = await FindEndsAsync(request, context.Closed).ConfigureAwait(false);
+        var ends = await new PartitionEnds(partitions, cluster)
+            .FindAsync(request.Groups.SelectMany(static g => g.Offsets).Select(static o => new TopicPartition(o.Topic, o.Partition)), context.Closed).ConfigureAwait(false);
         var results = await Task.WhenAll(request.Groups.Select(group => ImportAsync(group, ends, request.Replaces))).ConfigureAwait(false);
         return new ImportOffsetsResponse { Groups = [.. results] };
     }
@@ -53,11 +50,15 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
                 offsets.Add(new(
                     new OffsetToCommit(topic!.Name, topic.Id, asked.Partition, reached, reached == asked.Offset ? asked.LeaderEpoch : -1, asked.Metadata),
                     asked.CommitTimestampMs,
-                    asked.IsStored));
+                    asked.IsStored) { IsShare = asked.IsShare });
             }
         }
 
-        if (offsets.Count > 0 || group.Offsets.Count == 0)
+        if (offsets.Exists(static offset => offset.IsShare) && coordinator.WhyUnavailable(GroupType.Share) is { } refusal)
+        {
+            result.ErrorCode = (short)refusal.Error;
+        }
+        else if (offsets.Count > 0 || group.Offsets.Count == 0)
         {
             var number = coordinator.NextRequest();
             var input = new GroupInput.ImportOffsets(number, group.GroupId, offsets) { Replaces = replaces };
@@ -77,61 +78,5 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
         }
 
         return result;
-    }
-
-    /// <summary>
-    /// The high watermarks of the partitions, as their leaders know them: the coordinator may have no replica, or one that is behind. A partition is missing if
-    /// it does not exist or its leader does not answer.
-    /// </summary>
-    private async Task<Dictionary<TopicPartition, long>> FindEndsAsync(ImportOffsetsRequest request, CancellationToken cancel)
-    {
-        var ends = new Dictionary<TopicPartition, long>();
-        var elsewhere = new List<(int Leader, TopicPartition Name)>();
-        foreach (var name in request.Groups.SelectMany(g => g.Offsets).Select(o => new TopicPartition(o.Topic, o.Partition)).Distinct())
-        {
-            if (partitions.TryFind(name.Topic, name.Partition, askedEpoch: -1, out var partition, out var error))
-            {
-                if (partition.IsCaughtUp)
-                {
-                    ends.Add(name, partition.HighWatermark);
-                }
-            }
-            else if (error == ErrorCode.NotLeaderOrFollower && partition is { Leader: >= 0 and var leader })
-            {
-                elsewhere.Add((leader, name));
-            }
-        }
-
-        var answers = await Task.WhenAll(elsewhere.GroupBy(e => e.Leader, e => e.Name).Select(led => AskAsync(led.Key, led, cancel))).ConfigureAwait(false);
-        foreach (var topic in answers.SelectMany(answer => answer.Topics))
-        {
-            foreach (var found in topic.Partitions.Where(p => p.ErrorCode == (short)ErrorCode.None))
-            {
-                ends[new(topic.Name, found.PartitionIndex)] = found.Offset;
-            }
-        }
-
-        return ends;
-    }
-
-    private async Task<ListOffsetsResponse> AskAsync(int leader, IEnumerable<TopicPartition> names, CancellationToken cancel)
-    {
-        var request = new ListOffsetsRequest
-        {
-            ReplicaId = -1,
-            Topics = [.. names.GroupBy(n => n.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(n => new AskedPartition { PartitionIndex = n.Partition, Timestamp = ListOffsetsApi.Latest })],
-            })],
-        };
-        try
-        {
-            return await cluster!.AskAsync<ListOffsetsRequest, ListOffsetsResponse>(leader, request, ListOffsetsVersion, cancel).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is IOException or WireFormatException or OperationCanceledException)
-        {
-            return new ListOffsetsResponse();
-        }
     }
 }

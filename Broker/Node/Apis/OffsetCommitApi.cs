@@ -45,7 +45,10 @@ internal sealed class OffsetCommitApi(GroupCoordinator coordinator) : Api<Offset
             request.GroupInstanceId,
             request.GenerationIdOrMemberEpoch,
             request.RetentionTimeMs,
-            offsets);
+            offsets)
+        {
+            IsOldVersion = context.Version < FirstWithGroupIdNotFound,
+        };
         var pending = coordinator.SubmitAsync(request.GroupId, input, number);
         return pending.IsCompletedSuccessfully ? new(Respond(pending.Result)) : AwaitAsync(pending);
 

@@ -41,7 +41,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         for (var i = 0; i < pending.Length; i++)
         {
             names[i] = [.. (groups[i].Topics ?? []).Select(topic => NameOf(context.Version, topic))];
-            pending[i] = groups[i].Topics is { } topics ? AskAsync(groups[i].GroupId, topics, names[i]) : AskWholeAsync(groups[i].GroupId, whole);
+            pending[i] = groups[i].Topics is { } topics ? AskAsync(groups[i], topics, names[i]) : AskWholeAsync(groups[i], whole);
             isReady &= pending[i].IsCompletedSuccessfully;
         }
 
@@ -59,7 +59,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
         }
     }
 
-    private ValueTask<GroupReply> AskAsync(string groupId, List<AskedTopic> topics, string?[] names)
+    private ValueTask<GroupReply> AskAsync(AskedGroup group, List<AskedTopic> topics, string?[] names)
     {
         var keys = new List<OffsetKey>();
         for (var i = 0; i < names.Length; i++)
@@ -70,28 +70,28 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
             }
         }
 
-        return SubmitAsync(groupId, keys);
+        return SubmitAsync(group, keys);
     }
 
     /// <summary>
     /// Reads all committed offsets of a group. Reads them only once if the request repeats the group, because a small request could otherwise
     /// cause a lot of work.
     /// </summary>
-    private ValueTask<GroupReply> AskWholeAsync(string groupId, Dictionary<string, Task<GroupReply>> asked)
+    private ValueTask<GroupReply> AskWholeAsync(AskedGroup group, Dictionary<string, Task<GroupReply>> asked)
     {
-        if (!asked.TryGetValue(groupId, out var reply))
+        if (!asked.TryGetValue(group.GroupId, out var reply))
         {
-            reply = SubmitAsync(groupId, null).AsTask();
-            asked.Add(groupId, reply);
+            reply = SubmitAsync(group, null).AsTask();
+            asked.Add(group.GroupId, reply);
         }
 
         return new(reply);
     }
 
-    private ValueTask<GroupReply> SubmitAsync(string groupId, List<OffsetKey>? keys)
+    private ValueTask<GroupReply> SubmitAsync(AskedGroup group, List<OffsetKey>? keys)
     {
         var number = coordinator.NextRequest();
-        return coordinator.SubmitAsync(groupId, new GroupInput.FetchOffsets(number, groupId, keys), number);
+        return coordinator.SubmitAsync(group.GroupId, new GroupInput.FetchOffsets(number, group.GroupId, keys) { Member = (group.MemberId, group.MemberEpoch) }, number);
     }
 
     /// <summary>The topic's name; null if its id is unknown.</summary>

@@ -22,6 +22,7 @@ public sealed class GroupCoordinator : IDisposable
     private readonly MetadataStore _metadata;
     private readonly TimingWheel _wheel;
     private readonly ReconcileTimer _reconcile;
+    private volatile GroupCluster _cluster = GroupCluster.Empty;
 
     /// <param name="partitions">The broker's partitions, those of __consumer_offsets among them.</param>
     /// <param name="metadata">Used to create __consumer_offsets, and to find out which topics were deleted.</param>
@@ -33,7 +34,7 @@ public sealed class GroupCoordinator : IDisposable
         _runtime = new(
             TopicNames.ConsumerOffsets,
             () => OffsetsTopic.Wanted(metadata, settings),
-            context => new GroupShard(context, settings, partitions.ExpiryClock, TopicExists),
+            context => new GroupShard(context, settings, partitions.ExpiryClock, TopicExists, () => Cluster),
             partitions,
             metadata,
             wheel,
@@ -48,6 +49,9 @@ public sealed class GroupCoordinator : IDisposable
 
     /// <summary>The metadata as of now, for the APIs that check topics.</summary>
     internal ClusterImage Metadata => _metadata.Image;
+
+    /// <summary>The same object until the metadata changes.</summary>
+    internal GroupCluster Cluster => _cluster is var known && _metadata.Image is var image && ReferenceEquals(known.Image, image) ? known : _cluster = new(image, _metadata.Configs);
 
     /// <summary>Starts to load the groups, and does not wait until they are loaded. Call this once the partitions and the metadata are loaded.</summary>
     public void Start()
@@ -71,6 +75,22 @@ public sealed class GroupCoordinator : IDisposable
     /// <param name="request">The number that the input carries, from <see cref="NextRequest"/>.</param>
     public ValueTask<GroupReply> SubmitAsync(string groupId, GroupInput input, long request)
         => IsInvalid(groupId, input) ? new(new GroupReply.Plain(ErrorCode.InvalidGroupId)) : SubmitAsync(_runtime.FindAsync(groupId), input, request);
+
+    /// <summary>Sends a request about a consumer group or share group, if the cluster's features allow those.</summary>
+    /// <param name="input">Makes the input for a request number.</param>
+    internal ValueTask<GroupReply> SubmitAsync(GroupType type, string groupId, Func<long, GroupInput> input)
+    {
+        var request = NextRequest();
+        return WhyUnavailable(type) is { } refusal ? new(refusal) : SubmitAsync(groupId, input(request), request);
+    }
+
+    /// <summary>Null if the cluster has groups of this type. Older brokers would not understand their records.</summary>
+    internal GroupReply.Denied? WhyUnavailable(GroupType type) => (type == GroupType.Share ? Feature.ShareGroups : Feature.ConsumerGroups) is var feature && feature.LevelIn(Metadata) is > 0 ? null
+        : feature.LevelIn(Metadata) is null ? new(ErrorCode.CoordinatorNotAvailable, "These groups are available once all brokers and controllers of the cluster run a release that has them.")
+        : new(ErrorCode.UnsupportedVersion, $"An operator has switched these groups off: {feature.Name} is 0.");
+
+    /// <summary>The node id of a group's coordinator; -1 if it has none.</summary>
+    internal int CoordinatorOf(string groupId) => _runtime.LeaderOf(Metadata, groupId);
 
     /// <summary>
     /// The groups of all shards, or the error of the first shard that has one. A shard whose partition another broker leads now is skipped: that

@@ -13,13 +13,16 @@ namespace Broker.Node.Groups;
 /// <summary>Runs the <see cref="GroupMachine"/> for the groups of one partition of __consumer_offsets.</summary>
 /// <param name="expiryClock">The clock by which committed offsets expire.</param>
 /// <param name="topicExists">Whether a topic exists. Offsets of other topics are removed.</param>
-internal sealed partial class GroupShard(ShardContext context, GroupSettings settings, ExpiryClock expiryClock, Func<TopicKey, bool> topicExists)
+/// <param name="cluster">The cluster as of now; null for one without topics.</param>
+internal sealed partial class GroupShard(
+    ShardContext context, GroupSettings settings, ExpiryClock expiryClock, Func<TopicKey, bool> topicExists, Func<GroupCluster>? cluster = null)
     : CoordinatorShard<GroupInput, GroupRecord, GroupReply>(context, GroupLogCodec.Instance)
 {
     private readonly Outbox<GroupEffect> _outbox = new();
     private readonly PacedReplies _replies = new(context.Clock.Provider);
     private GroupLedger? _ledger = new(settings);
     private GroupMachine? _machine;
+    private GroupCluster _cluster = GroupCluster.Empty;
 
     protected override Instant? Deadline => _machine!.Deadline;
 
@@ -32,7 +35,7 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
 
     protected override void Serve(Now now)
     {
-        _machine = new GroupMachine(_ledger!, settings, now);
+        _machine = new GroupMachine(_ledger!, settings, _cluster = cluster?.Invoke() ?? _cluster, now);
         if (_machine.GroupCount > 0)
         {
             LogLoaded(Logger, Name, _machine.GroupCount, _machine.Ledger.OffsetCount, LoadedBytes);
@@ -43,6 +46,11 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
 
     protected override void Step(GroupInput input, Now now)
     {
+        if (cluster?.Invoke() is { } changed && changed != _cluster)
+        {
+            Run(new GroupInput.ClusterChanged(_cluster = changed), now);
+        }
+
         switch (input)
         {
             case GroupInput.CommitOffsets { Producer: { } producer } commit when Check(producer, commit.Guard) is var error and not ErrorCode.None:
@@ -53,6 +61,26 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
                 return;
         }
 
+        Run(input, now);
+    }
+
+    protected override GroupInput Committed(long sequence) => new GroupInput.Committed(sequence);
+
+    protected override GroupInput Tick() => new GroupInput.Tick(expiryClock.NowMs);
+
+    protected override GroupReply Refuse(ErrorCode error) => new GroupReply.Plain(error);
+
+    protected override void Send(ReplyWaiter<GroupReply> waiter, GroupReply reply) => _replies.Send(waiter, reply);
+
+    protected override void Unload()
+    {
+        (_ledger, _machine) = (null, null);
+        _outbox.Clear();
+        _replies.EndStep();
+    }
+
+    private void Run(GroupInput input, Now now)
+    {
         _machine!.Step(input, now, _outbox);
         foreach (var effect in _outbox.Effects)
         {
@@ -69,21 +97,6 @@ internal sealed partial class GroupShard(ShardContext context, GroupSettings set
 
         _replies.EndStep();
         _outbox.Clear();
-    }
-
-    protected override GroupInput Committed(long sequence) => new GroupInput.Committed(sequence);
-
-    protected override GroupInput Tick() => new GroupInput.Tick(expiryClock.NowMs);
-
-    protected override GroupReply Refuse(ErrorCode error) => new GroupReply.Plain(error);
-
-    protected override void Send(ReplyWaiter<GroupReply> waiter, GroupReply reply) => _replies.Send(waiter, reply);
-
-    protected override void Unload()
-    {
-        (_ledger, _machine) = (null, null);
-        _outbox.Clear();
-        _replies.EndStep();
     }
 
     /// <summary>

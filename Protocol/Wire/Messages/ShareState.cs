@@ -4,7 +4,7 @@ namespace Protocol.Wire.Messages;
 
 /// <summary>
 /// Private API of our broker: the leader of partitions reads or writes the state of share groups at their coordinator. Requests may be repeated.
-/// FENCED_LEADER_EPOCH: another broker leads now. FENCED_STATE_EPOCH: the start offset was set or deleted since the leader read it.
+/// FENCED_STATE_EPOCH: since the leader read the state, another one has read it, or the start offset was set or deleted.
 /// </summary>
 [KafkaMessage(ApiKey.ShareState, MessageKind.Request, Versions = "0", Flexible = "0+")]
 public sealed partial class ShareStateRequest
@@ -78,13 +78,9 @@ public sealed partial class ShareStateResponse
 [KafkaMessage(MessageKind.Data, Versions = "0", Flexible = "0+")]
 public sealed partial class ShareStateValue
 {
-    /// <summary>Changes whenever anything but the partition's leader sets the start offset.</summary>
+    /// <summary>Changes when a leader reads the state, and when anything but that leader sets the start offset.</summary>
     [Field("0+")]
     public long StateEpoch { get; set; }
-
-    /// <summary>The latest leader epoch in which the state was read.</summary>
-    [Field("0+")]
-    public int LeaderEpoch { get; set; } = -1;
 
     /// <summary>Rises with each write of a leader, so that a late one cannot replace a newer one.</summary>
     [Field("0+")]

@@ -4,26 +4,25 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <content>JoinGroup: who may enter, in the order of Kafka's checks.</content>
-public sealed partial class GroupMachine
+internal sealed partial class ClassicGroups
 {
     private void Join(GroupInput.Join join)
     {
-        var session = TimeSpan.FromMilliseconds(join.SessionTimeoutMs);
         if (join.GroupId.Length == 0)
         {
             Refuse(join, ErrorCode.InvalidGroupId);
         }
-        else if (session < _settings.MinSessionTimeout || session > _settings.MaxSessionTimeout)
+        else if (!table.Settings.AllowsSession(join.SessionTimeoutMs))
         {
             Refuse(join, ErrorCode.InvalidSessionTimeout);
         }
-        else if (!_groups.TryGetValue(join.GroupId, out var group))
+        else if (Find(join.GroupId) is not { } group)
         {
             JoinNewGroup(join);
         }
         else if (!HasRoomFor(group, join.MemberId))
         {
-            Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.GroupMaxSizeReached, ""));
+            table.Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.GroupMaxSizeReached, ""));
         }
         else if (!group.Accepts(join.ProtocolType, join.Protocols))
         {
@@ -42,7 +41,11 @@ public sealed partial class GroupMachine
     private void JoinNewGroup(GroupInput.Join join)
     {
         var group = new ClassicGroup(join.GroupId);
-        if (join.MemberId.Length > 0)
+        if (table.Find(join.GroupId) is not null)
+        {
+            Refuse(join, ErrorCode.InconsistentGroupProtocol);
+        }
+        else if (join.MemberId.Length > 0)
         {
             Refuse(join, ErrorCode.UnknownMemberId);
         }
@@ -52,7 +55,7 @@ public sealed partial class GroupMachine
         }
         else
         {
-            _groups.Add(join.GroupId, group);
+            table.Groups.Add(join.GroupId, group);
             JoinUnknown(group, join);
         }
     }
@@ -77,19 +80,19 @@ public sealed partial class GroupMachine
         }
         else if (group.PendingCount >= Limits.MaxPendingMembersPerGroup)
         {
-            Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.GroupMaxSizeReached, ""));
+            table.Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.GroupMaxSizeReached, ""));
         }
         else
         {
-            _deadlines.Set(group.AddPending(memberId, _pending), _now.Monotonic + TimeSpan.FromMilliseconds(join.SessionTimeoutMs));
+            table.Deadlines.Set(group.AddPending(memberId, _pending), Now.Monotonic + TimeSpan.FromMilliseconds(join.SessionTimeoutMs));
             if (_pending.Count > Limits.MaxPendingMembersPerShard)
             {
                 // Clients use their new id at once, so the oldest one is probably not needed any more. If it is, the client asks for another id.
                 var oldest = _pending.First!.Value;
-                EndSession(oldest.Group, oldest.MemberId!);
+                EndSession((ClassicGroup)oldest.Group, oldest.MemberId!);
             }
 
-            Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.MemberIdRequired, memberId));
+            table.Answer(join.Request, GroupReply.Joined.Refused(ErrorCode.MemberIdRequired, memberId));
         }
     }
 
@@ -126,8 +129,8 @@ public sealed partial class GroupMachine
             && (group.State == GroupState.CompletingRebalance || (group.State == GroupState.Stable && !isLeader));
         if (isRepeated)
         {
-            Touch(member);
-            Answer(join.Request, Joined(group, member, isLeader, skipAssignment: false));
+            Touch(table, member);
+            table.Answer(join.Request, Joined(group, member, isLeader, skipAssignment: false));
             return;
         }
 
@@ -150,7 +153,7 @@ public sealed partial class GroupMachine
 
         group.Add(member, join.ProtocolType, join.Protocols);
         group.SetJoinRequest(member, join.Request);
-        _deadlines.Set(member.Session, _now.Monotonic + _settings.NewMemberJoinTimeout);
+        table.Deadlines.Set(member.Session, Now.Monotonic + table.Settings.NewMemberJoinTimeout);
         RebalanceOrCompleteJoin(group);
     }
 
@@ -159,7 +162,7 @@ public sealed partial class GroupMachine
         // The client sends a second JoinGroup only if it no longer waits for the response to the first.
         if (member.JoinRequest is { } superseded)
         {
-            Answer(superseded, GroupReply.Joined.Refused(ErrorCode.RebalanceInProgress, member.MemberId));
+            table.Answer(superseded, GroupReply.Joined.Refused(ErrorCode.RebalanceInProgress, member.MemberId));
         }
 
         group.SetProtocols(member, join.Protocols);
@@ -190,7 +193,7 @@ public sealed partial class GroupMachine
         group.SetJoinRequest(member, join.Request);
         if (member.IsNew)
         {
-            _deadlines.Set(member.Session, _now.Monotonic + _settings.NewMemberJoinTimeout);
+            table.Deadlines.Set(member.Session, Now.Monotonic + table.Settings.NewMemberJoinTimeout);
         }
 
         if (group.State == GroupState.PreparingRebalance)
@@ -209,7 +212,7 @@ public sealed partial class GroupMachine
     {
         group.RefreshTopics();
         StartSession(member);
-        var decision = _ledger.Decide(new GroupCommand.StoreGroup(group.GroupId, group.ToImage(null)), _now);
+        var decision = table.Ledger.Decide(new GroupCommand.StoreGroup(group.GroupId, group.ToImage(null)), Now);
         if (decision.Reply.Error != ErrorCode.None)
         {
             Refuse(join, decision.Reply.Error);
@@ -217,20 +220,20 @@ public sealed partial class GroupMachine
             return;
         }
 
-        Append(group, decision.Records);
+        table.Append(group, decision.Records);
         var isLeader = group.IsLeader(member.MemberId);
 
         // A client without KIP-814 assigns all partitions again if it leads the group. So it must not learn that it does.
         var reply = join.CanSkipAssignment
             ? Joined(group, member, isLeader, skipAssignment: isLeader)
             : Joined(group, member, withMembers: false, skipAssignment: false) with { Leader = formerLeader };
-        AnswerAfter(group.LastAppend, join.Request, reply);
+        table.AnswerAfter(group.LastAppend, join.Request, reply);
     }
 
     private bool HasRoomFor(ClassicGroup group, string memberId) => group.State switch
     {
-        GroupState.PreparingRebalance => group.Find(memberId) is { JoinRequest: not null } || group.AwaitingJoinCount < _settings.MaxSize,
-        GroupState.CompletingRebalance or GroupState.Stable => group.Find(memberId) is not null || group.MemberCount < _settings.MaxSize,
+        GroupState.PreparingRebalance => group.Find(memberId) is { JoinRequest: not null } || group.AwaitingJoinCount < table.Settings.MaxSize,
+        GroupState.CompletingRebalance or GroupState.Stable => group.Find(memberId) is not null || group.MemberCount < table.Settings.MaxSize,
         _ => true,
     };
 
@@ -251,8 +254,8 @@ public sealed partial class GroupMachine
             ErrorCode.None, member.MemberId, group.Generation, group.ProtocolType, group.ProtocolName, group.LeaderId ?? "", skipAssignment, members);
     }
 
-    private static string NewMemberId(GroupInput.Join join)
+    public static string NewMemberId(GroupInput.Join join)
         => $"{GroupStrings.Cut(join.InstanceId ?? join.ClientId, Limits.MaxClientIdCharsInMemberId)}-{join.Uuid}";
 
-    private void Refuse(GroupInput.Join join, ErrorCode error) => Answer(join.Request, GroupReply.Joined.Refused(error, join.MemberId));
+    private void Refuse(GroupInput.Join join, ErrorCode error) => table.Answer(join.Request, GroupReply.Joined.Refused(error, join.MemberId));
 }

@@ -3,7 +3,7 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <content>Rebalances: which members the group waits for, when the next generation begins, and which members are removed.</content>
-public sealed partial class GroupMachine
+internal sealed partial class ClassicGroups
 {
     /// <summary>Call this after a member joined, left or changed. Starts a rebalance, or checks whether the current one is complete.</summary>
     private void RebalanceOrCompleteJoin(ClassicGroup group)
@@ -32,16 +32,16 @@ public sealed partial class GroupMachine
         }
 
         group.IsInitialRebalance = group.State == GroupState.Empty;
-        group.RebalanceStart = _now.Monotonic;
-        group.TransitionTo(GroupState.PreparingRebalance, _now);
+        group.RebalanceStart = Now.Monotonic;
+        group.TransitionTo(GroupState.PreparingRebalance, Now);
         if (group.IsInitialRebalance)
         {
             // A new group usually gets more members soon. Each one that joins within this delay saves a rebalance.
-            var left = group.RebalanceTimeout - _settings.InitialRebalanceDelay;
+            var left = group.RebalanceTimeout - table.Settings.InitialRebalanceDelay;
             group.HasNewMember = false;
-            group.InitialDelay = _settings.InitialRebalanceDelay;
+            group.InitialDelay = table.Settings.InitialRebalanceDelay;
             group.InitialDelayLeft = left > TimeSpan.Zero ? left : TimeSpan.Zero;
-            _deadlines.Set(group.JoinDeadline, _now.Monotonic + group.InitialDelay);
+            table.Deadlines.Set(group.JoinDeadline, Now.Monotonic + group.InitialDelay);
         }
         else
         {
@@ -66,7 +66,7 @@ public sealed partial class GroupMachine
         }
         else
         {
-            _deadlines.Set(group.JoinDeadline, group.RebalanceStart + group.RebalanceTimeout);
+            table.Deadlines.Set(group.JoinDeadline, group.RebalanceStart + group.RebalanceTimeout);
         }
     }
 
@@ -79,12 +79,12 @@ public sealed partial class GroupMachine
 
         if (group.IsInitialRebalance && group.HasNewMember && group.InitialDelayLeft > TimeSpan.Zero)
         {
-            var delay = group.InitialDelayLeft < _settings.InitialRebalanceDelay ? group.InitialDelayLeft : _settings.InitialRebalanceDelay;
+            var delay = group.InitialDelayLeft < table.Settings.InitialRebalanceDelay ? group.InitialDelayLeft : table.Settings.InitialRebalanceDelay;
             var left = group.InitialDelayLeft - group.InitialDelay;
             group.HasNewMember = false;
             group.InitialDelay = delay;
             group.InitialDelayLeft = left > TimeSpan.Zero ? left : TimeSpan.Zero;
-            _deadlines.Set(group.JoinDeadline, _now.Monotonic + delay);
+            table.Deadlines.Set(group.JoinDeadline, Now.Monotonic + delay);
             return;
         }
 
@@ -103,18 +103,18 @@ public sealed partial class GroupMachine
         {
             // Only static members are left, and none has joined again. Those that have failed are removed when their sessions end, so the group waits at least that
             // long.
-            var wait = group.RebalanceTimeout > _settings.MinSessionTimeout ? group.RebalanceTimeout : _settings.MinSessionTimeout;
+            var wait = group.RebalanceTimeout > table.Settings.MinSessionTimeout ? group.RebalanceTimeout : table.Settings.MinSessionTimeout;
             group.IsInitialRebalance = false;
-            group.RebalanceStart = _now.Monotonic;
-            _deadlines.Set(group.JoinDeadline, _now.Monotonic + wait);
+            group.RebalanceStart = Now.Monotonic;
+            table.Deadlines.Set(group.JoinDeadline, Now.Monotonic + wait);
             return;
         }
 
         group.IsInitialRebalance = false;
-        group.BeginGeneration(_now);
+        group.BeginGeneration(Now);
         if (group.State == GroupState.Empty)
         {
-            Append(group, _ledger.Decide(new GroupCommand.StoreGroup(group.GroupId, group.ToImage(null)), _now).Records);
+            table.Execute(group, new GroupCommand.StoreGroup(group.GroupId, group.ToImage(null)));
             return;
         }
 
@@ -123,7 +123,7 @@ public sealed partial class GroupMachine
             if (member.JoinRequest is { } request)
             {
                 group.SetJoinRequest(member, null);
-                Answer(request, Joined(group, member, group.IsLeader(member.MemberId), skipAssignment: false));
+                table.Answer(request, Joined(group, member, group.IsLeader(member.MemberId), skipAssignment: false));
             }
 
             member.IsNew = false;
@@ -131,7 +131,7 @@ public sealed partial class GroupMachine
             StartSession(member);
         }
 
-        _deadlines.Set(group.SyncDeadline, _now.Monotonic + group.RebalanceTimeout);
+        table.Deadlines.Set(group.SyncDeadline, Now.Monotonic + group.RebalanceTimeout);
     }
 
     /// <summary>Removes the members that did not send SyncGroup in time, and starts another rebalance.</summary>
@@ -177,13 +177,14 @@ public sealed partial class GroupMachine
     /// <summary>Removes an empty group at once if nothing was ever written for it. Other empty groups stay until the next retention check.</summary>
     private void DropWhenNeverJoined(ClassicGroup group)
     {
-        if (group is { State: GroupState.Empty, PendingCount: 0, LastAppend: 0 } && !_ledger.Contains(group.GroupId))
+        if (group is { State: GroupState.Empty, PendingCount: 0, LastAppend: 0 } && !table.Ledger.Contains(group.GroupId))
         {
-            _groups.Remove(group.GroupId);
+            table.Groups.Remove(group.GroupId);
         }
     }
 
-    private void RemoveMember(ClassicGroup group, ClassicMember member)
+    /// <summary>Removes a member, and lets the others rebalance.</summary>
+    public void RemoveMember(ClassicGroup group, ClassicMember member)
     {
         AnswerWaiting(group, member, ErrorCode.UnknownMemberId);
         group.Remove(member);
@@ -196,13 +197,13 @@ public sealed partial class GroupMachine
         if (member.JoinRequest is { } join)
         {
             group.SetJoinRequest(member, null);
-            Answer(join, GroupReply.Joined.Refused(error, error == ErrorCode.FencedInstanceId ? member.MemberId : ""));
+            table.Answer(join, GroupReply.Joined.Refused(error, error == ErrorCode.UnknownMemberId ? "" : member.MemberId));
         }
 
         if (member.SyncRequest is { } sync)
         {
             member.SyncRequest = null;
-            Answer(sync, GroupReply.Synced.Refused(error));
+            table.Answer(sync, GroupReply.Synced.Refused(error));
         }
     }
 
@@ -210,15 +211,15 @@ public sealed partial class GroupMachine
     {
         if (input.GroupId.Length == 0)
         {
-            Answer(input.Request, new GroupReply.Left(ErrorCode.InvalidGroupId, []));
+            table.Answer(input.Request, new GroupReply.Left(ErrorCode.InvalidGroupId, []));
             return;
         }
 
         var errors = new ErrorCode[input.Members.Count];
-        if (!_groups.TryGetValue(input.GroupId, out var group))
+        if (Find(input.GroupId) is not { } group)
         {
             Array.Fill(errors, ErrorCode.UnknownMemberId);
-            Answer(input.Request, new GroupReply.Left(ErrorCode.None, errors));
+            table.Answer(input.Request, new GroupReply.Left(ErrorCode.None, errors));
             return;
         }
 
@@ -238,7 +239,7 @@ public sealed partial class GroupMachine
         DropWhenNeverJoined(group);
 
         var reply = new GroupReply.Left(ErrorCode.None, errors);
-        AnswerAfter(group.LastAppend == before ? 0 : group.LastAppend, input.Request, reply);
+        table.AnswerAfter(group.LastAppend == before ? 0 : group.LastAppend, input.Request, reply);
     }
 
     private ErrorCode LeaveOne(ClassicGroup group, LeavingMember leaving)

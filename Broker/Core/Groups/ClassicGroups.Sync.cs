@@ -3,7 +3,7 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <content>SyncGroup: the leader's assignments are stored, then every member gets its own.</content>
-public sealed partial class GroupMachine
+internal sealed partial class ClassicGroups
 {
     private void Sync(GroupInput.Sync sync)
     {
@@ -13,7 +13,7 @@ public sealed partial class GroupMachine
             return;
         }
 
-        if (!_groups.TryGetValue(sync.GroupId, out var group))
+        if (Find(sync.GroupId) is not { } group)
         {
             Refuse(sync, ErrorCode.UnknownMemberId);
             return;
@@ -50,7 +50,7 @@ public sealed partial class GroupMachine
             case GroupState.CompletingRebalance:
                 if (member.SyncRequest is { } superseded)
                 {
-                    Answer(superseded, GroupReply.Synced.Refused(ErrorCode.RebalanceInProgress));
+                    table.Answer(superseded, GroupReply.Synced.Refused(ErrorCode.RebalanceInProgress));
                 }
 
                 member.SyncRequest = sync.Request;
@@ -65,7 +65,7 @@ public sealed partial class GroupMachine
             case GroupState.Stable:
                 member.OwesSync = false;
                 StartSession(member);
-                Answer(sync.Request, Synced(group, member));
+                table.Answer(sync.Request, Synced(group, member));
                 break;
             default:
                 Refuse(sync, ErrorCode.UnknownMemberId);
@@ -85,7 +85,7 @@ public sealed partial class GroupMachine
             }
         }
 
-        var decision = _ledger.Decide(new GroupCommand.StoreGroup(group.GroupId, group.ToImage(assignments)), _now);
+        var decision = table.Ledger.Decide(new GroupCommand.StoreGroup(group.GroupId, group.ToImage(assignments)), Now);
         if (decision.Reply.Error != ErrorCode.None)
         {
             RefuseSyncs(group, decision.Reply.Error);
@@ -94,8 +94,9 @@ public sealed partial class GroupMachine
         }
 
         group.AssignedGeneration = group.Generation;
-        Append(group, decision.Records);
-        _parked.Enqueue(new Parked(_appended, 0, null, group, assignments, group.Generation));
+        table.Append(group, decision.Records);
+        var generation = group.Generation;
+        table.AfterCommit(() => FinishSync(group, generation, assignments));
     }
 
     /// <summary>The assignments are committed. They take effect, unless another rebalance has begun meanwhile.</summary>
@@ -106,14 +107,14 @@ public sealed partial class GroupMachine
             return;
         }
 
-        group.TransitionTo(GroupState.Stable, _now);
+        group.TransitionTo(GroupState.Stable, Now);
         foreach (var member in group.Members)
         {
             member.Assignment = assignments.GetValueOrDefault(member.MemberId);
             if (member.SyncRequest is { } request)
             {
                 member.SyncRequest = null;
-                Answer(request, Synced(group, member));
+                table.Answer(request, Synced(group, member));
             }
 
             StartSession(member);
@@ -128,7 +129,7 @@ public sealed partial class GroupMachine
             if (member.SyncRequest is { } request)
             {
                 member.SyncRequest = null;
-                Answer(request, GroupReply.Synced.Refused(error));
+                table.Answer(request, GroupReply.Synced.Refused(error));
                 StartSession(member);
             }
         }
@@ -137,5 +138,5 @@ public sealed partial class GroupMachine
     private static GroupReply.Synced Synced(ClassicGroup group, ClassicMember member)
         => new(ErrorCode.None, group.ProtocolType, group.ProtocolName, member.Assignment);
 
-    private void Refuse(GroupInput.Sync sync, ErrorCode error) => Answer(sync.Request, GroupReply.Synced.Refused(error));
+    private void Refuse(GroupInput.Sync sync, ErrorCode error) => table.Answer(sync.Request, GroupReply.Synced.Refused(error));
 }

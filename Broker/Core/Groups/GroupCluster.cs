@@ -1,0 +1,25 @@
+using System.Globalization;
+using Broker.Core.Configs;
+using Broker.Core.Metadata;
+
+namespace Broker.Core.Groups;
+
+/// <summary>The cluster as groups see it at one moment: its topics, and the settings of groups. Immutable.</summary>
+public sealed class GroupCluster(ClusterImage image, StaticBrokerConfigs configs)
+{
+    /// <summary>No topics, and default settings.</summary>
+    public static readonly GroupCluster Empty = new(ClusterImage.Empty, StaticBrokerConfigs.Default);
+
+    /// <summary>The cluster's metadata.</summary>
+    public ClusterImage Image => image;
+
+    /// <summary>The broker's settings.</summary>
+    public BrokerConfigView Broker { get; } = new(configs, image);
+
+    /// <summary>The effective value of one of the <see cref="GroupConfigs"/>.</summary>
+    public string Setting(string groupId, string name)
+        => image.Configs.GetValueOrDefault(new ConfigResource(ConfigResourceType.Group, groupId))?.GetValueOrDefault(name) ?? Broker.DefaultOf(GroupConfigs.Find(name)!) ?? "";
+
+    /// <summary>The same for a whole number.</summary>
+    public int Number(string groupId, string name) => int.Parse(Setting(groupId, name), CultureInfo.InvariantCulture);
+}

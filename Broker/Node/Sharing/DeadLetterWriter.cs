@@ -1,0 +1,91 @@
+using Broker.Core.Metadata;
+using Broker.Core.Sharing;
+using Broker.Node.Cluster;
+using Broker.Node.Metadata;
+using Broker.Node.Partitions;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Broker.Node.Sharing;
+
+/// <summary>The result of one attempt to store dead letters.</summary>
+/// <param name="Parked">The records that need none any more.</param>
+/// <param name="Problem">Why none were stored; null if some were.</param>
+internal sealed record ParkResult(IReadOnlyList<RecordRun> Parked, int Bytes = 0, string? Problem = null);
+
+/// <summary>
+/// Writes the dead letters of share groups (KIP-1191), with acks=all, to the partition with the number of the source's, modulo the count. After a failure or a change of the
+/// leader, a record may get a second dead letter. One for each broker. Thread-safe.
+/// </summary>
+internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore metadata, PartitionTable partitions) : IAsyncDisposable
+{
+    private const short ProduceVersion = 9;
+    private const int TimeoutMs = 10_000;
+
+    private readonly NodeConnections _connections = new(
+        $"broker-{options.NodeId}-dead-letters", nodeId => metadata.Image.Brokers.GetValueOrDefault(nodeId)?.EndPointFor(null) is { } at ? new NodeAddress(nodeId, at.Host, at.Port) : null);
+
+    private long _written;
+
+    /// <summary>The dead letters that were stored.</summary>
+    public long Written => Volatile.Read(ref _written);
+
+    /// <summary>Stores the dead letters of the first records, as many as fit into one batch. Never throws.</summary>
+    /// <param name="isHeld">The tenant may store no more records.</param>
+    public async Task<ParkResult> WriteAsync(Partition source, string groupId, ShareSettings settings, string tenantPrefix, bool isHeld, IReadOnlyList<RecordRun> runs)
+    {
+        var (image, name) = (metadata.Image, settings.DeadLetterTopic);
+        if (name.Length == 0)
+        {
+            // The group has given up its dead-letter topic since.
+            return new(runs);
+        }
+
+        var why = DeadLetterTopics.WhyUnusable(image, name, tenantPrefix)
+            ?? (name == source.Topic.Name ? "The group reads its own dead-letter topic." : isHeld ? "The tenant has used up its quota for storage or for producing." : null);
+        if (why is not null || image.Find(name) is not { } topic)
+        {
+            return new([], Problem: why);
+        }
+
+        try
+        {
+            var letters = new DeadLetterBatch(source, groupId, tenantPrefix, settings.CopiesRecords, partitions.FindTopic(name)?.Settings.MaxBatchBytes ?? 0, options.Clock.WallMs);
+            var parked = letters.Fill(runs);
+            var batch = letters.Build();
+            var (error, message) = letters.Count == 0 ? (ErrorCode.None, null) : await AppendAsync(topic, source.Index % topic.PartitionCount, batch).ConfigureAwait(false);
+            if (error != ErrorCode.None)
+            {
+                var remedy = error == ErrorCode.MessageTooLarge ? $"Raise its max.message.bytes to at least {batch.Length}." : message;
+                return new([], Problem: $"{name} refuses the dead letter of offset {runs[0].First} in partition {source.Index} with {error}. {remedy}".TrimEnd());
+            }
+
+            Interlocked.Add(ref _written, letters.Count);
+            return new(parked, batch.Length);
+        }
+        catch (Exception e)
+        {
+            // Whatever the failure is, the partition must hear of it, or it would never try again.
+            return new([], Problem: $"The dead letter of offset {runs[0].First} in partition {source.Index} was not stored: {e.Message}");
+        }
+    }
+
+    public ValueTask DisposeAsync() => _connections.DisposeAsync();
+
+    private async Task<(ErrorCode Error, string? Message)> AppendAsync(TopicImage topic, int index, byte[] batch)
+    {
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(2 * TimeoutMs), options.Clock.Provider);
+        if (partitions.Find(topic.Id, index) is { IsLeader: true } local)
+        {
+            var commit = new CommitCompletion();
+            var outcome = local.Append(batch, ProduceVersion, commit);
+            return (outcome.Error != ErrorCode.None ? outcome.Error : await commit.Task.WaitAsync(limit.Token).ConfigureAwait(false), outcome.ErrorMessage);
+        }
+
+        var request = new ProduceRequest { Acks = -1, TimeoutMs = TimeoutMs, TopicData = [new() { Name = topic.Name, PartitionData = [new() { Index = index, Records = new(batch) }] }] };
+        using var reply = await _connections.CallAsync<ProduceRequest, ProduceResponse>(topic.Partitions[index].Leader, ConnectionUse.Commands, request, ProduceVersion, limit.Token)
+            .ConfigureAwait(false);
+        var answer = reply.Message.Responses[0].PartitionResponses[0];
+        return ((ErrorCode)answer.ErrorCode, answer.ErrorMessage);
+    }
+}

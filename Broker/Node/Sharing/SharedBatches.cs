@@ -1,0 +1,85 @@
+using Broker.Core.Sharing;
+using Broker.Node.Partitions;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Records;
+
+namespace Broker.Node.Sharing;
+
+/// <summary>Batches of a segment file, of which only the headers were read. A share fetch sends those in which it has acquired records.</summary>
+internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
+{
+    // The headers are read in blocks, because a log may have many small batches.
+    private const int BlockBytes = 4096;
+
+    private readonly List<int> _positions = [0];
+    private int _start;
+
+    /// <summary>In the order of the log.</summary>
+    public List<LoggedBatch> Headers { get; } = [];
+
+    public int LengthBytes { get; private set; }
+
+    /// <summary>Reads batches from an offset on, until they have the wanted records. Null if there are none. Throws <see cref="IOException"/>.</summary>
+    public static SharedBatches? Read(Partition partition, long from, ShareWish wish, bool minOneBatch, bool readsCommitted)
+    {
+        var slice = partition.Read(from, Math.Max(0, wish.Bytes), minOneBatch, readsCommitted);
+        if (slice.Records.External is not { } bytes)
+        {
+            return slice.Error == ErrorCode.KafkaStorageError ? throw new IOException($"{partition.Name} cannot be read") : null;
+        }
+
+        var batches = new SharedBatches(bytes);
+        try
+        {
+            batches.ReadHeaders(from, wish.Records, slice);
+            return batches;
+        }
+        catch
+        {
+            batches.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Narrows the bytes to the batches that have records of a range.</summary>
+    public SharedBatches Around(long first, long last)
+    {
+        _start = _positions[Headers.FindIndex(batch => batch.Last >= first)];
+        LengthBytes = _positions[Headers.FindLastIndex(batch => batch.First <= last) + 1] - _start;
+        return this;
+    }
+
+    public int CopyTo(int offset, Span<byte> destination) => bytes.CopyTo(_start + offset, destination[..Math.Min(destination.Length, LengthBytes - offset)]);
+
+    public void Dispose() => bytes.Dispose();
+
+    private void ReadHeaders(long from, long wanted, in FetchSlice slice)
+    {
+        Span<byte> block = stackalloc byte[BlockBytes];
+        for (var (at, blockStart, blockEnd) = (0, 0, 0); at < bytes.LengthBytes && wanted > 0; _positions.Add(at))
+        {
+            if (at + RecordBatchHeader.SizeBytes > blockEnd)
+            {
+                for ((blockStart, blockEnd) = (at, at); blockEnd - blockStart < RecordBatchHeader.SizeBytes && blockEnd < bytes.LengthBytes;)
+                {
+                    blockEnd += bytes.CopyTo(blockEnd, block[(blockEnd - blockStart)..Math.Min(BlockBytes, bytes.LengthBytes - blockStart)]);
+                }
+            }
+
+            var header = new RecordBatchHeader(block[(at - blockStart)..]);
+            var (first, producerId, length) = (header.BaseOffset, header.ProducerId, header.BatchLengthBytes);
+            if (length < RecordBatchHeader.SizeBytes || at + length > bytes.LengthBytes)
+            {
+                throw new IOException($"the batch at offset {first} has a wrong length");
+            }
+
+            var isAborted = header.IsTransactional && slice.Aborted?.Exists(aborted => aborted.ProducerId == producerId && aborted.FirstOffset <= first && first < aborted.MarkerOffset) == true;
+            Headers.Add(new(first, header.LastOffset, !header.IsControl && header.RecordCount > 0 && !isAborted));
+
+            // Batches without anything to deliver count too, so that the work for one fetch is limited.
+            wanted -= Headers[^1].IsDeliverable ? header.LastOffset - Math.Max(from, first) + 1 : 1;
+            at += (int)length;
+        }
+    }
+}

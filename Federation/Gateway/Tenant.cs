@@ -4,6 +4,8 @@ using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Peers;
+using Federation.Gateway.Sharing;
+using Federation.Gateway.Subscriptions;
 using Kernel.Ids;
 using Protocol.Transport;
 
@@ -46,6 +48,12 @@ internal sealed class Tenant(
 
     /// <summary>The refused requests of the tenant's clients, for the access log.</summary>
     public required RecentRefusals Refusals { get; init; }
+
+    /// <summary>The sessions of the tenant's share consumers.</summary>
+    public ShareSessions ShareSessions { get; } = new();
+
+    /// <summary>The names of the tenant's topics, for regular expressions.</summary>
+    public TenantTopics Topics { get; } = new();
 
     public AnswerFilter Filter { get; } = new(view);
 

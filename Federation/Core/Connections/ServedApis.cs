@@ -66,7 +66,16 @@ public static class ServedApis
         new(ApiKey.DescribeProducers, "topics mapped by name"),
         new(ApiKey.DescribeTransactions, "transactional ids and topics mapped; internal topics left out"),
         new(ApiKey.ListTransactions, "filtered to the tenant's transactional ids; the pattern is matched by the gateway"),
+        new(ApiKey.ConsumerGroupHeartbeat, "group and topics mapped; a regular expression is matched by the gateway, and the cluster gets the topics"),
+        new(ApiKey.ConsumerGroupDescribe, "groups and topics mapped; members' hosts hidden"),
         new(ApiKey.ListConfigResources, "filtered to the tenant's topics and groups, and the virtual broker"),
         new(ApiKey.DescribeTopicPartitions, "topics mapped, in the cursor too; pages of all topics begin and end with the tenant's"),
+        new(ApiKey.ShareGroupHeartbeat, "group and topics mapped; ids of bundles refused"),
+        new(ApiKey.ShareGroupDescribe, "groups and topics mapped; members' hosts hidden"),
+        new(ApiKey.ShareFetch, "group mapped, and topics by id; the gateway keeps the session, and has its own with each broker"),
+        new(ApiKey.ShareAcknowledge, "group mapped, and topics by id; sent in the gateway's own sessions"),
+        new(ApiKey.DescribeShareGroupOffsets, "groups and topics mapped"),
+        new(ApiKey.AlterShareGroupOffsets, "group and topics mapped; ids of bundles refused"),
+        new(ApiKey.DeleteShareGroupOffsets, "group and topics mapped"),
     ];
 }

@@ -21,6 +21,9 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
     /// <summary>It was committed in a transaction. Only the region that has read the record knows this.</summary>
     public bool IsTransactional { get; init; }
 
+    /// <summary>It is the start offset of a share group. Its time is -1 if that is not known: then the higher of two offsets wins.</summary>
+    public bool IsShare { get; init; }
+
     /// <summary>This region's cluster has stored a lower offset for this commit, because its replica is shorter.</summary>
     public bool IsStored { get; init; }
 
@@ -47,7 +50,7 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
         var (stored, at) = (ReadKey(key), new OffsetCommitValue());
         var values = new WireReader(bytes[VersionBytes..]);
         at.Read(ref values, version);
-        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, at.Metadata, at.CommitTimestamp) { TopicId = at.TopicId };
+        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, at.Metadata, at.CommitTimestamp) { TopicId = at.TopicId, IsShare = !at.ShareState.IsEmpty };
     }
 
     /// <summary>

@@ -68,6 +68,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind RpoWaiting = new(
         "rpo-waiting", Severity.Critical, "Repair the topic's mirrors. To accept writes without them, raise or remove the topic's rpo.max: a failover can then lose records.");
 
+    /// <summary>A share group's records wait, because their dead letters cannot be stored.</summary>
+    public static readonly FindingKind DeadLettersBlocked = new(
+        "dead-letters-blocked", Severity.Warning, "Repair the group's dead-letter topic, or give the group another one. The records wait until then, and none is skipped.");
+
     // Homes, moves and failovers.
     public static readonly FindingKind TopicUnavailable = new(
         "topic-unavailable",

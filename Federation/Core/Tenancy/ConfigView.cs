@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Globalization;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 
 namespace Federation.Core.Tenancy;
 
@@ -60,6 +61,11 @@ public sealed class ConfigView(TenantView view)
         if (ReplicaLists.Contains(name, StringComparer.Ordinal))
         {
             return "";
+        }
+
+        if (name == DeadLetter.TopicSetting && value.Length > 0)
+        {
+            return view.Names.Owns(value) ? view.Names.ToTenant(value) : null;
         }
 
         return !isBroker ? value : name switch

@@ -12,6 +12,7 @@ public static class SettingNames
     public static IReadOnlySet<string> OfTopics { get; } = new[]
     {
         "cleanup.policy", "compression.gzip.level", "compression.lz4.level", "compression.type", "compression.zstd.level", "delete.retention.ms",
+        "errors.deadletterqueue.group.enable",
         "file.delete.delay.ms", "flush.messages", "flush.ms", "follower.replication.throttled.replicas", "index.interval.bytes",
         "leader.replication.throttled.replicas", "local.retention.bytes", "local.retention.ms", "max.compaction.lag.ms", "max.message.bytes",
         "message.timestamp.after.max.ms", "message.timestamp.before.max.ms", "message.timestamp.type", "min.cleanable.dirty.ratio",
@@ -25,7 +26,9 @@ public static class SettingNames
         // Groups.
         "consumer.heartbeat.interval.ms", "consumer.session.timeout.ms", "share.auto.offset.reset", "share.heartbeat.interval.ms",
         "share.isolation.level", "share.record.lock.duration.ms", "share.session.timeout.ms", "streams.heartbeat.interval.ms",
-        "streams.num.standby.replicas", "streams.session.timeout.ms",
+        "streams.num.standby.replicas", "streams.session.timeout.ms", "consumer.assignment.interval.ms", "share.assignment.interval.ms", "share.delivery.count.limit",
+        "share.partition.max.record.locks", "share.renew.acknowledge.enable", "errors.deadletterqueue.topic.name", "errors.deadletterqueue.copy.record.enable",
+        "group.instance.id", "group.remote.assignor", "group.consumer.migration.policy", "group.version", "share.version",
 
         // Brokers, where their refusals name them.
         "auto.create.topics.enable", "delete.topic.enable", "group.initial.rebalance.delay.ms", "group.max.session.timeout.ms", "group.max.size",

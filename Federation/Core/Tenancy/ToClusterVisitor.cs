@@ -41,6 +41,8 @@ public sealed class ToClusterVisitor(
     /// <summary>A tenant's group as the cluster gets it in a request. The empty group stays empty where Kafka refuses it.</summary>
     public static string GroupId(TenantNames names, ApiKey api, string group) =>
         api is ApiKey.JoinGroup or ApiKey.SyncGroup or ApiKey.Heartbeat or ApiKey.LeaveGroup or ApiKey.OffsetDelete or ApiKey.TxnOffsetCommit
+            or ApiKey.ConsumerGroupHeartbeat or ApiKey.ConsumerGroupDescribe or ApiKey.ShareGroupHeartbeat or ApiKey.ShareGroupDescribe
+            or ApiKey.AlterShareGroupOffsets or ApiKey.DeleteShareGroupOffsets
             ? names.MemberGroupToCluster(group)
             : names.GroupToCluster(group);
 

@@ -4,6 +4,7 @@ using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Changed = Protocol.Wire.Messages.IncrementalAlterConfigsRequest.AlterConfigsResource;
 using Replaced = Protocol.Wire.Messages.AlterConfigsRequest.AlterConfigsResource;
 
@@ -31,6 +32,9 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
     /// <summary>Sets a setting that the request would return to the cluster's default.</summary>
     protected abstract void Complete(TResource resource, string setting, string value);
 
+    /// <summary>Replaces each value that the request has for a setting.</summary>
+    protected abstract void Rewrite(TResource resource, string setting, Func<string, string> rewrite);
+
     /// <summary>Adds the answer for a resource that was not changed.</summary>
     protected abstract void Refuse(TResponse response, TResource resource, ErrorCode error, string? reason);
 
@@ -44,7 +48,7 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
     {
         var said = Resources(request).SelectMany(Words).Select(static word => word ?? "").ToHashSet(StringComparer.Ordinal);
-        var refused = Resources(request).Select(resource => (Resource: resource, Why: Refusal(r.Tenant, Of(resource)) ?? LimitRetention(r, resource)))
+        var refused = Resources(request).Select(resource => (Resource: resource, Why: Refusal(r.Tenant, Of(resource)) ?? LimitRetention(r, resource) ?? NameDeadLetterTopic(r, resource)))
             .Where(refused => refused.Why is not null).ToList();
         Resources(request).RemoveAll(resource => refused.Exists(other => ReferenceEquals(other.Resource, resource)));
         if (refused.Count > 0 && Resources(request).Count == 0)
@@ -86,6 +90,23 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
         return null;
     }
 
+    /// <summary>Gives a group's dead-letter topic the cluster's name. Returns the reason if the client must not choose it, else null.</summary>
+    private (ErrorCode Error, string Reason)? NameDeadLetterTopic(GatewayRequest r, TResource resource)
+    {
+        (ErrorCode, string)? refusal = null;
+        if (Of(resource).Type == ResourceTypes.Group)
+        {
+            Rewrite(resource, DeadLetter.TopicSetting, value =>
+            {
+                var topic = value.Trim();
+                refusal ??= topic.Length == 0 ? null : DeadLetterSettings.Refusal(r, topic);
+                return r.Connection.View.Names.TopicToCluster(topic);
+            });
+        }
+
+        return refusal;
+    }
+
     /// <summary>The reason why the settings of a resource, by the tenant's name, cannot be changed; null when they can.</summary>
     private static (ErrorCode Error, string Reason)? Refusal(Tenant tenant, (sbyte Type, string Name) resource) => resource.Type switch
     {
@@ -123,6 +144,9 @@ internal sealed class IncrementalAlterConfigsApi : AlterSettingsApi<IncrementalA
         }
     }
 
+    protected override void Rewrite(Changed resource, string setting, Func<string, string> rewrite) =>
+        resource.Configs.ForEach(config => config.Value = config.Name == setting && config.Value is { } value ? rewrite(value) : config.Value);
+
     protected override void Refuse(IncrementalAlterConfigsResponse response, Changed resource, ErrorCode error, string? reason) => response.Responses.Add(
         new() { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = (short)error, ErrorMessage = reason });
 }
@@ -145,6 +169,9 @@ internal sealed class AlterConfigsApi : AlterSettingsApi<AlterConfigsRequest, Al
             resource.Configs.Add(new() { Name = setting, Value = value });
         }
     }
+
+    protected override void Rewrite(Replaced resource, string setting, Func<string, string> rewrite) =>
+        resource.Configs.ForEach(config => config.Value = config.Name == setting && config.Value is { } value ? rewrite(value) : config.Value);
 
     protected override void Refuse(AlterConfigsResponse response, Replaced resource, ErrorCode error, string? reason) => response.Responses.Add(
         new() { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = (short)error, ErrorMessage = reason });

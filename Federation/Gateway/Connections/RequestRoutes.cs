@@ -136,7 +136,7 @@ internal static class RequestRoutes
             return null;
         }
 
-        if (asked.Key is not (ApiKey.Fetch or ApiKey.Produce) && received.Bytes.Length >= TenantConnection.LargeBytes)
+        if (asked.Key is not (ApiKey.Fetch or ApiKey.ShareFetch or ApiKey.Produce) && received.Bytes.Length >= TenantConnection.LargeBytes)
         {
             // The answer may have all topics of the cluster or all members of a group, and other clients would wait for the thread of the event loop.
             await Task.Yield();

@@ -7,6 +7,7 @@ using Federation.Core.Tenancy.Acls;
 using Federation.Gateway.Apis;
 using Federation.Gateway.Pipeline;
 using Federation.Gateway.Quotas;
+using Federation.Gateway.Subscriptions;
 using Federation.Gateway.Upstream;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -117,6 +118,9 @@ internal sealed class TenantConnection(
 
     /// <summary>The consumer groups that the client joined on this connection.</summary>
     public JoinedGroups Groups { get; } = new();
+
+    /// <summary>The subscriptions of the client's members that use the consumer protocol.</summary>
+    public PatternSubscriptions Patterns => field ??= new();
 
     /// <summary>The last producer id that was found to belong to its transactional id (<see cref="TxnOffsetCommitApi"/>).</summary>
     public (string? TransactionalId, long ProducerId) CheckedProducer { get; set; }
@@ -284,7 +288,7 @@ internal sealed class TenantConnection(
     private async ValueTask<Answer> ServeAsync(IGatewayApi api, RequestHeader header, ReceivedFrame frame, ReadOnlyMemory<byte> body, CancellationToken closed)
     {
         using var request = new GatewayRequest(this, api, header, new FrameLease(frame), body) { Closed = closed, Written = header.ApiKey == (short)ApiKey.Produce ? ReceiveWrite() : null };
-        NoteUse(request.Key switch { ApiKey.Fetch => UseKind.Read, ApiKey.Produce => UseKind.Write, _ => UseKind.Other }, AclPrincipal);
+        NoteUse(request.Key switch { ApiKey.Fetch or ApiKey.ShareFetch => UseKind.Read, ApiKey.Produce => UseKind.Write, _ => UseKind.Other }, AclPrincipal);
         try
         {
             var answer = await RequestPipeline.First.RunAsync(request).ConfigureAwait(false);

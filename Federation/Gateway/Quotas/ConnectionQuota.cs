@@ -74,19 +74,24 @@ internal sealed class ConnectionQuota(LeasedQuotas quotas, string tenant, string
         var buckets = limited.Of(request.Api);
         if (CanRefuse(request) && Exhausted(buckets) is { } exhausted)
         {
-            return Refuse(request.Api, exhausted);
+            // A share fetch also has acknowledgements, which must reach the brokers.
+            return request.Api == ApiKey.ShareFetch ? new() { MaxAnswerBytes = 0 } : Refuse(request.Api, exhausted);
         }
 
         var pause = TakeOne(limited.Requests);
-        return request.Api == ApiKey.Fetch
+        return IsFetch(request.Api)
             ? QuotaVerdict.Admit(pause) with { MaxAnswerBytes = BytesOfOnePause(buckets) }
             : QuotaVerdict.Admit(Max(pause, request.Api == ApiKey.Produce ? Take(buckets, request.Bytes) : TakeOne(buckets)));
     }
 
-    public bool Counts(in QuotaRequest request) => request.Api == ApiKey.Fetch && Find(request.ClientId).Fetch.Length > 0;
+    public bool Counts(in QuotaRequest request) => IsFetch(request.Api) && Find(request.ClientId).Fetch.Length > 0;
 
     public TimeSpan Answered(in QuotaRequest request, int answerBytes) =>
-        request.Api == ApiKey.Fetch ? Take(Find(request.ClientId).Fetch, answerBytes) : TimeSpan.Zero;
+        IsFetch(request.Api) ? Take(Find(request.ClientId).Fetch, answerBytes) : TimeSpan.Zero;
+
+    public bool MayStore(string? clientId) => Find(clientId) is var limited && !(quotas.StoredBy(tenant) >= limited.Storage) && Exhausted(limited.Produce) is null;
+
+    public void Stored(string? clientId, long bytes) => Take(bytes > 0 ? Find(clientId).Produce : [], bytes);
 
     public void Close()
     {
@@ -109,6 +114,8 @@ internal sealed class ConnectionQuota(LeasedQuotas quotas, string tenant, string
         var (entity, open, limit) =>
             $"{entity} has used up its quota of {limit} connections ({open} at this gateway). " + FederatedQuota.HowToChange($"{entity}", QuotaDimensions.NameOf(QuotaDimension.Connections)),
     };
+
+    private static bool IsFetch(ApiKey api) => api is ApiKey.Fetch or ApiKey.ShareFetch;
 
     private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 
@@ -249,7 +256,7 @@ internal sealed class ConnectionQuota(LeasedQuotas quotas, string tenant, string
         public HeldBucket[] Of(ApiKey api) => api switch
         {
             ApiKey.Produce => Produce,
-            ApiKey.Fetch => Fetch,
+            ApiKey.Fetch or ApiKey.ShareFetch => Fetch,
             ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions => TopicChanges,
             _ => [],
         };

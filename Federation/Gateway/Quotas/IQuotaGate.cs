@@ -43,6 +43,14 @@ public interface IConnectionQuota
     /// <param name="answerBytes">The size of the answer, with its records.</param>
     TimeSpan Answered(in QuotaRequest request, int answerBytes);
 
+    /// <summary>Whether brokers may store dead letters for the client's share group now. They count as records that the client produces.</summary>
+    bool MayStore(string? clientId) => true;
+
+    /// <summary>Counts dead letters that brokers have stored.</summary>
+    void Stored(string? clientId, long bytes)
+    {
+    }
+
     /// <summary>The connection is closed. Called once.</summary>
     void Close();
 }

@@ -62,6 +62,7 @@ internal sealed class UnansweredRequests
     {
         ProduceRequest produce => produce.TimeoutMs,
         FetchRequest fetch => (long)fetch.MaxWaitMs + LargeAnswerMs,
+        ShareFetchRequest fetch => (long)fetch.MaxWaitMs + LargeAnswerMs,
         JoinGroupRequest or SyncGroupRequest => _rebalanceMs,
         ListOffsetsRequest list => list.TimeoutMs,
         CreateTopicsRequest create => create.TimeoutMs,

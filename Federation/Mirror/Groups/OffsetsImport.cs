@@ -115,5 +115,6 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
         Metadata = commit.Metadata,
         CommitTimestampMs = commit.CommittedMs,
         IsStored = commit.IsStored,
+        IsShare = commit.IsShare,
     };
 }

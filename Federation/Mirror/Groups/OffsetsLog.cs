@@ -41,6 +41,9 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
     /// <summary>The topic's id; zero until it was found.</summary>
     public Guid TopicId { get; private set; }
 
+    /// <summary>The cluster's brokers when the topic was found.</summary>
+    public IReadOnlyList<(string Host, int Port)> Brokers => _clusterBrokers;
+
     /// <summary>Whether each partition had a leader when the topic was found.</summary>
     public bool HasAllLeaders { get; private set; }
 

@@ -16,11 +16,13 @@ internal static class OffsetsMessages
         LeaderEpoch = commit.LeaderEpoch,
         Metadata = commit.Metadata,
         CommittedMs = commit.CommittedMs,
+        IsShare = commit.IsShare,
     };
 
     public static GroupCommit Read(Commit commit) => new(commit.Group, commit.Topic, (int)commit.Partition, commit.Offset, commit.LeaderEpoch, commit.Metadata, commit.CommittedMs)
     {
         TopicId = Guid.TryParse(commit.TopicId, out var id) ? id : Guid.Empty,
+        IsShare = commit.IsShare,
     };
 
     public static IEnumerable<Position> ToMessages(IReadOnlyDictionary<int, ReadPosition> positions)

@@ -72,6 +72,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         var destination = new RegionId(request.DestinationRegion);
         var newTopics = request.NewTopics.ToHashSet(StringComparer.Ordinal);
         var nextReport = options.Clock.Monotonic + ReportInterval;
+        await using var shares = new KafkaStartOffsets($"federation-offsets-{destination}", options.Clock);
         var isCurrent = false;
         while (!cancel.IsCancellationRequested)
         {
@@ -92,6 +93,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
             var soonest = Task.Delay(MinIdleRead, options.Clock.Provider, cancel);
             (var commits, isCurrent) = await log.ReadAsync().ConfigureAwait(false);
             await (commits.Count == 0 ? soonest : Task.CompletedTask).ConfigureAwait(false);
+            commits.AddRange(shares.TakeChanged(log.Brokers));
             var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, destination) && !InternalGroups.Contains(commit.Group));
             await WriteAsync(stream, log, wanted, cancel).ConfigureAwait(false);
 

@@ -114,6 +114,7 @@ internal sealed class ClusterPart : IRegionPart
     {
         BrokerProblemKind.Stopped => FindingKind.BrokerStopped.About(FindingSubject.Broker(broker), problem.Text),
         BrokerProblemKind.Rpo => FindingKind.RpoWaiting.About(FindingSubject.Topic(problem.Topic!), problem.Text),
+        BrokerProblemKind.DeadLetters => FindingKind.DeadLettersBlocked.About(FindingSubject.Topic(problem.Topic!), problem.Text),
         BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
         _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),

@@ -43,11 +43,16 @@ public sealed partial class RequestAccess
                 list.Groups.RemoveAll(group => Group(AclOperation.Describe, group.GroupId) != ErrorCode.None);
                 break;
             case DescribeGroupsResponse groups:
-                foreach (var group in groups.Groups.Where(static group => group.AuthorizedOperations != int.MinValue))
-                {
-                    group.AuthorizedOperations &= Allowed(GroupOperations, AclResource.Group, group.GroupId);
-                }
-
+                groups.Groups.ForEach(group => group.AuthorizedOperations = OfGroup(group.AuthorizedOperations, group.GroupId));
+                break;
+            case ConsumerGroupDescribeResponse groups:
+                Filter(groups);
+                break;
+            case ShareGroupDescribeResponse groups:
+                Filter(groups);
+                break;
+            case DescribeShareGroupOffsetsResponse offsets:
+                Filter(offsets);
                 break;
             case ListTransactionsResponse transactions:
                 transactions.TransactionStates.RemoveAll(transaction => !May(AclOperation.Describe, AclResource.TransactionalId, transaction.TransactionalId));

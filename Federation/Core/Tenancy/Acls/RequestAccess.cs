@@ -70,6 +70,17 @@ public sealed partial class RequestAccess(
         LeaveGroupRequest leave => Group(AclOperation.Read, leave.GroupId),
         DescribeGroupsRequest groups => Take(groups),
         DeleteGroupsRequest groups => Take(groups),
+        ConsumerGroupHeartbeatRequest beat => Member(beat.GroupId, beat.SubscribedTopicNames),
+        ShareGroupHeartbeatRequest beat => Member(beat.GroupId, beat.SubscribedTopicNames),
+        ConsumerGroupDescribeRequest groups => Take(groups),
+        ShareGroupDescribeRequest groups => Take(groups),
+        DescribeShareGroupOffsetsRequest offsets => Take(offsets),
+        AlterShareGroupOffsetsRequest offsets => Take(offsets),
+        DeleteShareGroupOffsetsRequest offsets => Take(offsets),
+
+        // The gateway checks the topics of the whole session: see CheckRead.
+        ShareFetchRequest fetch => Group(AclOperation.Read, fetch.GroupId ?? ""),
+        ShareAcknowledgeRequest acknowledge => Group(AclOperation.Read, acknowledge.GroupId ?? ""),
 
         // Without a transactional id, a producer id needs no permission: produce requests are checked for each topic.
         InitProducerIdRequest { TransactionalId: { Length: > 0 } id } => Transaction(id),

@@ -1,0 +1,90 @@
+using Federation.Core.Groups;
+using Hosting;
+using Kernel.Machines;
+using Protocol.Transport.Clusters;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Federation.Mirror.Groups;
+
+/// <summary>
+/// Asks Apache Kafka for the start offsets of its share groups. Unlike our brokers, it does not store them in __consumer_offsets, and does not say when they were stored. One
+/// that is seen to change gets the present time. Owned by one stream, whose committed offsets never wait for it.
+/// </summary>
+internal sealed class KafkaStartOffsets(string clientId, Clock clock) : IAsyncDisposable
+{
+    private const short FirstListWithTypes = 5;
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    private readonly Dictionary<(string Host, int Port), ClusterConnection> _brokers = [];
+    private Dictionary<(string Group, string Topic, int Partition), long> _seen = [];
+    private Task<List<GroupCommit>[]>? _asking;
+    private Instant _askAt;
+    private volatile bool _isOurs;
+
+    /// <summary>The start offsets that have changed since the last call. Begins to ask again if that is due.</summary>
+    public List<GroupCommit> TakeChanged(IReadOnlyList<(string Host, int Port)> brokers)
+    {
+        var changed = new List<GroupCommit>();
+        if (_asking is { IsCompleted: true } asked)
+        {
+            var (before, found) = (_seen, asked.GetAwaiter().GetResult().SelectMany(static commits => commits));
+            (_seen, _asking, _askAt) = ([], null, clock.Monotonic + Interval);
+            foreach (var commit in found.Where(commit => _seen.TryAdd((commit.Group, commit.Topic, commit.Partition), commit.Offset)))
+            {
+                if (!before.TryGetValue((commit.Group, commit.Topic, commit.Partition), out var offset) || offset != commit.Offset)
+                {
+                    changed.Add(commit with { CommittedMs = before.ContainsKey((commit.Group, commit.Topic, commit.Partition)) ? clock.WallMs : -1 });
+                }
+            }
+        }
+
+        if (_asking is null && !_isOurs && clock.Monotonic >= _askAt)
+        {
+            _asking = Task.WhenAll(brokers.Select(broker => AskAsync(
+                _brokers.GetValueOrDefault(broker) ?? (_brokers[broker] = new(broker.Host, broker.Port, clientId, answerLimit: ClusterConnection.QueryLimit)))).ToList());
+        }
+
+        return changed;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        foreach (var broker in _brokers.Values)
+        {
+            await broker.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The offsets of the groups that a broker coordinates; none if it does not answer.</summary>
+    private async Task<List<GroupCommit>> AskAsync(ClusterConnection broker)
+    {
+        try
+        {
+            var question = new ApiVersionsRequest { ClientSoftwareName = "federation-mirror", ClientSoftwareVersion = "1" };
+            using var versions = await broker.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(question).ConfigureAwait(false);
+            bool Serves(ApiKey key) => versions.Message.ApiKeys.Exists(api => api.ApiKey == (short)key);
+
+            if (!Serves(ApiKey.ReadShareGroupState))
+            {
+                _isOurs = Serves(ApiKey.ShareFetch);
+                return [];
+            }
+
+            using var listed = await broker.CallAsync<ListGroupsRequest, ListGroupsResponse>(new() { TypesFilter = ["share"] }, FirstListWithTypes).ConfigureAwait(false);
+            if (listed.Message.Groups.Count == 0)
+            {
+                return [];
+            }
+
+            using var described = await broker.CallAsync<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>(
+                new() { Groups = listed.Message.Groups.ConvertAll(static group => new DescribeShareGroupOffsetsRequest.AskedGroup { GroupId = group.GroupId, Topics = null }) }).ConfigureAwait(false);
+            return [.. described.Message.Groups.SelectMany(static group => group.Topics.SelectMany(topic => topic.Partitions.Where(static p => p is { ErrorCode: 0, StartOffset: >= 0 })
+                .Select(p => new GroupCommit(group.GroupId, topic.TopicName, p.PartitionIndex, p.StartOffset, -1, "", -1) { TopicId = topic.TopicId, IsShare = true })))];
+        }
+        catch (Exception e) when (BrokerFailure.Is(e))
+        {
+            return [];
+        }
+    }
+}

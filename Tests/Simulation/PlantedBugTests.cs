@@ -3,6 +3,7 @@ using System.Globalization;
 using Broker.Core.Cleaning;
 using Tests.Simulation.Bundles;
 using Tests.Simulation.Consensus;
+using Tests.Simulation.Consumers;
 using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
 using Tests.Simulation.Routing;
@@ -65,6 +66,11 @@ public class PlantedBugTests
         foreach (var bug in BundleSimulationTests.BugNames)
         {
             yield return ($"bundles: {bug}", () => BundleSimulationTests.FindBug(bug));
+        }
+
+        foreach (var bug in ConsumerSimulationTests.BugNames)
+        {
+            yield return ($"consumers: {bug}", () => ConsumerSimulationTests.FindBug(bug));
         }
 
         foreach (var bug in Enum.GetValues<RoutingBug>().Where(bug => bug != RoutingBug.None))

@@ -1,4 +1,7 @@
+using System.Collections.Immutable;
+using Broker.Core.Configs;
 using Broker.Core.Groups;
+using Broker.Core.Metadata;
 using Kernel.Machines;
 using Protocol.Wire.Codec;
 
@@ -18,6 +21,7 @@ internal sealed class GroupCoordinatorModel
     private readonly Queue<(long Sequence, int LogEnd)> _undurable = new();
     private int _durableEnd;
     private GroupMachine _machine;
+    private GroupCluster _cluster = GroupCluster.Empty;
 
     public GroupCoordinatorModel(GroupSettings settings, Prng random, Now now, Action<long, GroupReply> answered)
     {
@@ -27,10 +31,20 @@ internal sealed class GroupCoordinatorModel
 
     public Instant? Deadline => _machine.Deadline;
 
+    /// <summary>A cluster with one topic, and settings for one group.</summary>
+    public static GroupCluster ClusterWith(Guid topicId, string topic, int partitions, string group, params (string Name, string Value)[] settings)
+    {
+        var (empty, none) = (ClusterImage.Empty, ImmutableSortedDictionary<string, string>.Empty);
+        var image = new TopicImage(topicId, topic, partitions, none);
+        var configs = empty.Configs.Add(new(ConfigResourceType.Group, group), none.AddRange(settings.Select(static setting => KeyValuePair.Create(setting.Name, setting.Value))));
+        return new(empty with { Topics = empty.Topics.Add(topic, image), TopicsById = empty.TopicsById.Add(topicId, image), Configs = configs }, StaticBrokerConfigs.Default);
+    }
+
     public GroupLedger Ledger => _machine.Ledger;
 
     public void Step(GroupInput input, Now now)
     {
+        _cluster = (input as GroupInput.ClusterChanged)?.Cluster ?? _cluster;
         if (input is GroupInput.EndTransaction end)
         {
             _log.Add(new GroupRecord.TransactionEnded(end.Marker.ProducerId, end.Marker.IsCommit));
@@ -79,7 +93,7 @@ internal sealed class GroupCoordinatorModel
         _log.RemoveRange(end, _log.Count - end);
         _durableEnd = end;
         _undurable.Clear();
-        _machine = new GroupMachine(Replay(), _settings, now);
+        _machine = new GroupMachine(Replay(), _settings, _cluster, now);
     }
 
     /// <summary>What the log says.</summary>

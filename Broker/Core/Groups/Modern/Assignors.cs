@@ -11,6 +11,12 @@ internal static class Assignors
     /// <summary>The assignor of share groups.</summary>
     public const string Simple = "simple";
 
+    /// <summary>
+    /// In a share group with at most this many pairs of a member and a partition, every member reads all its partitions. So a member that is slow, or has died, holds none up. In a larger
+    /// group, each record would wake too many fetches.
+    /// </summary>
+    public const int MaxSharedByAll = 1000;
+
     /// <summary>The assignors of consumer groups.</summary>
     public static readonly string[] OfConsumers = ["uniform", "range"];
 
@@ -18,6 +24,11 @@ internal static class Assignors
     /// <param name="counts">The number of partitions of each topic.</param>
     public static List<PartitionId>[] Assign(string assignor, IReadOnlyList<Assignee> members, IReadOnlyDictionary<Guid, int> counts)
     {
+        if (assignor == Simple && members.Sum(member => member.Topics.Sum(topic => (long)counts[topic])) <= MaxSharedByAll)
+        {
+            return [.. members.Select(member => member.Topics.SelectMany(topic => PartitionsOf(topic, counts)).ToList())];
+        }
+
         var subscribers = new SortedDictionary<Guid, List<int>>();
         for (var i = 0; i < members.Count; i++)
         {
@@ -35,6 +46,8 @@ internal static class Assignors
 
         return result;
     }
+
+    private static IEnumerable<PartitionId> PartitionsOf(Guid topic, IReadOnlyDictionary<Guid, int> counts) => Enumerable.Range(0, counts[topic]).Select(index => new PartitionId(topic, index));
 
     /// <summary>Each member gets consecutive partitions of each topic. So topics with the same partitions and subscribers are divided alike, which joins need.</summary>
     private static List<PartitionId>[] Range(int memberCount, SortedDictionary<Guid, List<int>> subscribers, IReadOnlyDictionary<Guid, int> counts)
@@ -64,7 +77,7 @@ internal static class Assignors
 
         // Usually all topics have the same subscribers, so there is one pool. Topics with few subscribers come first, because they leave less choice.
         List<Pool> pools = [.. subscribers.GroupBy(static topic => string.Join(',', topic.Value)).OrderBy(static same => same.First().Value.Count)
-            .Select(same => new Pool(same.First().Value, same.SelectMany(topic => Enumerable.Range(0, counts[topic.Key]).Select(index => new PartitionId(topic.Key, index))), owners))];
+            .Select(same => new Pool(same.First().Value, same.SelectMany(topic => PartitionsOf(topic.Key, counts)), owners))];
         pools.ForEach(pool => pool.Fill(loads));
         while (pools.Count(pool => pool.Balance(loads)) > 0)
         {
@@ -88,8 +101,7 @@ internal static class Assignors
         {
             if (result[i].Count == 0 && members[i] is { Topics.Count: > 0 } member)
             {
-                var partition = member.Topics.Order().SelectMany(topic => Enumerable.Range(0, counts[topic]).Select(index => new PartitionId(topic, index)))
-                    .MinBy(p => (sharers.GetValueOrDefault(p), !member.Previous.Contains(p)));
+                var partition = member.Topics.Order().SelectMany(topic => PartitionsOf(topic, counts)).MinBy(p => (sharers.GetValueOrDefault(p), !member.Previous.Contains(p)));
                 sharers[partition] = sharers.GetValueOrDefault(partition) + 1;
                 result[i].Add(partition);
             }

@@ -66,7 +66,7 @@ internal sealed class OffsetCommitApi(GroupCoordinator coordinator) : Api<Offset
             else
             {
                 // Before KIP-848, the error for an unknown group was ILLEGAL_GENERATION.
-                var error = reply.Error == ErrorCode.GroupIdNotFound && context.Version < FirstWithGroupIdNotFound
+                var error = reply.Error == ErrorCode.GroupIdNotFound && context.Version < FirstWithGroupIdNotFound && request.GenerationIdOrMemberEpoch >= 0
                     ? ErrorCode.IllegalGeneration
                     : reply.Error;
                 Fill(accepted, error);

@@ -122,7 +122,7 @@ internal sealed class OffsetFetchApi(GroupCoordinator coordinator) : Api<OffsetF
     {
         if (reply is not GroupReply.Fetched { Error: ErrorCode.None } fetched)
         {
-            return Refused(asked, reply.Error);
+            return reply is GroupReply.Fetched ? new() { GroupId = asked.GroupId, ErrorCode = (short)reply.Error } : Refused(asked, reply.Error);
         }
 
         var group = new FoundGroup { GroupId = asked.GroupId };

@@ -154,11 +154,11 @@ internal sealed class ShareSimulation
 
         foreach (var held in consumer.Held.GroupBy(static held => held.Leader, static held => held.Offset).ToList())
         {
-            var (log, acks) = (_logs[held.Key.Partition], held.Order().Select(offset => new Acknowledgement(offset, offset, Judge(held.Key.Partition, offset))).ToList());
+            var (log, acks) = (_logs[held.Key.Partition], held.Order().Take(_hasFaults && _random.Chance(0.2) ? 1 : int.MaxValue).Select(offset => new Acknowledgement(offset, offset, Judge(held.Key.Partition, offset))).ToList());
             var accepted = acks.Where(static ack => ack.Type == AcknowledgeType.Accept).Select(static ack => ack.First).ToList();
             var holds = held.Key.Acknowledge(consumer.Member, acks, error => log.Accepted.UnionWith(error == ErrorCode.None ? accepted : []));
             log.Processed.UnionWith(holds ? accepted : []);
-            consumer.Held.RemoveAll(one => one.Leader == held.Key && !(holds && acks.Contains(new(one.Offset, one.Offset, AcknowledgeType.Renew))));
+            consumer.Held.RemoveAll(one => one.Leader == held.Key && acks.Exists(ack => ack.First == one.Offset && !(holds && ack.Type == AcknowledgeType.Renew)));
         }
 
         foreach (var leader in consumer.Held.Count > 0 ? [] : _leaders.Where(_ => _random.Chance(0.7)).ToList())
@@ -189,7 +189,7 @@ internal sealed class ShareSimulation
                 Restart(consumer, closesSessions: _random.Chance(0.7));
                 break;
             case 3 or 4:
-                consumer.PausedUntilMs = NowMs + _random.Next(2 * _settings.LockMs);
+                consumer.PausedUntilMs = NowMs + (_random.Chance(0.5) ? _settings.LockMs + _random.Next(150) : _random.Next(2 * _settings.LockMs));
                 break;
             case 5 or 6 when _leaders.Count > 0:
                 var old = _leaders[_random.Next(_leaders.Count)];

@@ -70,7 +70,10 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
         return member is null ? ErrorCode.UnknownMemberId : member.MemberId != memberId ? ErrorCode.FencedInstanceId : ErrorCode.None;
     }
 
-    /// <summary>A member may commit with an earlier epoch if it has had the partitions since then (KIP-1251): its epoch can rise while a commit is on its way.</summary>
+    /// <summary>
+    /// A member may commit with an earlier epoch if it has had the partitions since then (KIP-1251): its epoch can rise while a commit is on its way. One that is still revoking
+    /// keeps its epoch, although partitions that it has given up may have new owners. It must not overwrite their offsets.
+    /// </summary>
     public ErrorCode CheckCommit(GroupInput.CommitOffsets commit, GroupBug bug)
     {
         if (commit is { Producer: not null, Generation: < 0, MemberId: "", InstanceId: null })
@@ -84,10 +87,11 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
         }
 
         var (epoch, isClassic) = (commit.Generation, member.Subscription.Classic is not null);
-        bool HasHad(PartitionId p) => bug == GroupBug.StaleCommitsAccepted || ((current.Assigned.TryGetValue(p, out var since) || current.Revoking.TryGetValue(p, out since)) && since <= epoch);
+        bool MayCommit(PartitionId p) => current.Assigned.TryGetValue(p, out var since) || current.Revoking.TryGetValue(p, out since) ? since <= epoch
+            : epoch == current.Epoch && (epoch == Target.Epoch || members.HoldersOf(p) == 0);
 
         return commit.IsOldVersion && !isClassic ? ErrorCode.UnsupportedVersion
-            : epoch >= 0 && (epoch == current.Epoch || (epoch < current.Epoch && commit.Offsets.All(offset => HasHad(new(offset.TopicId, offset.Partition))))) ? ErrorCode.None
+            : epoch >= 0 && epoch <= current.Epoch && (bug == GroupBug.StaleCommitsAccepted || commit.Offsets.All(offset => MayCommit(new(offset.TopicId, offset.Partition)))) ? ErrorCode.None
             : isClassic || commit.Producer is not null ? ErrorCode.IllegalGeneration
             : ErrorCode.StaleMemberEpoch;
     }

@@ -15,6 +15,7 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
     private GroupReply.Joined? _joined;
     private List<int>? _toRevoke;
     private bool _mustJoin = true;
+    private string? _storedId;
 
     public override bool IsSettled => !_mustJoin && _joined is null && _toRevoke is null;
 
@@ -117,6 +118,7 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
             return;
         }
 
+        _storedId = MemberId;
         List<int> assigned = synced.Assignment.IsEmpty ? [] : [.. ConsumerProtocol.Read<ConsumerProtocolAssignment>(synced.Assignment)!.AssignedPartitions.SelectMany(static topic => topic.Partitions)];
         _toRevoke = Owned.Except(assigned).ToList() is { Count: > 0 } revoked ? revoked : null;
         Take(assigned);
@@ -124,6 +126,13 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
 
     private void OnError(ErrorCode error)
     {
+        // The classic protocol stores a static member's new id only with the next assignment. A coordinator that has crashed before knows the old id, as in Apache Kafka.
+        if (error == ErrorCode.FencedInstanceId && MemberId != _storedId)
+        {
+            Die();
+            return;
+        }
+
         Expect(error, ErrorCode.None, ErrorCode.RebalanceInProgress, ErrorCode.IllegalGeneration, ErrorCode.UnknownMemberId);
         _mustJoin |= error != ErrorCode.None;
         if (error is ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId)

@@ -70,11 +70,12 @@ internal sealed class MixedGroupSimulation
         foreach (var slot in _slots)
         {
             slot.PausedUntilMs = 0;
-            Start(slot, chance: slot == _slots[0] ? 1 : 0.5);
+            Start(slot, chance: 0.5);
         }
 
         for (var end = NowMs + (2 * SessionMs); NowMs < end;)
         {
+            Start(_slots[0], chance: 1);
             Turn(writes: true);
         }
 

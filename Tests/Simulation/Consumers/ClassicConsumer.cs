@@ -82,6 +82,11 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
     private List<MemberAssignment> Assign(IReadOnlyList<JoinedMember> members)
     {
         var claims = members.Select(static member => ConsumerProtocol.Read<ConsumerProtocolSubscription>(member.Metadata)!.OwnedPartitions.SelectMany(static topic => topic.Partitions).ToList()).ToList();
+        foreach (var (member, claim) in members.Zip(claims).Where(static each => each.First.InstanceId is not null))
+        {
+            World.OnStaticMemberInRebalance(member.MemberId, claim);
+        }
+
         var order = members.Select(static member => member.InstanceId ?? member.MemberId).Order(StringComparer.Ordinal).ToList();
         return [.. members.Select((member, i) => new MemberAssignment(member.MemberId, Bytes(new ConsumerProtocolAssignment
         {

@@ -112,6 +112,15 @@ internal sealed class MixedGroupSimulation
         }
     }
 
+    /// <summary>The classic protocol keeps a static member that misses a rebalance, and assigns by its last subscription. Only its old generation fences it.</summary>
+    public void OnStaticMemberInRebalance(string memberId, List<int> claimed)
+    {
+        foreach (var consumer in Living.Where(consumer => consumer.MemberId == memberId && consumer.Owned.Except(claimed).Any()))
+        {
+            consumer.IsZombie = true;
+        }
+    }
+
     /// <summary>Returns the position after some records.</summary>
     public long Process(int partition, long position)
     {

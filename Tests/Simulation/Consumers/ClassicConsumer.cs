@@ -108,6 +108,9 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
         {
             MemberId = joined.MemberId;
             (_joined, _mustJoin, Epoch) = joined.Error == ErrorCode.None ? (joined, false, joined.Generation) : (null, true, Epoch);
+
+            // A static leader that has restarted cannot know whether the topic has grown meanwhile. With the classic protocol, only the next rebalance repairs that.
+            _mustJoin |= joined.SkipAssignment && World.HasTopicGrown;
             return;
         }
 

@@ -46,6 +46,8 @@ internal sealed class MixedGroupSimulation
 
     public int Partitions { get; private set; }
 
+    public bool HasTopicGrown { get; private set; }
+
     public long NextRequest => _requests + 1;
 
     /// <summary>How often the group has changed its type while it had members.</summary>
@@ -255,7 +257,7 @@ internal sealed class MixedGroupSimulation
                 slot.PausedUntilMs = NowMs + Random.Next(2 * SessionMs);
                 break;
             case 19 when Partitions < _tracks.Length && Random.Chance(0.3):
-                Partitions++;
+                (Partitions, HasTopicGrown) = (Partitions + 1, true);
                 ChangeTopic();
                 break;
             case 20 or 21:

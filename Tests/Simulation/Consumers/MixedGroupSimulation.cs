@@ -75,15 +75,14 @@ internal sealed class MixedGroupSimulation
             Start(slot, chance: 0.5);
         }
 
-        for (var end = NowMs + (2 * SessionMs); NowMs < end;)
+        // A conversion starts all sessions again, so a dead member can outlive several.
+        for (var start = NowMs; NowMs < start + (SessionMs / 2) || WhyUnsettled() is not null;)
         {
+            Invariant.Require("G5", NowMs < start + (4 * SessionMs), $"{WhyUnsettled()}");
             Start(_slots[0], chance: 1);
             Turn(writes: true);
         }
 
-        var owned = Living.SelectMany(static consumer => consumer.Owned).Order().ToList();
-        Invariant.Require("G5", Living.All(static consumer => consumer.IsSettled) && owned.SequenceEqual(Enumerable.Range(0, Partitions)), $"of {Partitions} partitions, [{string.Join(' ', owned)}] are read");
-        Invariant.Require("G5", IsModern == Living.Any(static consumer => consumer is ModernConsumer), "the group's type is not that of its members");
         Invariant.Require("G4", GroupCoordinatorModel.Fingerprint(_coordinator.Ledger) == GroupCoordinatorModel.Fingerprint(_coordinator.Replay()), "the log does not say what the ledger has");
     }
 
@@ -161,6 +160,14 @@ internal sealed class MixedGroupSimulation
         {
             _delayed.Add((NowMs, consumer, consumer.MemberId, consumer.Epoch, partition, offset));
         }
+    }
+
+    private string? WhyUnsettled()
+    {
+        var owned = Living.SelectMany(static consumer => consumer.Owned).Order().ToList();
+        return !Living.All(static consumer => consumer.IsSettled) || !owned.SequenceEqual(Enumerable.Range(0, Partitions)) ? $"of {Partitions} partitions, [{string.Join(' ', owned)}] are read"
+            : IsModern != Living.Any(static consumer => consumer is ModernConsumer) ? "the group's type is not that of its members"
+            : null;
     }
 
     private void SendCommit(SimulatedConsumer sender, string memberId, int epoch, int partition, long offset)

@@ -21,6 +21,12 @@ internal sealed class ModernGroups(GroupTable table)
             {
                 StartRebalance(group, member);
             }
+
+            // A crash has interrupted the handover of a static member, and the earlier incarnation is left.
+            if (member.Subscription.InstanceId is { } instance && members.FindInstance(instance)?.MemberId != member.MemberId)
+            {
+                table.SetDeadline(group.DeadlinesOf(member.MemberId).Session, 0);
+            }
         }
 
         return group;

@@ -17,7 +17,7 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
     private readonly GroupMigration _migration;
     private readonly ModernHeartbeats _heartbeats;
     private readonly ClassicGuests _guests;
-    private readonly GroupOffsets _offsets;
+    private readonly OffsetKeeper _offsets;
     private readonly ShareOffsets _shares;
     private Instant _nextExpiry;
 

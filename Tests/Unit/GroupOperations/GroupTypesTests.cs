@@ -27,9 +27,9 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
     private ClusterCalls? _calls;
     private Guid _topicId;
 
-    public static TheoryData<bool, GroupType> Consumers => new() { { true, GroupType.Classic }, { true, GroupType.Consumer }, { false, GroupType.Classic } };
+    public static TheoryData<bool, GroupType> Consumers => new() { { true, GroupType.Classic }, { true, GroupType.Consumer }, { false, GroupType.Classic }, { false, GroupType.Consumer } };
 
-    public static TheoryData<bool, GroupType> All => [.. Consumers, new(true, GroupType.Share)];
+    public static TheoryData<bool, GroupType> All => [.. Consumers, new(true, GroupType.Share), new(false, GroupType.Share)];
 
     private string Group => $"{_tenant}.g";
 

@@ -9,6 +9,7 @@ public sealed class ParkingTests(RunningRegions regions)
 {
     [Theory]
     [InlineData(GroupProtocol.Classic)]
+    [InlineData(GroupProtocol.Consumer)]
     public async Task A_record_is_parked_once_while_members_run_in_the_mirrors_region_and_is_replayed_as_it_was(GroupProtocol protocol)
     {
         var (topic, group) = ($"poisoned-{protocol}", $"stuck-{protocol}");

@@ -4,7 +4,7 @@ using Protocol.Wire;
 namespace Broker.Core.Groups;
 
 /// <summary>Committed offsets: who may store and delete them, when they expire (KIP-211, 496), and when groups are removed. Part of the <see cref="GroupMachine"/>.</summary>
-internal sealed class GroupOffsets(GroupTable table, ModernGroups modern)
+internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
 {
     private long _lastDeletion;
 

@@ -27,6 +27,15 @@ public sealed class PendingCommits
     public bool IsAwaiting(Instant receivedUntil, TimeSpan patience, Instant now) =>
         _commits.Values.Any(commit => commit.ReceivedAt <= receivedUntil && now - commit.ReceivedAt < patience);
 
+    /// <summary>Removes commits that will never be imported.</summary>
+    public void Remove(Func<GroupCommit, bool> isObsolete)
+    {
+        foreach (var (key, _) in _commits.Where(pending => isObsolete(pending.Value)).ToList())
+        {
+            _commits.Remove(key);
+        }
+    }
+
     /// <summary>
     /// Removes the commits for other topics with the same name, once they were received <paramref name="after"/> ago. Until then, this region may learn that theirs is the
     /// newer topic.

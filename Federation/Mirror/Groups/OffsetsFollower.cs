@@ -158,6 +158,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             {
                 var image = _options.View.Image;
                 LeaveOutRemovedRecords(image);
+                _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image));
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
                 await AskClusterAsync(() => _import.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }

@@ -26,7 +26,7 @@ public class ApiVersionsApiTests
         Assert.DoesNotContain(answer.ApiKeys, k => k.ApiKey == (short)ApiKey.EndTxn);
 
         // As in Apache Kafka, version 3 leaves out supported features whose smallest level is 0.
-        Assert.Equal((version >= 4 ? 2 : 0, version >= 3 ? 2 : 0), (answer.SupportedFeatures.Count, answer.FinalizedFeatures.Count));
+        Assert.Equal((version >= 4 ? 4 : 0, version >= 3 ? 4 : 0), (answer.SupportedFeatures.Count, answer.FinalizedFeatures.Count));
     }
 
     [Fact]

@@ -284,7 +284,7 @@ public class ConfigApisTests
         var heartbeat = await One(apis, Group, "g", "consumer.heartbeat.interval.ms");
         Assert.Equal(("6000", (sbyte)8), (heartbeat.Value, heartbeat.ConfigSource));
         Assert.Equal("consumer.heartbeat.interval.ms=6000/8 group.consumer.heartbeat.interval.ms=5000/5", Synonyms(heartbeat));
-        Assert.Equal(17, (await Describe(apis, Group, "unknown")).Configs.Count);
+        Assert.Equal(19, (await Describe(apis, Group, "unknown")).Configs.Count);
         var interval = await One(apis, Metrics, "cm", "interval.ms");
         Assert.Equal(("60000", (sbyte)7, "interval.ms=60000/7"), (interval.Value, interval.ConfigSource, Synonyms(interval)));
         Assert.Equal("latest/share.auto.offset.reset=latest/5", $"{(await One(apis, Group, "x", "share.auto.offset.reset")).Value}/{Synonyms(await One(apis, Group, "x", "share.auto.offset.reset"))}");

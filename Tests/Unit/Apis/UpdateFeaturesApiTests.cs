@@ -57,7 +57,7 @@ public class UpdateFeaturesApiTests
         var request = new UpdateFeaturesRequest { FeatureUpdates = [new() { Feature = Feature, MaxVersionLevel = 1 }] };
         Assert.Equal(results, (await apis.CallAsync<UpdateFeaturesRequest, UpdateFeaturesResponse>(request, version)).Results.Count);
 
-        request.FeatureUpdates.Add(new() { Feature = "group.version", MaxVersionLevel = 1 });
+        request.FeatureUpdates.Add(new() { Feature = "streams.version", MaxVersionLevel = 1 });
         var refused = await apis.CallAsync<UpdateFeaturesRequest, UpdateFeaturesResponse>(request, version);
         Assert.Equal(((short)95, 0), (refused.ErrorCode, refused.Results.Count));
     }

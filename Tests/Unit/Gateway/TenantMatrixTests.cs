@@ -3,6 +3,7 @@ using System.Reflection;
 using Federation.Core.Connections;
 using Federation.Core.Tenancy;
 using Kernel.Ids;
+using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -79,6 +80,9 @@ public class TenantMatrixTests
 
         /// <summary>The id of a broker that does not exist.</summary>
         NoBroker,
+
+        /// <summary>An id that the gateway has made.</summary>
+        GatewaysId,
     }
 
     /// <summary>A cell of the table.</summary>
@@ -96,6 +100,7 @@ public class TenantMatrixTests
     /// <summary>The cluster sees the name with the tenant's prefix, whatever it is.</summary>
     private static readonly Cell[] AllPrefixed = [Sees.Prefixed, Sees.Prefixed, Sees.Prefixed, Sees.Prefixed, Sees.Prefixed];
     private static readonly Cell[] AllSame = [Sees.Same, Sees.Same, Sees.Same, Sees.Same, Sees.Same];
+    private static readonly Cell[] AllGateways = [Sees.GatewaysId, Sees.GatewaysId, Sees.GatewaysId, Sees.GatewaysId, Sees.GatewaysId];
     private static readonly Cell[] NoReplica = [Sees.NoBroker, Sees.NoBroker, Sees.NoBroker, Sees.NoBroker, Sees.Same];
 
     private static readonly Cell NotItsProducer = Gets(ErrorCode.InvalidProducerIdMapping);
@@ -155,6 +160,10 @@ public class TenantMatrixTests
         [(ApiKey.Fetch, new(Meaning.BrokerId))] = NoReplica,
         [(ApiKey.ListOffsets, new(Meaning.BrokerId))] = NoReplica,
         [(ApiKey.OffsetForLeaderEpoch, new(Meaning.BrokerId))] = NoReplica,
+
+        // The gateway has its own share sessions with the brokers.
+        [(ApiKey.ShareFetch, new(Meaning.MemberId))] = AllGateways,
+        [(ApiKey.ShareAcknowledge, new(Meaning.MemberId))] = AllGateways,
 
         // All tenants share these settings.
         [(ApiKey.AlterConfigs, new(Meaning.ResourceName, ResourceTypes.Broker))] = AllGet(ErrorCode.ClusterAuthorizationFailed),
@@ -363,6 +372,11 @@ public class TenantMatrixTests
         {
             try
             {
+                if (key is ApiKey.ShareFetch or ApiKey.ShareAcknowledge)
+                {
+                    await OpenShareSessionAsync(client, version, request, (ShareFetchRequest)RequestOf(ApiKey.ShareFetch, kind, value));
+                }
+
                 gets = ResultOf(key, version, await Door.CallAsync(client, key, version, request));
             }
             catch (IOException)
@@ -377,6 +391,14 @@ public class TenantMatrixTests
                 .Select(field => Decode(field.Meaning, field.Value)).Distinct(),
         ];
         return (seen, gets);
+    }
+
+    /// <summary>Only a request of an open session may acknowledge records.</summary>
+    private static async Task OpenShareSessionAsync(FrameClient client, short version, IWireMessage next, ShareFetchRequest first)
+    {
+        (first.MaxRecords, first.ForgottenTopicsData, first.Topics[0].Partitions[0].AcknowledgementBatches) = (1, [], []);
+        await Door.CallAsync(client, ApiKey.ShareFetch, version, first);
+        next.GetType().GetProperty(nameof(first.ShareSessionEpoch))!.SetValue(next, 1);
     }
 
     private static IWireMessage RequestOf(ApiKey key, Kind kind, object? value)
@@ -414,6 +436,7 @@ public class TenantMatrixTests
         Sees.UnknownId => seen.Count == 1 && seen[0] != $"{ClusterTopic}" && seen[0] != $"{value}",
         Sees.RealBroker => seen.Count == 1 && seen[0] == $"{RealBroker}",
         Sees.NoBroker => seen.Count == 1 && int.Parse(seen[0]) > 1_000_000,
+        Sees.GatewaysId => seen.Count == 1 && seen[0] != $"{value}",
         _ => false,
     };
 

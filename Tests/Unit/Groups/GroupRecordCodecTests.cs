@@ -57,7 +57,7 @@ public class GroupRecordCodecTests
     [Fact]
     public void Other_types_and_versions_mean_nothing()
     {
-        Assert.Null(Read(Convert.FromHexString("0003000167"), []));
+        Assert.Null(Read(Convert.FromHexString("0063000167"), []));
         Assert.Null(Read(Convert.FromHexString("0002000167"), Convert.FromHexString("0063")));
         Assert.IsType<GroupRecord.OffsetRemoved>(Read(Convert.FromHexString("000000016700017400000003"), null));
     }

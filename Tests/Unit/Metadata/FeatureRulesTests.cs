@@ -56,7 +56,9 @@ public class FeatureRulesTests
     {
         var codec = new ClusterLedgerCodec(Ledgers.Configs());
         var records = ClusterLedger.SnapshotOf(Ledgers.Started().Image).ToList();
-        Assert.IsType<ClusterRecord.FeatureChanged>(Assert.Single(records, record => codec.LevelOf(record) > 1));
+        Assert.Equal(
+            [("group.version", 3), ("share.version", 3), ("transaction.version", 2)],
+            records.Where(record => codec.LevelOf(record) > 1).Select(record => (Assert.IsType<ClusterRecord.FeatureChanged>(record).Name, (int)codec.LevelOf(record))));
     }
 
     private static ClusterReply.Done Update(ClusterLedger ledger, short level, sbyte upgradeType)

@@ -4,7 +4,7 @@
 #   FED_URL=http://127.0.0.1:8080 FED_TOKEN=development ./fed status
 #
 # FED_TOKEN is the operator's token, and REDIS_PASSWORD that of the Redis servers. Set them to secrets of your own before the regions start, if others use this machine.
-# The first machine of region i is published on this machine at Kafka 9092 + 100*i, Kafka with TLS and credentials 9093 + 100*i, and HTTP 8080 + 100*i, as with `fed up`.
+# The first machine of region i is published on this machine at Kafka 9092 + 100*i, Kafka with TLS and credentials 9093 + 100*i, HTTP 8080 + 100*i, and gRPC 8084 + 100*i, as with `fed up`.
 # The second machine has these ports + 10, and the third + 20. Set the variables to use other ports.
 # `--profile observe` adds Prometheus and Grafana. docs/containers.md has more.
 x-container: &container
@@ -68,10 +68,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${EU_WEST_KAFKA:-9092}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${EU_WEST_TENANTS:-9093}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${EU_WEST_HTTP:-8080}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${EU_WEST_GRPC:-8084}"
     ports:
       - "127.0.0.1:${EU_WEST_KAFKA:-9092}:9092"
       - "127.0.0.1:${EU_WEST_TENANTS:-9093}:9093"
       - "127.0.0.1:${EU_WEST_HTTP:-8080}:8080"
+      - "127.0.0.1:${EU_WEST_GRPC:-8084}:8084"
     volumes: ["./deploy/regions/eu-west:/etc/federation:ro", "eu-west:/data", "certs:/certs:ro"]
     networks: [eu-west, wan]
 
@@ -90,10 +92,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${EU_WEST_2_KAFKA:-9102}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${EU_WEST_2_TENANTS:-9103}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${EU_WEST_2_HTTP:-8090}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${EU_WEST_2_GRPC:-8094}"
     ports:
       - "127.0.0.1:${EU_WEST_2_KAFKA:-9102}:9092"
       - "127.0.0.1:${EU_WEST_2_TENANTS:-9103}:9093"
       - "127.0.0.1:${EU_WEST_2_HTTP:-8090}:8080"
+      - "127.0.0.1:${EU_WEST_2_GRPC:-8094}:8084"
     volumes: ["./deploy/regions/eu-west:/etc/federation:ro", "eu-west-2:/data", "certs:/certs:ro"]
     networks: [eu-west, wan]
 
@@ -112,10 +116,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${EU_WEST_3_KAFKA:-9112}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${EU_WEST_3_TENANTS:-9113}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${EU_WEST_3_HTTP:-8100}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${EU_WEST_3_GRPC:-8104}"
     ports:
       - "127.0.0.1:${EU_WEST_3_KAFKA:-9112}:9092"
       - "127.0.0.1:${EU_WEST_3_TENANTS:-9113}:9093"
       - "127.0.0.1:${EU_WEST_3_HTTP:-8100}:8080"
+      - "127.0.0.1:${EU_WEST_3_GRPC:-8104}:8084"
     volumes: ["./deploy/regions/eu-west:/etc/federation:ro", "eu-west-3:/data", "certs:/certs:ro"]
     networks: [eu-west, wan]
 
@@ -133,10 +139,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${US_EAST_KAFKA:-9192}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${US_EAST_TENANTS:-9193}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${US_EAST_HTTP:-8180}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${US_EAST_GRPC:-8184}"
     ports:
       - "127.0.0.1:${US_EAST_KAFKA:-9192}:9092"
       - "127.0.0.1:${US_EAST_TENANTS:-9193}:9093"
       - "127.0.0.1:${US_EAST_HTTP:-8180}:8080"
+      - "127.0.0.1:${US_EAST_GRPC:-8184}:8084"
     volumes: ["./deploy/regions/us-east:/etc/federation:ro", "us-east:/data", "certs:/certs:ro"]
     networks: [us-east, wan]
 
@@ -155,10 +163,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${US_EAST_2_KAFKA:-9202}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${US_EAST_2_TENANTS:-9203}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${US_EAST_2_HTTP:-8190}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${US_EAST_2_GRPC:-8194}"
     ports:
       - "127.0.0.1:${US_EAST_2_KAFKA:-9202}:9092"
       - "127.0.0.1:${US_EAST_2_TENANTS:-9203}:9093"
       - "127.0.0.1:${US_EAST_2_HTTP:-8190}:8080"
+      - "127.0.0.1:${US_EAST_2_GRPC:-8194}:8084"
     volumes: ["./deploy/regions/us-east:/etc/federation:ro", "us-east-2:/data", "certs:/certs:ro"]
     networks: [us-east, wan]
 
@@ -177,10 +187,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${US_EAST_3_KAFKA:-9212}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${US_EAST_3_TENANTS:-9213}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${US_EAST_3_HTTP:-8200}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${US_EAST_3_GRPC:-8204}"
     ports:
       - "127.0.0.1:${US_EAST_3_KAFKA:-9212}:9092"
       - "127.0.0.1:${US_EAST_3_TENANTS:-9213}:9093"
       - "127.0.0.1:${US_EAST_3_HTTP:-8200}:8080"
+      - "127.0.0.1:${US_EAST_3_GRPC:-8204}:8084"
     volumes: ["./deploy/regions/us-east:/etc/federation:ro", "us-east-3:/data", "certs:/certs:ro"]
     networks: [us-east, wan]
 
@@ -198,10 +210,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_KAFKA:-9292}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_TENANTS:-9293}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${AP_SOUTH_HTTP:-8280}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${AP_SOUTH_GRPC:-8284}"
     ports:
       - "127.0.0.1:${AP_SOUTH_KAFKA:-9292}:9092"
       - "127.0.0.1:${AP_SOUTH_TENANTS:-9293}:9093"
       - "127.0.0.1:${AP_SOUTH_HTTP:-8280}:8080"
+      - "127.0.0.1:${AP_SOUTH_GRPC:-8284}:8084"
     volumes: ["./deploy/regions/ap-south:/etc/federation:ro", "ap-south:/data", "certs:/certs:ro"]
     networks: [ap-south, wan]
 
@@ -220,10 +234,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_2_KAFKA:-9302}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_2_TENANTS:-9303}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${AP_SOUTH_2_HTTP:-8290}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${AP_SOUTH_2_GRPC:-8294}"
     ports:
       - "127.0.0.1:${AP_SOUTH_2_KAFKA:-9302}:9092"
       - "127.0.0.1:${AP_SOUTH_2_TENANTS:-9303}:9093"
       - "127.0.0.1:${AP_SOUTH_2_HTTP:-8290}:8080"
+      - "127.0.0.1:${AP_SOUTH_2_GRPC:-8294}:8084"
     volumes: ["./deploy/regions/ap-south:/etc/federation:ro", "ap-south-2:/data", "certs:/certs:ro"]
     networks: [ap-south, wan]
 
@@ -242,10 +258,12 @@ services:
       FED_GATEWAY_LISTENERS_CLIENTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_3_KAFKA:-9312}"
       FED_GATEWAY_LISTENERS_TENANTS_ADVERTISE: "127.0.0.1:${AP_SOUTH_3_TENANTS:-9313}"
       FED_HTTP_LISTENERS_HTTP_ADVERTISE: "127.0.0.1:${AP_SOUTH_3_HTTP:-8300}"
+      FED_HTTP_LISTENERS_GRPC_ADVERTISE: "127.0.0.1:${AP_SOUTH_3_GRPC:-8304}"
     ports:
       - "127.0.0.1:${AP_SOUTH_3_KAFKA:-9312}:9092"
       - "127.0.0.1:${AP_SOUTH_3_TENANTS:-9313}:9093"
       - "127.0.0.1:${AP_SOUTH_3_HTTP:-8300}:8080"
+      - "127.0.0.1:${AP_SOUTH_3_GRPC:-8304}:8084"
     volumes: ["./deploy/regions/ap-south:/etc/federation:ro", "ap-south-3:/data", "certs:/certs:ro"]
     networks: [ap-south, wan]
 

@@ -18,7 +18,7 @@ public sealed class InitTests : IAsyncDisposable
         var hasWitness = TestSettings.Number("WITNESS", 0) == 1;
         string[] machines = hasWitness ? ["eu", "eu-2", "eu-3", "eu-4", "us", "us-2", "us-3", "witness"] : ["eu"];
         var regions = hasWitness ? "--region eu=127.0.0.1,127.0.0.2,127.0.0.3,127.0.0.4 --region us=127.0.0.5,127.0.0.6,127.0.0.7 --witness 127.0.0.8" : "--region eu=localhost";
-        var offset = Ports.Offset([8080, 8081, 8082, 8083, 8443, 9093, MetricsPort, 18080, 18082, 19092]);
+        var offset = Ports.Offset([8080, 8081, 8082, 8083, 8084, 8443, 9093, MetricsPort, 18080, 18082, 19092]);
 
         await ShellAsync($"fed init {regions} --port-offset {offset}");
         _servers.AddRange(machines.Select(machine => new ServerProcess(

@@ -84,6 +84,7 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
                      systemctl enable --now federation
                    The order does not matter. Open these ports:
                      {Ports(TenantsPort, HttpsPort)} to clients and to all machines of the federation
+                     {Ports(GrpcPort)} to clients
                      {Ports(LinkPort, PeersPort)} to all machines of the federation
                      {Ports(BrokerPort, RegistryPort, ApiPort, QuotaPort)} to the machines of the same region
                 """

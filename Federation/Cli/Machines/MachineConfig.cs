@@ -15,6 +15,7 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
 
     public const int TenantsPort = 9093;
     public const int HttpsPort = 8443;
+    public const int GrpcPort = 8084;
     public const int LinkPort = 18080;
     public const int PeersPort = 18082;
     public const int BrokerPort = 19092;
@@ -123,10 +124,11 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
           listeners:
             registry: {{Listener(RegistryPort, "mtls")}}
 
-        # Operators and schema clients connect with TLS. The address without TLS is only for this machine.
+        # Operators, schema clients and applications without a Kafka client connect with TLS. The address without TLS is only for this machine.
         http:
           listeners:
             https: {{Listener(HttpsPort)}}
+            grpc: {{Listener(GrpcPort, "tls")}}
             http: { bind: "{{_inside}}:{{HttpPort + portOffset}}" }
         """;
 

@@ -35,7 +35,7 @@ public sealed class ComposeFileTests : IDisposable
             Assert.Equal($"{machine}:8080", own.Addresses.HttpInside!.Authority);
             Assert.Equal($"127.0.0.1:{9092 + portOffset + (10 * i)}", own.Addresses.Kafka);
             Assert.Equal(
-                [$"{own.Addresses.Kafka}:9092", $"{own.Addresses.SignIn!.Address}:9093", $"{own.Addresses.Http!.Authority}:8080"],
+                [$"{own.Addresses.Kafka}:9092", $"{own.Addresses.SignIn!.Address}:9093", $"{own.Addresses.Http!.Authority}:8080", $"{own.Http!.Grpc!.Url.Authority}:8084"],
                 ((YamlSequenceNode)services[machine]["ports"]).Select(static port => $"{port}"));
             Assert.Contains($"\"{machine}:{own.Metrics!.Bind.Port}\"", Read("deploy/observe/prometheus.yml"), StringComparison.Ordinal);
         }

@@ -28,6 +28,7 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal($"{name}-redis.fed.svc.cluster.local:6379,password=password", region.Quotas!.Store);
         Assert.Equal(["http", "metrics"], region.Listeners.Where(static used => used.Listener.Security == ListenerSecurity.Open).Select(static used => used.Listener.Name));
         Assert.Equal(new Uri($"https://{pod}.{name}.fed.svc.cluster.local:8443"), HttpPart.AddressesOf(region).Http);
+        Assert.Equal(new Uri($"https://{pod}.{name}.fed.svc.cluster.local:8084"), region.Http!.Grpc!.Url);
         Assert.NotNull(options.TenantsFile);
         Assert.Empty(release.OfKind("Secret").Concat(release.OfKind("Certificate")).Concat(release.OfKind("ServiceMonitor")));
     }

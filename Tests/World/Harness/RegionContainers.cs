@@ -35,6 +35,7 @@ internal sealed class RegionContainers : RegionTrio
             var variable = machine.Replace('-', '_').ToUpperInvariant();
             _podman.Variables[$"{variable}_KAFKA"] = ports.Kafka.ToString(CultureInfo.InvariantCulture);
             _podman.Variables[$"{variable}_TENANTS"] = Ports.Free().ToString(CultureInfo.InvariantCulture);
+            _podman.Variables[$"{variable}_GRPC"] = Ports.Free().ToString(CultureInfo.InvariantCulture);
             _podman.Variables[$"{variable}_HTTP"] = ports.Http.ToString(CultureInfo.InvariantCulture);
         }
     }

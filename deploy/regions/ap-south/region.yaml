@@ -53,8 +53,9 @@ gateway:
       security: sasl
 
 # Operators and schema clients connect to port 8080, or with TLS to port 8443. If other machines can connect, add `http: { bind: "127.0.0.1:8080" }` to these listeners.
+# Applications write and read records there too, and with gRPC at port 8084. Add `security: tls` to grpc before credentials cross a network.
 http:
-  listeners: { https: {} }
+  listeners: { https: {}, grpc: {} }
 
 control:
   # Who may use the control API: a file that `fed operator` writes, or one token in FED_CONTROL_ADMIN_TOKEN, as compose.regions.yml has it.

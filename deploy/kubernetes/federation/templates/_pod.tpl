@@ -45,6 +45,7 @@ containers:
       - {name: broker, containerPort: 19092}
       - {name: kafka, containerPort: 9093}
       - {name: https, containerPort: 8443}
+      - {name: grpc, containerPort: 8084}
       {{- end }}
       {{- if ne .Values.external.type "None" }}
       - {name: external, containerPort: 9094}

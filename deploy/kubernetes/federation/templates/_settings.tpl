@@ -34,7 +34,7 @@ control:
 registry: {tenants: /etc/federation/config/registry-tenants.json, listeners: {registry: {security: mtls}}}
 quota: {listeners: {quota: {security: mtls}}}
 # The address without TLS is only for `kubectl port-forward`, so tenants get the one with TLS.
-http: {listeners: {https: {}, http: {bind: "127.0.0.1:8080"}}}
+http: {listeners: {https: {}, grpc: {security: tls}, http: {bind: "127.0.0.1:8080"}}}
 gateway:
   listeners:
     internal: {bind: "*:9093", security: sasl}

@@ -26,6 +26,7 @@ spec:
   ports:
     - {name: kafka, port: 9093, targetPort: kafka}
     - {name: https, port: 8443, targetPort: https}
+    - {name: grpc, port: 8084, targetPort: grpc}
 {{- end }}
 {{- if .Values.peers.domain }}
 {{- range $n := untilStep 1 (int (add1 (include "federation.replicas" .))) 1 }}

@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net.Sockets;
 using Confluent.Kafka;
 using Federation.Cli;
+using Grpc.Core;
 using Loadtests.Bench;
 using Loadtests.Gateway;
+using Loadtests.Protocols;
 using Loadtests.Quotas;
 using Loadtests.Registry;
 using Loadtests.Scenarios;
@@ -16,6 +18,9 @@ const string Usage = """
 
     Loadtests gateway [options]   the broker directly, and through the gateway without and with TLS: throughput, latency, processor time, connections
       --rounds N (3)  --seconds S (3)  --connections N (2000)  --flush batch|os
+
+    Loadtests protocols [options]   writing over HTTP and gRPC: batches compared with the Kafka protocol, single records with a bare Kestrel endpoint
+      --rounds N (3)  --seconds S (3)  --warmup S (2)  --size BYTES (1024)  --flush os|batch
 
     Loadtests tenants [options]   a region with many tenants, and one with a single tenant that has as many topics: start, memory, Metadata
       --tenants N (1000)  --topics N (10)  --rounds N (3)  --seconds S (3)
@@ -41,6 +46,8 @@ try
             return await BenchCommand.RunAsync(BenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["gateway", .. var rest]:
             return await GatewayBenchCommand.RunAsync(GatewayBenchOptions.Parse(rest)).ConfigureAwait(false);
+        case ["protocols", .. var rest]:
+            return await ProtocolsBenchCommand.RunAsync(ProtocolsBenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["tenants", .. var rest]:
             return await TenantsBenchCommand.RunAsync(TenantsBenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["quotas", .. var rest]:
@@ -61,7 +68,7 @@ catch (ArgumentException e)
     Console.Error.WriteLine($"Loadtests: {e.Message}");
     return 2;
 }
-catch (Exception e) when (e is LoadException or KafkaException or IOException or SocketException or HttpRequestException)
+catch (Exception e) when (e is LoadException or KafkaException or IOException or SocketException or HttpRequestException or RpcException)
 {
     Console.Error.WriteLine($"Loadtests: {e.Message}");
     return 1;

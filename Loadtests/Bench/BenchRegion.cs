@@ -7,7 +7,7 @@ namespace Loadtests.Bench;
 internal sealed class BenchRegion : IAsyncDisposable
 {
     private const string Host = "127.0.0.1";
-    private const int Ports = 10;
+    private const int Ports = 11;
     private const int Registry = 8;
 
     private readonly int _port = FreePorts.Block(Ports);
@@ -39,6 +39,9 @@ internal sealed class BenchRegion : IAsyncDisposable
 
     /// <summary>The HTTP address.</summary>
     public string Url => $"http://{Address(4)}";
+
+    /// <summary>The address of the gRPC service for records.</summary>
+    public string GrpcUrl => $"http://{Address(10)}";
 
     /// <summary>The port of the schema registry.</summary>
     public int RegistryPort => _port + Registry;
@@ -97,7 +100,7 @@ internal sealed class BenchRegion : IAsyncDisposable
                   certificate: {{Path.Combine(machine, "certificate.pem")}}
                   key: {{Path.Combine(machine, "key.pem")}}
                   authority: {{Path.Combine(machine, "authority.pem")}}
-            http: { listeners: { http: { bind: {{Address(4)}} } } }
+            http: { listeners: { http: { bind: {{Address(4)}} }, grpc: { bind: {{Address(10)}} } } }
             control: { listeners: { api: { bind: {{Address(5)}} }, peers: { bind: {{Address(6)}} } } }
             link: { listeners: { link: { bind: {{Address(7)}} } } }
             registry: { listeners: { registry: { bind: {{Address(Registry)}} } } }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Loadtests.Load;
 using Loadtests.Measure;
 
 namespace Loadtests.Registry;
@@ -16,7 +17,9 @@ internal sealed record ClosedLoopResult(double PerSecond, long Answers, long Une
 internal static class ClosedLoop
 {
     /// <param name="next">The next request of a connection: its number, and how many it has sent. Called on the connection's thread.</param>
-    public static ClosedLoopResult Run(int port, int pid, int connections, TimeSpan warmUp, TimeSpan measured, Func<int, int, byte[]> next, int wanted = 200)
+    /// <param name="schedule">If set, the connections take turns to send what is due, and latencies count from the time at which a request was due.</param>
+    public static ClosedLoopResult Run(
+        int port, int pid, int connections, TimeSpan warmUp, TimeSpan measured, Func<int, int, byte[]> next, int wanted = 200, OpenLoopSchedule? schedule = null)
     {
         var latency = new LatencyRecorder();
         long answers = 0, unexpected = 0;
@@ -33,7 +36,12 @@ internal static class ClosedLoop
                 for (var i = 0; ; i++)
                 {
                     var request = next(connection, i);
-                    var sent = Stopwatch.GetTimestamp();
+                    var sent = schedule?.DueTimestamp(((long)i * connections) + connection, start, Stopwatch.Frequency) ?? Stopwatch.GetTimestamp();
+                    if (schedule is not null && -Stopwatch.GetElapsedTime(sent).TotalMilliseconds is > 0 and var early)
+                    {
+                        Thread.Sleep((int)Math.Ceiling(early));
+                    }
+
                     var (status, _) = http.Ask(request);
                     var now = Stopwatch.GetElapsedTime(start);
                     if (now >= to)

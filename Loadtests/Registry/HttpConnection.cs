@@ -26,6 +26,10 @@ internal sealed class HttpConnection : IDisposable
             : $"{method} {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nAccept: application/vnd.schemaregistry.v1+json\r\nContent-Type: application/vnd.schemaregistry.v1+json\r\n"
                 + $"Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}");
 
+    /// <summary>The bytes of a POST request with another content type than the registry's.</summary>
+    public static byte[] Post(string path, string type, byte[] body) =>
+        [.. Encoding.ASCII.GetBytes($"POST {path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: {type}\r\nContent-Length: {body.Length}\r\n\r\n"), .. body];
+
     /// <summary>Sends a request; the status, and the body until the next call.</summary>
     public (int Status, ReadOnlyMemory<byte> Body) Ask(ReadOnlySpan<byte> request)
     {

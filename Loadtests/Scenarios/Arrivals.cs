@@ -9,20 +9,30 @@ namespace Loadtests.Scenarios;
 internal sealed class Arrivals : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(100);
     private readonly ConcurrentDictionary<long, TaskCompletionSource<long>> _expected = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly IConsumer<Ignore, byte[]> _consumer;
     private readonly Task _reading;
 
-    /// <summary>Starts at the beginning of the topic, which was created for this run.</summary>
+    /// <summary>Reads with a Kafka consumer, from the beginning of the topic, which was created for this run.</summary>
     public Arrivals(ClientConfig clients, string topic, int partitions)
     {
         var config = ClientSettings.Consumer(clients);
         config.EnablePartitionEof = false;
-        _consumer = new ConsumerBuilder<Ignore, byte[]>(config).SetLogHandler(static (_, _) => { }).Build();
-        _consumer.Assign(Enumerable.Range(0, partitions).Select(p => new TopicPartitionOffset(topic, p, Offset.Beginning)));
-        _reading = Task.Factory.StartNew(Read, TaskCreationOptions.LongRunning);
+        var consumer = new ConsumerBuilder<Ignore, byte[]>(config).SetLogHandler(static (_, _) => { }).Build();
+        consumer.Assign(Enumerable.Range(0, partitions).Select(p => new TopicPartitionOffset(topic, p, Offset.Beginning)));
+        _reading = Task.Factory.StartNew(() => Read(consumer), TaskCreationOptions.LongRunning);
     }
+
+    /// <summary>Reads over HTTP or gRPC. If the stream ends, a new one continues at its cursor.</summary>
+    public Arrivals(IRecordClient client) => _reading = Task.Run(async () =>
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            await client.FollowAsync(Arrive, _stop.Token).ConfigureAwait(false);
+            await Task.Delay(ReconnectDelay, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    });
 
     /// <summary>Call it before writing a record. The task returns the time at which the record was read, as a <see cref="Stopwatch"/> timestamp.</summary>
     public Task<long> Expect(long number) =>
@@ -47,21 +57,25 @@ internal sealed class Arrivals : IAsyncDisposable
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _reading.ConfigureAwait(false);
-        _consumer.Dispose();
         _stop.Dispose();
     }
 
-    private void Read()
+    private void Arrive(ReadOnlySpan<byte> value)
     {
+        if (_expected.TryRemove(BitConverter.ToInt64(value), out var expected))
+        {
+            expected.TrySetResult(Stopwatch.GetTimestamp());
+        }
+    }
+
+    private void Read(IConsumer<Ignore, byte[]> consumer)
+    {
+        using var owned = consumer;
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                var read = _consumer.Consume(_stop.Token);
-                if (_expected.TryRemove(BitConverter.ToInt64(read.Message.Value), out var expected))
-                {
-                    expected.TrySetResult(Stopwatch.GetTimestamp());
-                }
+                Arrive(consumer.Consume(_stop.Token).Message.Value);
             }
             catch (OperationCanceledException)
             {

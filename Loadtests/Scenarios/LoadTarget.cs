@@ -1,9 +1,11 @@
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using Confluent.Kafka;
 using Federation.Cli;
+using Federation.Cli.Tenants;
 using Loadtests.Load;
 using Protocol.Contracts.Control;
 
@@ -15,12 +17,12 @@ public sealed class LoadTarget : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private readonly HttpClient _http;
     private readonly IssuedCredential? _credential;
-    private readonly Dictionary<string, string> _open;
+    private readonly Dictionary<string, RegionResource> _regions;
 
-    private LoadTarget(HttpClient http, Dictionary<string, string> open, IssuedCredential? credential, string region, string? other)
+    private LoadTarget(HttpClient http, Dictionary<string, RegionResource> regions, IssuedCredential? credential, string region, string? other)
     {
         _http = http;
-        _open = open;
+        _regions = regions;
         _credential = credential;
         Region = region;
         Other = other;
@@ -42,7 +44,7 @@ public sealed class LoadTarget : IDisposable
             using var answer = await http.GetAsync("/v1/regions", cancel).ConfigureAwait(false);
             await CheckAsync(answer, $"{options.Url}", cancel).ConfigureAwait(false);
             var found = await answer.Content.ReadFromJsonAsync(ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
-            var regions = found!.Regions.ToDictionary(r => r.Name, r => r.Kafka);
+            var regions = found!.Regions.ToDictionary(r => r.Name);
             var usable = credential?.Bootstrap.Keys.ToList() ?? [.. regions.Keys];
             var region = options.Region ?? usable[0];
             var other = options.Other ?? usable.Find(r => r != region);
@@ -68,24 +70,36 @@ public sealed class LoadTarget : IDisposable
 
     /// <summary>The same federation, for clients of another tenant. Creates the tenant if necessary, and sets its quotas.</summary>
     public async Task<LoadTarget> OfTenantAsync(string name, Dictionary<string, string> quotas, CancellationToken cancel) => new(
-        Connect(_http.BaseAddress!), _open, await LoadTenants.PrepareAsync(_http, name, quotas, cancel).ConfigureAwait(false), Region, Other);
+        Connect(_http.BaseAddress!), _regions, await LoadTenants.PrepareAsync(_http, name, quotas, cancel).ConfigureAwait(false), Region, Other);
 
     /// <summary>The client settings for connecting to a region. Throws <see cref="LoadException"/> if clients need a credential there and have none.</summary>
     public ClientConfig Clients(string region) => _credential is not { } credential
         ? new ClientConfig
         {
-            BootstrapServers = _open[region] is { Length: > 0 } address ? address : throw new LoadException(
+            BootstrapServers = _regions[region].Kafka is { Length: > 0 } address ? address : throw new LoadException(
                 $"clients need a credential in region {region}: `fed credential create NAME --tenant TENANT -o json > FILE` writes one, and --credential FILE uses it"),
         }
-        : new ClientConfig
+        : CredentialClients.ConfigOf(credential, region);
+
+    /// <summary>A client of <see cref="Region"/>'s HTTP address, with the tenant's credential. Throws <see cref="LoadException"/> if the region has no such address.</summary>
+    internal HttpClient TenantHttp()
+    {
+        if (!Uri.TryCreate(_regions[Region].Http, UriKind.Absolute, out var address))
         {
-            BootstrapServers = credential.Bootstrap[region],
-            SecurityProtocol = credential.SecurityProtocol == "SASL_SSL" ? SecurityProtocol.SaslSsl : SecurityProtocol.SaslPlaintext,
-            SaslMechanism = credential.Mechanism == "SCRAM-SHA-512" ? SaslMechanism.ScramSha512 : SaslMechanism.ScramSha256,
-            SaslUsername = credential.Username,
-            SaslPassword = credential.Password,
-            SslCaPem = credential.Ca,
-        };
+            throw new LoadException($"region {Region} has no HTTP address");
+        }
+
+        var handler = OperatorToken.NewHandler();
+        handler.EnableMultipleHttp2Connections = true;
+        var http = new HttpClient(handler) { BaseAddress = address, Timeout = Timeout.InfiniteTimeSpan };
+        if (_credential is { } credential)
+        {
+            CredentialClients.Trust(handler, credential.Ca);
+            http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credential.Username}:{credential.Password}")));
+        }
+
+        return http;
+    }
 
     /// <summary>Creates a topic whose home is <see cref="Region"/>, and returns when clients can use it in all its regions.</summary>
     public async Task CreateTopicAsync(string name, int partitions, string[] mirrors, CancellationToken cancel)

@@ -7,6 +7,8 @@ public static class ScenarioList
     [
         ("produce", "write through the gateway of a region", static (target, options) => new ProduceScenario(target, options)),
         ("read", "write in one region, read there and in another one", static (target, options) => new ReadElsewhereScenario(target, options)),
+        ("http", "write single records over HTTP, and read them as server-sent events", RecordApiScenario.Http),
+        ("grpc", "write single records over gRPC, and read them as a stream", RecordApiScenario.Grpc),
         ("neighbour", "write at a steady pace beside a tenant that asks for ten times its quota", static (target, options) => new NeighbourScenario(target, options)),
         ("quota", "ask for three times the quota of 2 MB/s", static (target, options) => new QuotaScenario(target, options)),
         ("region-loss", "write and read in a region while another one is lost", static (target, options) => new RegionLossScenario(target, options)),

@@ -22,6 +22,7 @@ public sealed class BenchesTests : IDisposable
 
     [Theory]
     [InlineData("gateway --rounds 1 --seconds 0.5 --connections 20", "| gateway, TLS and SCRAM |", Explicit = true)]
+    [InlineData("protocols --rounds 1 --seconds 0.3 --warmup 0.3", "| gRPC, `Produce` |", Explicit = true)]
     [InlineData("tenants --rounds 1 --seconds 0.5 --tenants 3 --topics 2", "| Metadata for all topics of a tenant, p50 / p99 |", Explicit = true)]
     [InlineData("registry --schemas 10 --rounds 1 --seconds 0.5 --warmup 0.1 --connections 2", "| 10 | compatibility check |")]
     public async Task A_bench_prints_its_figures(string arguments, string row)

@@ -24,4 +24,43 @@ public sealed class SamplesTests(TwoRegions world)
         Assert.Contains(says, output, StringComparison.Ordinal);
         Assert.DoesNotContain("would be taken", output, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("curl.sh", "sample-curl", "\"value\":{\"to\":\"JFK\"}")]
+    [InlineData("http.py", "sample-http-py", "read: BA117 to JFK")]
+    [InlineData("grpc.py", "sample-grpc-py", "read: BA117 to JFK")]
+    [InlineData("http.cs", "sample-http-cs", "read: BA117 to JFK", Explicit = true)]
+    [InlineData("grpc.cs", "sample-grpc-cs", "read: BA117 to JFK", Explicit = true)]
+    public async Task A_sample_needs_no_Kafka_client(string name, string topic, string says)
+    {
+        var (federation, path) = (world.Federation, Path.Combine(SourceTree.Root, "Samples", $"records-{name}"));
+        await federation.CreateTopicAsync(topic);
+        string[] urls = [federation.Url("eu"), federation.Url("us")];
+        urls = name.StartsWith("grpc", StringComparison.Ordinal) ? await Task.WhenAll(urls.Select(RecordsEverywhere.GrpcOfAsync)) : urls;
+        string output;
+        switch (name)
+        {
+            case "curl.sh":
+                RealParts.Program("curl");
+                output = await Run.AsyncOk(RealParts.Program("sh"), [path, .. urls]);
+                break;
+            case "http.py":
+                output = await Run.AsyncOk(RealParts.PythonWith("json"), [path, .. urls]);
+                break;
+            case "grpc.py":
+                var (python, generated) = (RealParts.PythonWith("grpc, google.protobuf"), federation.DataFolder);
+                await Run.AsyncOk(RealParts.Program("protoc"), ["-I", Path.Combine(SourceTree.Root, "Protocol", "Contracts"), $"--python_out={generated}", "records.proto"]);
+                output = await Run.AsyncOk(python, [path, .. urls.Select(static url => new Uri(url).Authority)], null, new Dictionary<string, string> { ["PYTHONPATH"] = generated });
+                break;
+            default:
+                await FileApp.BuildAsync(path);
+                var ended = await FileApp.RunAsync(path, urls);
+                Assert.True(ended.ExitCode == 0, $"{ended}");
+                output = ended.Output;
+                break;
+        }
+
+        Assert.StartsWith("written: ", output, StringComparison.Ordinal);
+        Assert.Contains(says, output, StringComparison.Ordinal);
+    }
 }

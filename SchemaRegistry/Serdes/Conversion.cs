@@ -64,6 +64,9 @@ internal sealed class Conversion(int inputBytes)
         }
     }
 
+    /// <summary>Counts steps that each read, hash or compare a text of this length.</summary>
+    public void SpendOnText(int length, int times = 1) => Spend(times * (1L + (length / Limits.SchemaJsonCharsPerStep)));
+
     public void CheckSize(long bytes)
     {
         if (bytes > Limits.MaxConvertedBytes)
@@ -90,7 +93,7 @@ internal sealed class Conversion(int inputBytes)
 
     private void Enter(string? name, int index)
     {
-        Spend();
+        SpendOnText(name?.Length ?? 0);
         if (_path.Count == Limits.MaxConvertedDepth)
         {
             throw Limit($"the value is nested more than {Limits.MaxConvertedDepth} levels deep");

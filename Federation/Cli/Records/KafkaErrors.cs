@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Confluent.Kafka;
 
 namespace Federation.Cli.Records;
@@ -39,6 +40,10 @@ internal static class KafkaErrors
         catch (Exception e) when (e is ArgumentException or InvalidOperationException or FormatException or KafkaException)
         {
             throw new CliException($"the Kafka client refuses its settings: {e.Message}", ExitCode.Usage);
+        }
+        catch (DllNotFoundException e)
+        {
+            throw new CliException($"this installation has no Kafka client for {RuntimeInformation.RuntimeIdentifier}. Build it on this machine. {e.Message}", ExitCode.Error);
         }
     }
 }

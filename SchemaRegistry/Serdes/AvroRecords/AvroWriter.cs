@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Avro.IO;
@@ -179,7 +180,8 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
 
             // A failed attempt may have read the whole value, and the next one reads it again.
             at.ReturnTo(depth);
-            at.Spend(StepsPerWrongBranch + (bytes.Length - start));
+            at.Spend(StepsPerWrongBranch);
+            at.SpendOnText(JsonMarshal.GetRawUtf8Value(value).Length);
             bytes.SetLength(start);
         }
 
@@ -189,7 +191,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     /// <summary>The branches to try, in order. An object with one member that names a branch is Avro's own notation, and comes first.</summary>
     private List<(int Rank, int Index, JsonElement Value)> Candidates(AvroUnion union, JsonElement json)
     {
-        at.Spend(union.Count);
+        at.SpendOnText(json.ValueKind == JsonValueKind.String ? JsonMarshal.GetRawUtf8Value(json).Length : 0, union.Count);
         var only = json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 1 ? json.EnumerateObject().First() : default(JsonProperty?);
         var found = new List<(int Rank, int Index, JsonElement Value)>();
         for (var index = 0; index < union.Count; index++)

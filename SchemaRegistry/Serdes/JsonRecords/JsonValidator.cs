@@ -62,7 +62,7 @@ internal sealed class JsonValidator(JsonRules rules, Conversion at)
 
     private bool Applies(JsonObject schema, string keyword, JsonValue argument, JsonValue value, HashSet<JsonValue>? evaluated)
     {
-        at.Spend();
+        at.Spend(1 + (keyword == "type" && argument is JsonArray { Items.Count: var choices } ? choices : 0));
         var draft = JsonRules.DraftOf(schema);
         return (keyword, argument) switch
         {
@@ -102,7 +102,7 @@ internal sealed class JsonValidator(JsonRules rules, Conversion at)
             ("propertyNames", _) when draft >= SchemaDraft.Draft6 => value.Members.TrueForAll(member =>
                 Try(argument, new JsonString(member.Key), null) || Fail($"the name {Conversion.Excerpt(member.Key)} does not match propertyNames")),
             ("dependencies" or "dependentRequired" or "dependentSchemas", JsonObject needs) when draft.IsModern() == (keyword != "dependencies") =>
-                value.Members.TrueForAll(member => needs.Get(member.Key) is not { } need || (need is JsonArray names ? HasAll(names, value) : IsValid(need, value, evaluated))),
+                value.Members.TrueForAll(member => MemberOf(needs, member.Key) is not { } need || (need is JsonArray names ? HasAll(names, value) : IsValid(need, value, evaluated))),
             _ => true,
         };
     }
@@ -129,7 +129,7 @@ internal sealed class JsonValidator(JsonRules rules, Conversion at)
         switch (keyword, argument)
         {
             case ("minLength" or "maxLength", JsonNumber bound):
-                at.Spend(value.Value.Length / Limits.SchemaJsonCharsPerStep);
+                at.SpendOnText(value.Value.Length);
                 return IsWithin(keyword, bound, value.Value.Length - value.Value.Count(char.IsLowSurrogate), "characters");
             case ("pattern", JsonString pattern):
                 return rules.IsMatch(pattern.Value, value.Value, at) || Fail($"{Show(value)} does not match the pattern {Conversion.Excerpt(pattern.Value)}");
@@ -229,10 +229,13 @@ internal sealed class JsonValidator(JsonRules rules, Conversion at)
     private bool IsNamed(JsonObject schema, string name) => (schema.Get("properties") as JsonObject)?.Has(name) == true
         || (schema.Get("patternProperties") as JsonObject)?.Members.Exists(pattern => rules.IsMatch(pattern.Key, name, at)) == true;
 
-    private bool HasAll(JsonArray names, JsonObject value)
+    private bool HasAll(JsonArray names, JsonObject value) =>
+        names.Items.Find(name => name is JsonString text && MemberOf(value, text.Value) is null) is not { } missing || Fail($"the required member {Show(missing)} is missing");
+
+    private JsonValue? MemberOf(JsonObject members, string name)
     {
-        at.Spend(names.Items.Count);
-        return names.Items.Find(name => name is JsonString text && !value.Has(text.Value)) is not { } missing || Fail($"the required member {Show(missing)} is missing");
+        at.SpendOnText(name.Length);
+        return members.Get(name);
     }
 
     private bool IsWithin(string keyword, JsonNumber bound, int count, string what)

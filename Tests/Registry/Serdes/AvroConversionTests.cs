@@ -65,6 +65,10 @@ public class AvroConversionTests
             $$"""{"type":"record","name":"R{{n}}","fields":[{"name":"a","default":{},"type":{{inner}}},{"name":"b","default":{},"type":"R{{n - 1}}"}]}""");
         Assert.Contains("more work", Converting.SchemaOf(SchemaType.Avro, doubling).ErrorFor("{}"), StringComparison.Ordinal);
 
+        // Each branch would read the long string again.
+        var enums = string.Join(',', Enumerable.Range(0, 5000).Select(static n => $$"""{"type":"enum","name":"E{{n}}","symbols":["A"]}"""));
+        Assert.Contains("more work", Converting.SchemaOf(SchemaType.Avro, $"[{enums}]").ErrorFor($"\"{new string('a', 100_000)}\""), StringComparison.Ordinal);
+
         byte[] huge = [0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F];
         Assert.Contains("more work", ReadError("""{"type":"array","items":"null"}""", huge), StringComparison.Ordinal);
         Assert.Contains("but 0 are left", ReadError("\"bytes\"", huge), StringComparison.Ordinal);

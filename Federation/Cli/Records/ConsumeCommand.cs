@@ -63,7 +63,8 @@ internal static class ConsumeCommand
         {
             if (await PrintAsync(reader, printer, output, count ?? long.MaxValue, cancel).ConfigureAwait(false) == 0 && plan.Ends is not null)
             {
-                say($"{topic} has no {(group is not null ? $"records for this member of {group}" : from is ReadStart.First ? "records" : "such records")} in {access.Place}. --follow waits for new ones");
+                var missing = group is not null ? $"records for this member of {group}" : from is ReadStart.First ? "records" : "such records";
+                say($"{topic} has no {missing} in {access.Place}. --follow waits for new ones");
             }
         }
         catch (IOException e) when (StandardOutput.IsClosed(e))

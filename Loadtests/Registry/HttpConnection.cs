@@ -7,7 +7,7 @@ namespace Loadtests.Registry;
 
 /// <summary>
 /// One keep-alive connection with one request under way, on the caller's thread: what is measured is the server and not a client library.
-/// It reads what servers of this bench send: a status line, headers with Content-Length, a body. Throws <see cref="IOException"/> for anything else,
+/// It reads what servers of this bench send: a status line, headers, and a body with a length or in chunks. Throws <see cref="IOException"/> for anything else,
 /// and <see cref="SocketException"/> if the server does not answer within a minute.
 /// </summary>
 internal sealed class HttpConnection : IDisposable
@@ -51,6 +51,11 @@ internal sealed class HttpConnection : IDisposable
             throw new IOException("no status");
         }
 
+        if (head.IndexOf("Transfer-Encoding: chunked"u8) >= 0)
+        {
+            return (status, ReadChunks(headEnd + 4, filled));
+        }
+
         var at = head.IndexOf("Content-Length: "u8);
         if (at < 0 || !Utf8Parser.TryParse(head[(at + 16)..], out int length, out _) || length > MaxAnswerBytes)
         {
@@ -67,6 +72,39 @@ internal sealed class HttpConnection : IDisposable
     }
 
     public void Dispose() => _socket.Dispose();
+
+    /// <summary>Receives the rest of a body, and joins its chunks in place.</summary>
+    private ReadOnlyMemory<byte> ReadChunks(int bodyAt, int filled)
+    {
+        var length = 0;
+        for (var at = bodyAt; ;)
+        {
+            int lineEnd;
+            while ((lineEnd = _buffer.AsSpan(at..filled).IndexOf("\r\n"u8)) < 0)
+            {
+                filled += Receive(filled);
+            }
+
+            if (!Utf8Parser.TryParse(_buffer.AsSpan(at, lineEnd), out int size, out _, 'x') || size < 0 || size > MaxAnswerBytes - length)
+            {
+                throw new IOException("a chunk without a usable length");
+            }
+
+            at += lineEnd + 2;
+            while (filled < at + size + 2)
+            {
+                filled += Receive(filled);
+            }
+
+            if (size == 0)
+            {
+                return _buffer.AsMemory(bodyAt, length);
+            }
+
+            _buffer.AsSpan(at, size).CopyTo(_buffer.AsSpan(bodyAt + length));
+            (length, at) = (length + size, at + size + 2);
+        }
+    }
 
     private int Receive(int at)
     {

@@ -20,7 +20,7 @@ const string Usage = """
       --rounds N (3)  --seconds S (3)  --connections N (2000)  --flush batch|os
 
     Loadtests protocols [options]   writing over HTTP and gRPC: batches compared with the Kafka protocol, single records with a bare Kestrel endpoint
-      --rounds N (3)  --seconds S (3)  --warmup S (2)  --size BYTES (1024)  --flush os|batch
+      --rounds N (3)  --seconds S (2)  --warmup S (2)  --size BYTES (1024)  --flush os|batch
 
     Loadtests tenants [options]   a region with many tenants, and one with a single tenant that has as many topics: start, memory, Metadata
       --tenants N (1000)  --topics N (10)  --rounds N (3)  --seconds S (3)

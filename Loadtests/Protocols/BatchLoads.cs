@@ -50,19 +50,19 @@ internal sealed class BatchLoads(BenchRegion region, ProtocolsBenchOptions optio
         Check(!hasFailed, "the Kafka protocol");
     });
 
-    public async Task<double> GrpcAsync(string topic)
+    public Task<double> GrpcAsync(string topic) => CountAsync(Connections, async (stored, stop) =>
     {
         using var channel = GrpcChannel.ForAddress(region.GrpcUrl);
         var (service, requests) = (new RecordService.RecordServiceClient(channel), GrpcRequests(topic));
-        return await CountAsync(InFlight, async (stored, stop) =>
+        await Task.WhenAll(Enumerable.Range(0, InFlightOfConnection).Select(async first =>
         {
-            for (var turn = Random.Shared.Next(Partitions); !stop.IsCancellationRequested; turn++)
+            for (var turn = first; !stop.IsCancellationRequested; turn++)
             {
                 await service.ProduceAsync(requests[turn % Partitions], cancellationToken: CancellationToken.None).ConfigureAwait(false);
                 stored();
             }
-        }).ConfigureAwait(false);
-    }
+        })).ConfigureAwait(false);
+    });
 
     public Task<double> GrpcStreamAsync(string topic) => CountAsync(Connections, async (stored, stop) =>
     {

@@ -40,13 +40,6 @@ internal sealed class ProtocolsBenchCommand(BenchRegion region, ProtocolsBenchOp
     {
         await Console.Error.WriteLineAsync("starting a region").ConfigureAwait(false);
         await region.StartAsync("data").ConfigureAwait(false);
-        var loads = new BatchLoads(region, options);
-        Row[] batches =
-        [
-            new("Kafka protocol", loads.KafkaAsync), new("gRPC, `Produce`", loads.GrpcAsync), new("gRPC, `ProduceStream`", loads.GrpcStreamAsync),
-            new("HTTP, REST Proxy v2 `binary`", loads.HttpAsync),
-        ];
-        await InTurnAsync(batches, "batches").ConfigureAwait(false);
 
         var (port, barePort) = (new Uri(region.Url).Port, FreePorts.Block(1));
         using var bare = BareEndpoint.Start(barePort, AnswerBytes);
@@ -56,18 +49,31 @@ internal sealed class ProtocolsBenchCommand(BenchRegion region, ProtocolsBenchOp
             new("HTTP, one record in each request", topic => Task.Run(() => Singles(port, region.Pid, topic, null).PerSecond)),
         ];
         await InTurnAsync(singles, "single records").ConfigureAwait(false);
+        var half = new OpenLoopSchedule(Median.Of(singles[1].Figures) / 2);
+        Row[] latencies =
+        [
+            new(singles[0].Name, topic => Task.Run(() => Singles(barePort, bare.Id, topic, half).Latency.Millis(99))),
+            new(singles[1].Name, topic => Task.Run(() => Singles(port, region.Pid, topic, half).Latency.Millis(99))),
+        ];
+        await InTurnAsync(latencies, "half load").ConfigureAwait(false);
         bare.StandardInput.Close();
 
-        var half = new OpenLoopSchedule(Median.Of(singles[1].Figures) / 2);
-        var p99 = new Row("HTTP", topic => Task.Run(() => Singles(port, region.Pid, topic, half).Latency.Millis(99)));
-        await InTurnAsync([p99], "half load").ConfigureAwait(false);
+        // These come last, because the kernel writes their gigabytes to the disk for some time.
+        var loads = new BatchLoads(region, options);
+        Row[] batches =
+        [
+            new("Kafka protocol", loads.KafkaAsync), new("gRPC, `Produce`", loads.GrpcAsync), new("gRPC, `ProduceStream`", loads.GrpcStreamAsync),
+            new("HTTP, REST Proxy v2 `binary`", loads.HttpAsync),
+        ];
+        await InTurnAsync(batches, "batches").ConfigureAwait(false);
 
         Console.WriteLine($"{options.ValueBytes} B values, {BatchLoads.Partitions} partitions, flush {options.Flush}; {Environment.ProcessorCount} processors shared by servers and clients");
         Console.WriteLine($"\nBatches of {BatchLoads.Records} records, {BatchLoads.InFlight} at a time:");
         Print("records/s", "the Kafka protocol", batches);
         Console.WriteLine($"\nSingle records, {SingleConnections} connections:");
         Print("requests/s", "the bare endpoint", singles);
-        Console.WriteLine($"\np99 at half load ({half.RatePerSecond:N0} requests/s): {Median.Of(p99.Figures):F1} ms ({p99.Figures.Min():F1} to {p99.Figures.Max():F1})");
+        Console.WriteLine($"\np99 at {half.RatePerSecond:N0} requests/s, which is half load for HTTP:");
+        Array.ForEach(latencies, static row => Console.WriteLine($"- {row}: {Median.Of(row.Figures):F1} ms ({row.Figures.Min():F1} to {row.Figures.Max():F1})"));
         return 0;
     }
 

@@ -10,7 +10,7 @@ internal sealed record ProtocolsBenchOptions
     public int Rounds { get; init; } = 3;
 
     /// <summary>The duration of each measurement.</summary>
-    public TimeSpan Measured { get; init; } = TimeSpan.FromSeconds(3);
+    public TimeSpan Measured { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The duration of the load before each measurement.</summary>
     public TimeSpan WarmUp { get; init; } = TimeSpan.FromSeconds(2);

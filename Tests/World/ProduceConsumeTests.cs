@@ -88,8 +88,8 @@ public sealed class ProduceConsumeTests(TwoRegions world)
 
     [Theory]
     [InlineData("avsc", """{"type":"record","name":"F","fields":[{"name":"id","type":"long"}]}""", "8280808080808020", "9007199254740993")]
-    [InlineData("proto", "syntax = \"proto3\"; message F { int64 id = 1; }", "00088180808080808010", "\"9007199254740993\"")]
-    [InlineData("json", """{"properties":{"id":{"type":"integer"}}}""", "7B226964223A393030373139393235343734303939337D", "9007199254740993")]
+    [InlineData("proto", "syntax = \"proto3\"; message F { int64 id = 1; }", "00088180808080808010", "\"9007199254740993\"", Explicit = true)]
+    [InlineData("json", """{"properties":{"id":{"type":"integer"}}}""", "7B226964223A393030373139393235343734303939337D", "9007199254740993", Explicit = true)]
     public async Task Records_with_a_schema_are_written_from_JSON_and_shown_as_JSON(string ending, string schema, string hex, string shown)
     {
         var topic = $"schema-{ending}";

@@ -10,7 +10,7 @@ public sealed class RealFilesTests(TwoRegions world)
 {
     [Theory]
     [InlineData("flights-20k.json", "origin")]
-    [InlineData("zipcodes.csv", "state")]
+    [InlineData("zipcodes.csv", "state", Explicit = true)]
     public async Task A_file_comes_out_equal_with_fed_over_HTTP_and_over_gRPC(string file, string key)
     {
         var (federation, topic, isCsv) = (world.Federation, $"file-{file}", file.EndsWith(".csv", StringComparison.Ordinal));

@@ -35,7 +35,7 @@ public sealed class HttpPartTests : IDisposable
             });
         await using var quotas = new QuotaPart(context, new QuotaRole(ListenerOptions.Loopback("quotas", Ports.Free())));
         var role = new HttpRole(ListenerOptions.Loopback("http", Ports.Free()));
-        await using var http = await HttpPart.StartAsync(context, role, gateway: null, quotas, static () => null, CancellationToken.None);
+        await using var http = await HttpPart.StartAsync(context, role, gateway: null, quotas, static () => null, static _ => { }, CancellationToken.None);
         using var client = new HttpClient { BaseAddress = role.Listener.Url };
         using var late = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         HttpStatusCode status;

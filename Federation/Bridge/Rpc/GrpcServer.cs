@@ -4,6 +4,7 @@ using Grpc.AspNetCore.Server;
 using Grpc.Net.Compression;
 using Kernel;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
@@ -63,6 +64,7 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
                 listener.Encrypt?.Invoke(listen);
             });
         });
+        builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new LargeBlocks());
         var app = builder.Build();
         app.Use((context, next) => context.Request.Path.StartsWithSegments(ServicePath) ? AdmitAsync(context, next, services) : next(context));
         app.MapGrpcService<RecordsApi>();

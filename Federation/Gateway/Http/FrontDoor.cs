@@ -86,6 +86,11 @@ public sealed partial class FrontDoor : IAsyncDisposable
                 });
             }
         });
+        if (options.Buffers is { } buffers)
+        {
+            builder.Services.AddSingleton(buffers);
+        }
+
         var app = builder.Build();
         if (options.NotReadyReason is { } whyNotReady)
         {

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.Regions;
 using Federation.Gateway.Quotas;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
@@ -44,6 +45,9 @@ public sealed record FrontDoorOptions
 
     /// <summary>Adds routes that this process serves itself; null: all requests are forwarded.</summary>
     public Action<IEndpointRouteBuilder>? MapOwn { get; init; }
+
+    /// <summary>The buffers of connections; null: those of Kestrel.</summary>
+    public IMemoryPoolFactory<byte>? Buffers { get; init; }
 
     /// <summary>Limits the requests of tenants to the schema registry; null: nothing is limited.</summary>
     public HttpQuota? Quotas { get; init; }

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Bridge;
 using Federation.Core.Regions;
 using Federation.Gateway.Http;
 using Federation.Gateway.Quotas;
@@ -46,6 +47,7 @@ internal sealed class HttpPart : IRegionPart
             Secret = context.Federation.Secret,
             Quotas = hasRegistry && (gateway ?? own) is { } quotas ? new HttpQuota(quotas, TenantOf) : null,
             MapOwn = mapOwn,
+            Buffers = new LargeBlocks(),
             Loggers = context.Federation.Loggers,
         };
         try

@@ -64,6 +64,10 @@ public sealed class BridgeKillTests(ITestOutputHelper output)
             Assert.Equal(answers.OrderBy(answer => answer.Value[partition]).Select(answer => (answer.Value[partition], answer.Key)), stored.Select(static (value, offset) => ((long)offset, value)));
         }
 
+        // Metadata names the other gateway as the leader of some partitions.
+        var consumed = await second.ConsumeAsync(answers.Count * Partitions);
+        Assert.Equal(answers.Keys.SelectMany(static key => Enumerable.Repeat(key, Partitions)).Order(), consumed.Order());
+
         async Task RunClientAsync(int client)
         {
             var protocol = client % 2;
@@ -184,6 +188,23 @@ public sealed class BridgeKillTests(ITestOutputHelper output)
             {
                 return null;
             }
+        }
+
+        /// <summary>Takes records from a new share group, and accepts them. Returns their values.</summary>
+        public async Task<List<string>> ConsumeAsync(int count)
+        {
+            using var call = new RecordService.RecordServiceClient(_channel).Consume(new CallOptions(deadline: DateTime.UtcNow + Wait.Limit).WithWaitForReady());
+            await call.RequestStream.WriteAsync(new() { Subscription = new() { Topic = "orders", Group = "workers", FromEarliest = true } });
+            var values = new List<string>();
+            while (values.Count < count && await call.ResponseStream.MoveNext())
+            {
+                var records = call.ResponseStream.Current.Records;
+                Assert.All(call.ResponseStream.Current.Acknowledged, static result => Assert.Null(result.Error));
+                values.AddRange(records.Select(static record => record.Value.ToStringUtf8()));
+                await call.RequestStream.WriteAsync(new() { Acknowledgements = { records.Select(static record => new Acknowledgement { Partition = record.Partition, Offset = record.Offset }) } });
+            }
+
+            return values;
         }
 
         /// <summary>The end of the first partition; 0 if the gateway does not say.</summary>

@@ -1,6 +1,7 @@
 using Federation.Bridge.Http;
 using Federation.Bridge.Rpc;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Logging;
 
 namespace Federation.Bridge;
 
@@ -8,7 +9,7 @@ namespace Federation.Bridge;
 /// Writes and reads records for clients that speak HTTP or gRPC. It is a Kafka client of the gateway in the same process, so the gateway checks credentials, ACLs, policies and
 /// quotas, and finds the homes of topics. It has no state that must survive a restart.
 /// </summary>
-public sealed class BridgeNode : IAsyncDisposable
+public sealed partial class BridgeNode : IAsyncDisposable
 {
     private readonly BridgeServices _services;
     private GrpcServer? _grpc;
@@ -31,6 +32,7 @@ public sealed class BridgeNode : IAsyncDisposable
             {
                 node._grpc = await GrpcServer.StartAsync(listener, node._services, cancel).ConfigureAwait(false);
                 node._services.GrpcUrl = listener.Advertised ?? node._grpc.Url;
+                LogServing(options.Logger, node._services.GrpcUrl);
             }
 
             return node;
@@ -65,4 +67,7 @@ public sealed class BridgeNode : IAsyncDisposable
 
         _services.Dispose();
     }
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "gRPC is served on {Url}")]
+    private static partial void LogServing(ILogger logger, Uri url);
 }

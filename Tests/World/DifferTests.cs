@@ -13,8 +13,7 @@ namespace Tests.World;
 /// </summary>
 public sealed class DifferTests(ITestOutputHelper output)
 {
-    // The scenarios of the APIs that the broker serves. It has no KIP-848 groups or share groups.
-    private const string Scenarios = "^(01|02|03|04|05|06|07|08|09|10|11|14|15|16|17)";
+    private const string Scenarios = "^(0[1-9]|1[0-7])";
 
     // How often scenarios with a finding are run once more: see DifferRun.Findings.
     private const int Repeats = 3;

@@ -108,6 +108,11 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
         var topic = Topics[chance.Next(Topics.Length)];
         var group = Groups[chance.Next(Groups.Length)];
         var partition = chance.Next(3);
+        if (chance.Chance(0.15))
+        {
+            return MemberRequest(chance, topic, group, partition);
+        }
+
         if (chance.Chance(0.4))
         {
             return OtherRequest(chance, topic, group, partition);
@@ -185,6 +190,30 @@ public sealed class NonInterferenceTests(ITestOutputHelper output)
             ],
         };
         return [.. requests, (ApiKey.DescribeTransactions, new DescribeTransactionsRequest { TransactionalIds = [id] })];
+    }
+
+    /// <summary>
+    /// Requests of the consumer protocol and of share groups. Their members are unknown, because the state of a group with members depends on the time. A share group has
+    /// its own name, because it would keep classic requests from doing anything.
+    /// </summary>
+    private static (ApiKey Key, IWireMessage Request) MemberRequest(Prng chance, string topic, string group, int partition)
+    {
+        var queue = chance.Chance(0.8) ? OtherTenant.QueueOf(Groups[0]) : group;
+        return chance.Next(10) switch
+        {
+            0 => (ApiKey.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatRequest { GroupId = group, MemberId = "absent", MemberEpoch = 1 }),
+            1 => (ApiKey.ConsumerGroupDescribe, new ConsumerGroupDescribeRequest { GroupIds = [group] }),
+            2 => (ApiKey.ShareGroupHeartbeat, new ShareGroupHeartbeatRequest { GroupId = queue, MemberId = "absent", MemberEpoch = 1 }),
+            3 => (ApiKey.ShareGroupDescribe, new ShareGroupDescribeRequest { GroupIds = [queue] }),
+            4 => (ApiKey.ShareFetch, new ShareFetchRequest { GroupId = queue, MemberId = OtherTenant.Member, ShareSessionEpoch = 1 }),
+            5 => (ApiKey.ShareAcknowledge, new ShareAcknowledgeRequest { GroupId = queue, MemberId = OtherTenant.Member, ShareSessionEpoch = -1 }),
+            6 => (ApiKey.DescribeShareGroupOffsets, new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = queue, Topics = null }] }),
+            7 => (ApiKey.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsRequest { GroupId = queue, Topics = [new() { TopicName = topic }] }),
+            _ => (ApiKey.AlterShareGroupOffsets, new AlterShareGroupOffsetsRequest
+            {
+                GroupId = queue, Topics = [new() { TopicName = topic, Partitions = [new() { PartitionIndex = partition, StartOffset = chance.Next(5) }] }],
+            }),
+        };
     }
 
     /// <summary>Requests that change little: they read, or belong to members that the group does not have.</summary>

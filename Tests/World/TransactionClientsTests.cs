@@ -7,9 +7,10 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>Transactions of real clients through gateways. Region eu has three brokers and two gateways; the topic "far" has its home in us.</summary>
-public sealed class TransactionClientsTests(TransactionClientsTests.Regions regions) : IClassFixture<TransactionClientsTests.Regions>
+[Collection(nameof(TenantRegions))]
+public sealed class TransactionClientsTests(TenantRegions regions)
 {
-    private const string Far = "far";
+    private const string Far = TenantRegions.Far;
 
     private TestFederation Federation => regions.Federation;
 
@@ -41,8 +42,7 @@ public sealed class TransactionClientsTests(TransactionClientsTests.Regions regi
         RealParts.SharedFile("peers/kafka/bin/kafka-transactions.sh");
         await CreateAsync(Tenant, Name);
         using var producer = await BeginAsync(Tenant, Name, "hanging");
-        var config = Path.Combine(Federation.Certificates!, "tool.properties");
-        await File.WriteAllTextAsync(config, JavaConfig());
+        var config = await Tenant.JavaPropertiesAsync("eu");
 
         var (list, described, producers) = (ToolAsync("list"), ToolAsync("describe", "--transactional-id", Name), ToolAsync("describe-producers", "--topic", Name, "--partition", "0"));
         var id = (await list).First(static row => row is [Name, _, _, "Ongoing"])[2];
@@ -54,14 +54,6 @@ public sealed class TransactionClientsTests(TransactionClientsTests.Regions regi
         await plain.ProduceAsync(new TopicPartition(Name, 0), new() { Value = "behind" });
         await ToolAsync("abort", "--topic", Name, "--partition", "0", "--start-offset", "0");
         Assert.Equal(["behind"], Read(Tenant, "eu", Name, last: "behind"));
-
-        string JavaConfig() => $"""
-            security.protocol=SASL_SSL
-            ssl.truststore.type=PEM
-            ssl.truststore.location={AuthorityOf(Federation)}
-            sasl.mechanism=PLAIN
-            sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="{Tenant.Credential.Username}" password="{Tenant.Credential.Password}";
-            """;
 
         async Task<List<string[]>> ToolAsync(params string[] arguments)
         {
@@ -131,11 +123,7 @@ public sealed class TransactionClientsTests(TransactionClientsTests.Regions regi
         var folder = Path.Combine(ScriptClient.Folder, "transactions");
         string[] command = client switch
         {
-            "java" =>
-            [
-                RealParts.Program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=off",
-                "-cp", Path.Combine(RealParts.SharedFile("peers/kafka/libs"), "*"), Path.Combine(folder, "Transactions.java"),
-            ],
+            "java" => JavaProgram.CommandOf(Path.Combine(folder, "Transactions.java")),
             "librdkafka" => [RealParts.PythonWith("confluent_kafka"), Path.Combine(folder, "confluent.py")],
             "kafkajs" => [KafkaClients.NodeWithKafkajs(), Path.Combine(folder, "kafkajs.mjs")],
             _ => [await Sarama.BuildAsync("transactions/sarama.go", federation.Certificates!)],
@@ -189,22 +177,5 @@ public sealed class TransactionClientsTests(TransactionClientsTests.Regions regi
         }
 
         return values;
-    }
-
-    /// <summary>The regions and the tenant, which the tests of the class share.</summary>
-    public sealed class Regions : IAsyncLifetime
-    {
-        internal TestFederation Federation { get; } = new(RegionPlan.Of("eu"), RegionPlan.Single("us"));
-
-        internal TestTenant Tenant { get; private set; } = null!;
-
-        public async ValueTask InitializeAsync()
-        {
-            await Federation.StartAsync();
-            Tenant = await Federation.NewTenantAsync();
-            await Tenant.FedAsync("eu", "topic", "create", Far, "--partitions", "1", "--home", "us", "--mirror", "eu");
-        }
-
-        public ValueTask DisposeAsync() => Federation.DisposeAsync();
     }
 }

@@ -3,6 +3,9 @@ using System.Text.Json;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Kernel.Machines;
+using Protocol.Transport;
+using Protocol.Wire.Messages;
+using Xunit;
 
 namespace Tests.World.Harness;
 
@@ -12,6 +15,9 @@ namespace Tests.World.Harness;
 /// </summary>
 internal sealed class OtherTenant : IAsyncDisposable
 {
+    /// <summary>The id of its member of a share group.</summary>
+    public const string Member = "AAAAAAAAAAAAAAAAAAAAAQ";
+
     private readonly byte[] _marker;
     private readonly byte[] _markerText;
     private readonly string _name;
@@ -58,6 +64,9 @@ internal sealed class OtherTenant : IAsyncDisposable
         return new OtherTenant(marker, client, chance, topics, groups);
     }
 
+    /// <summary>The name of a share group that belongs to another group.</summary>
+    public static string QueueOf(string group) => $"{group}-queue";
+
     /// <summary>The marker if the bytes contain it; otherwise null.</summary>
     public string? FindIn(ReadOnlySpan<byte> bytes) => bytes.IndexOf(_marker) >= 0 || bytes.IndexOf(_markerText) >= 0 ? _name : null;
 
@@ -90,6 +99,9 @@ internal sealed class OtherTenant : IAsyncDisposable
         };
         using var consumer = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
         consumer.Subscribe(isHostile ? _topics : _topics.Select(Own));
+        var modern = new ConsumerConfig(member.ToDictionary()) { GroupId = isHostile ? _groups[1] : Own(_groups[1]), GroupProtocol = GroupProtocol.Consumer };
+        using var modernConsumer = new ConsumerBuilder<byte[], byte[]>(modern).SetLogHandler((_, _) => { }).Build();
+        modernConsumer.Subscribe("^.*");
         using var producer = new ProducerBuilder<byte[], byte[]>(new ProducerConfig(_client) { MessageTimeoutMs = 5_000, LingerMs = 0 }).SetLogHandler((_, _) => { }).Build();
         var transactional = new ProducerConfig(_client.ToDictionary(static setting => setting.Key, static setting => setting.Value)) { TransactionalId = member.GroupId };
         using var transactions = new ProducerBuilder<byte[], byte[]>(transactional).SetLogHandler((_, _) => { }).Build();
@@ -100,6 +112,7 @@ internal sealed class OtherTenant : IAsyncDisposable
         using var outsider = new ConsumerBuilder<byte[], byte[]>(member).SetLogHandler((_, _) => { }).Build();
         var kept = Own(isHostile ? "hostile" : "active");
         await admin.CreateTopicsAsync([new TopicSpecification { Name = kept, NumPartitions = 1, ReplicationFactor = 1 }]);
+        await using var worker = await JoinShareGroupAsync(QueueOf(member.GroupId), kept);
         while (!_isStopping)
         {
             var topic = OneOf(_topics, isHostile);
@@ -121,7 +134,7 @@ internal sealed class OtherTenant : IAsyncDisposable
                         await admin.AlterConsumerGroupOffsetsAsync([new(group, [new(topic, 0, _chance.Next(1_000))])]);
                         break;
                     case 4:
-                        consumer.Consume(TimeSpan.FromMilliseconds(10));
+                        (_chance.Chance(0.5) ? consumer : modernConsumer).Consume(TimeSpan.FromMilliseconds(10));
                         break;
                     case 5:
                         // The transaction with these offsets stays open until the next one begins.
@@ -141,6 +154,26 @@ internal sealed class OtherTenant : IAsyncDisposable
 
             Interlocked.Increment(ref _actions);
         }
+    }
+
+    /// <summary>Joins a share group, and opens a share session. It lasts as long as the connection. Confluent.Kafka has no share consumer.</summary>
+    private async Task<FrameClient> JoinShareGroupAsync(string group, string topic)
+    {
+        var address = new Uri($"kafka://{_client.BootstrapServers}");
+        var client = await FrameClient.ConnectAsync(address.Host, address.Port, _name);
+        using var handshake = await client.CallAsync<SaslHandshakeRequest, SaslHandshakeResponse>(new() { Mechanism = "PLAIN" }, 1);
+        using var signIn = await client.CallAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(
+            new() { AuthBytes = Encoding.UTF8.GetBytes($"\0{_client.SaslUsername}\0{_client.SaslPassword}") }, 2);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                using var joined = await client.CallAsync<ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse>(new() { GroupId = group, MemberId = Member, SubscribedTopicNames = [topic] }, 1);
+                return joined.Message.ErrorCode == 0;
+            },
+            () => "the other tenant cannot join its share group");
+        using var opened = await client.CallAsync<ShareFetchRequest, ShareFetchResponse>(new() { GroupId = group, MemberId = Member }, 1);
+        Assert.Equal(0, opened.Message.ErrorCode);
+        return client;
     }
 
     /// <summary>

@@ -1,0 +1,22 @@
+namespace Tests.World.Harness;
+
+/// <summary>Programs with Apache Kafka's Java client.</summary>
+internal static class JavaProgram
+{
+    private static string Libraries => Path.Combine(RealParts.SharedFile("peers/kafka/libs"), "*");
+
+    /// <summary>The command line that compiles a source file and runs it.</summary>
+    public static string[] CommandOf(string source) => Java("-cp", Libraries, source);
+
+    /// <summary>Compiles a source file into a folder, for a program that is started many times. Returns its command line.</summary>
+    public static async Task<string[]> CompileAsync(string source, string folder)
+    {
+        await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", Libraries, "-d", folder, source));
+        return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));
+    }
+
+    /// <summary>Returns the output; fails on a non-zero exit.</summary>
+    public static Task<string> RunAsync(params string[] command) => Run.AsyncOk(command[0], command[1..]);
+
+    private static string[] Java(params string[] arguments) => [RealParts.Program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dlog4j2.level=off", .. arguments];
+}

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway;
@@ -160,18 +161,26 @@ public sealed class RealClusterTests(RealClusterTests.Region region) : IClassFix
                 await Wait.UntilAsync(async () => (await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [] })).Brokers.Count == 3);
             }
 
-            Gateway = await GatewayNode.StartAsync(new GatewayOptions
+            Gateway = await StartGatewayAsync("demo");
+        }
+
+        /// <summary>The caller disposes the gateway.</summary>
+        internal async Task<GatewayNode> StartGatewayAsync(string tenant, IFederationView? directory = null)
+        {
+            var gateway = await GatewayNode.StartAsync(new GatewayOptions
             {
                 Region = new RegionId("eu"),
                 Bind = new IPEndPoint(IPAddress.Loopback, 0),
                 Bootstrap = [.. Brokers.Controllers.Select(static broker => new DnsEndPoint(broker.Host, broker.Port))],
-                Tenant = new TenantId("demo"),
+                Tenant = new TenantId(tenant),
+                Directory = directory,
                 Secret = Door.Secret,
                 ClusterId = Door.ClusterId,
                 NodeId = Door.NodeId,
                 Drain = TimeSpan.Zero,
             });
-            await Wait.UntilAsync(() => Gateway.IsReady);
+            await Wait.UntilAsync(() => gateway.IsReady);
+            return gateway;
         }
 
         public async ValueTask DisposeAsync()

@@ -58,7 +58,7 @@ internal sealed class GroupWorld
     /// <summary>The answer to a request, or null while it waits.</summary>
     public T? ReplyTo<T>(long request)
         where T : GroupReply
-        => _replies.TryGetValue(request, out var reply) ? Assert.IsType<T>(reply) : null;
+        => _replies.TryGetValue(request, out var reply) ? Assert.IsType<T>(reply, exactMatch: false) : null;
 
     public bool IsWaiting(long request) => !_replies.ContainsKey(request);
 

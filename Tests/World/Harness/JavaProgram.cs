@@ -11,7 +11,8 @@ internal static class JavaProgram
     /// <summary>Compiles a source file into a folder, for a program that is started many times. Returns its command line.</summary>
     public static async Task<string[]> CompileAsync(string source, string folder)
     {
-        await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", Libraries, "-d", folder, source));
+        var client = Directory.GetFiles(Path.GetDirectoryName(Libraries)!, "kafka-clients-*.jar")[0];
+        await RunAsync(Java("-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", client, "-d", folder, source));
         return Java("-cp", $"{Libraries}{Path.PathSeparator}{folder}", Path.GetFileNameWithoutExtension(source));
     }
 

@@ -3,6 +3,8 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Protocol.Transport;
+using Protocol.Wire.Messages;
 using Tests.World.Harness;
 using Xunit;
 
@@ -21,10 +23,12 @@ internal sealed class StoredFederation(FederationProcess federation)
         await CreateTopicsAsync();
         await RemoveAsync();
         await WriteTransactionsAsync();
+        await UseNewGroupTypesAsync();
         await RegisterSchemasAsync();
         var user = await CreateTenantsAsync();
-        string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas", "/v1/bundles"];
-        return new(["readers", "local-readers", "payments-app", "table-app", "billing-app"], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
+        string[] paths = ["/v1/topics", "/v1/moves", "/v1/tenants", "/v1/tenants/acme/acls", "/v1/tenants/acme/policies", "/v1/quotas", "/v1/bundles", "/v1/groups/modern/limits"];
+        string[] groups = ["readers", "local-readers", "payments-app", "table-app", "billing-app", "modern"];
+        return new(groups, [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]) { Queues = ["queue"] };
     }
 
     /// <summary>A home returns with an empty disk, and copies its records back. One loss report stays open, and an operator closes the other.</summary>
@@ -154,6 +158,27 @@ internal sealed class StoredFederation(FederationProcess federation)
         }
     }
 
+    /// <summary>A consumer group whose static member is away, and a share group that has accepted a record after one that it has released.</summary>
+    private async Task UseNewGroupTypesAsync()
+    {
+        Read("modern", "orders", new() { GroupProtocol = GroupProtocol.Consumer, GroupInstanceId = "static" });
+        await FedAsync("group limits modern --records 5");
+
+        var gateway = new Uri($"kafka://{federation.Gateway("eu")}");
+        await using var client = await FrameClient.ConnectAsync(gateway.Host, gateway.Port, "worker");
+        using var started = await client.CallAsync<AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse>(
+            new() { GroupId = "queue", Topics = [new() { TopicName = "orders", Partitions = [new() { StartOffset = 3 }] }] }, 0);
+        var fetch = new ShareFetchRequest
+        {
+            GroupId = "queue", MemberId = "AAAAAAAAAAAAAAAAAAAAAQ", MaxWaitMs = 60_000, MinBytes = 1, MaxBytes = 100_000, MaxRecords = 2, BatchSize = 2, ShareAcquireMode = 1,
+            Topics = [new() { TopicId = started.Message.Responses[0].TopicId, Partitions = [new()] }],
+        };
+        using var fetched = await client.CallAsync<ShareFetchRequest, ShareFetchResponse>(fetch, 2);
+        (fetch.ShareSessionEpoch, fetch.Topics[0].Partitions[0].AcknowledgementBatches) = (-1, [new() { FirstOffset = 3, LastOffset = 4, AcknowledgeTypes = [2, 1] }]);
+        using var acknowledged = await client.CallAsync<ShareFetchRequest, ShareFetchResponse>(fetch, 2);
+        Assert.Equal(0, acknowledged.Message.Responses[0].Partitions[0].AcknowledgeErrorCode);
+    }
+
     private async Task RegisterSchemasAsync()
     {
         using var registry = new RegistryCalls(new Uri(federation.Registry("eu")));
@@ -234,9 +259,9 @@ internal sealed class StoredFederation(FederationProcess federation)
     }
 
     /// <summary>Reads some records as a member of a group, and commits.</summary>
-    private void Read(string group, string topic)
+    private void Read(string group, string topic, ConsumerConfig? config = null)
     {
-        var config = new ConsumerConfig(Client("eu")) { GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest };
+        config = new(config ?? new()) { BootstrapServers = federation.Gateway("eu"), GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest };
         using var consumer = new ConsumerBuilder<Ignore, Ignore>(config).Build();
         consumer.Subscribe(topic);
         for (var i = 0; i < PerCodec; i++)

@@ -6,6 +6,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using Protocol.Wire.Messages;
 
 namespace Tests.World.Harness;
 
@@ -15,6 +16,9 @@ namespace Tests.World.Harness;
 /// <param name="Answers">Paths of the control API, each with its response in an earlier description or null. Fields that the earlier response does not have are left out.</param>
 internal sealed record ContentsAsked(IReadOnlyList<string> Groups, IReadOnlyList<string> Users, IReadOnlyList<KeyValuePair<string, JsonNode?>> Answers)
 {
+    /// <summary>Share groups, for their start offsets and the records that they have not completed.</summary>
+    public IReadOnlyList<string> Queues { get; init; } = [];
+
     /// <summary>The same parts that an earlier description includes.</summary>
     public static ContentsAsked By(string description)
     {
@@ -22,7 +26,10 @@ internal sealed record ContentsAsked(IReadOnlyList<string> Groups, IReadOnlyList
         return new(
             [.. lines["group"].Select(static line => line[1])],
             [.. lines["user"].Select(static line => $"{line[1]} {line[2]}")],
-            [.. lines["control"].Select(static line => KeyValuePair.Create(line[1], JsonNode.Parse(line[2])))]);
+            [.. lines["control"].Select(static line => KeyValuePair.Create(line[1], JsonNode.Parse(line[2])))])
+        {
+            Queues = [.. lines["queue"].Select(static line => line[1])],
+        };
     }
 }
 
@@ -65,6 +72,11 @@ internal static class FederationContents
 
         var first = federation.Regions[0];
         await DescribeAdminAsync(text, federation.Gateway(first), asked.Groups);
+        foreach (var queue in asked.Queues)
+        {
+            text.Append(CultureInfo.InvariantCulture, $"queue {queue} {await DescribeQueueAsync(new Uri($"kafka://{federation.Gateway(first)}"), queue)}\n");
+        }
+
         var subjects = JsonSerializer.Deserialize<string[]>(await Http.GetStringAsync($"{federation.Registry(first)}/subjects?deleted=true"))!;
         var settings = subjects.Order(StringComparer.Ordinal).SelectMany(static subject => new[] { $"config/{subject}?defaultToGlobal=true", $"mode/{subject}?defaultToGlobal=true" });
         foreach (var path in new[] { "subjects", "schemas?deleted=true", "config" }.Concat(settings))
@@ -180,6 +192,14 @@ internal static class FederationContents
 
         consumer.Unassign();
         return Convert.ToHexStringLower(hash.GetHashAndReset());
+    }
+
+    private static async Task<string> DescribeQueueAsync(Uri gateway, string group)
+    {
+        var request = new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = group, Topics = null }] };
+        return await Ask.OnceAsync<DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse>(gateway.Host, gateway.Port, request, 1) is { Groups: [{ ErrorCode: 0 } found] }
+            ? string.Join(' ', found.Topics.SelectMany(static topic => topic.Partitions.Select(p => $"{topic.TopicName}-{p.PartitionIndex}={p.StartOffset}+{p.Lag}")).Order(StringComparer.Ordinal))
+            : throw new KafkaException(ErrorCode.GroupCoordinatorNotAvailable);
     }
 
     private static async Task DescribeAdminAsync(StringBuilder text, string bootstrap, IReadOnlyList<string> groups)

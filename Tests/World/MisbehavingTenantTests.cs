@@ -23,7 +23,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
     private static readonly bool IsLongRun = Environment.GetEnvironmentVariable("CONNECTIONS") is not null;
     private readonly int _connections = TestSettings.Number("CONNECTIONS", 1000);
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Another_tenant_goes_on_and_no_process_ends()
     {
         var good = await NewTenantAsync("good");

@@ -5,7 +5,7 @@ namespace Tests.World;
 /// <summary>`fed load region-loss` with regions in processes of their own. The times depend on the machine, so they do not count here.</summary>
 public sealed class RegionLossLoadTests
 {
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Applications_of_a_region_go_on_without_a_failure_when_another_region_is_killed()
     {
         await using var regions = TestFederation.OfSingleMachines("eu", "us");

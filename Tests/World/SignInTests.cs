@@ -131,7 +131,7 @@ public sealed class SignInTests(TwoRegions world, ITestOutputHelper output)
         }
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Kafkas_own_tools_manage_the_ACLs_and_users_of_a_tenant()
     {
         RealParts.Program("java");

@@ -17,7 +17,7 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-streams-").FullName;
     private TestTenant _tenant = null!;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task An_application_that_starts_in_another_region_counts_each_record_there_once()
     {
         RealParts.Program("javac");

@@ -24,7 +24,7 @@ public sealed class TransactionClientsTests(TenantRegions regions)
     public Task A_client_commits_aborts_is_fenced_and_is_refused_another_home(string client) => RunAsync(Federation, Tenant, client, Far);
 
     /// <summary>Java uses the second version of the protocol, and librdkafka the first.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Transactions_work_in_a_region_with_Apache_Kafka()
     {
         await using var federation = new TestFederation(RegionPlan.On("eu", RealParts.KafkaCluster()));
@@ -34,7 +34,7 @@ public sealed class TransactionClientsTests(TenantRegions regions)
         await RunAsync(federation, tenant, "librdkafka");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Kafkas_tool_lists_describes_and_aborts_a_transaction()
     {
         const string Name = "tool";

@@ -23,9 +23,6 @@ internal enum GroupBug
     /// <summary>An upgrade forgets the partitions that cooperative members are still revoking.</summary>
     UpgradeForgetsOwned,
 
-    /// <summary>A downgraded group is stored as stable, without a reason to rebalance.</summary>
-    DowngradeStoredStable,
-
     /// <summary>New partitions of a subscribed topic cause no new assignment.</summary>
     PartitionCountIgnored,
 

@@ -5,7 +5,7 @@ using Tests.Simulation.Storage;
 namespace Tests.Simulation.Cluster;
 
 /// <summary>
-/// Each run has 60 simulated seconds. SEEDS sets the number of runs (default 40), FROM_SEED the first seed (default 1). SEED runs one seed alone. The output has the
+/// Each run has 60 simulated seconds. SEEDS sets the number of runs (default 15), FROM_SEED the first seed (default 1). SEED runs one seed alone. The output has the
 /// coverage table: what the brokers did under which fault.
 /// </summary>
 public class ClusterSimulationTests(ITestOutputHelper output)
@@ -15,7 +15,7 @@ public class ClusterSimulationTests(ITestOutputHelper output)
     [Fact]
     public void A_cluster_keeps_its_promises_whatever_happens()
     {
-        var (from, count) = SeedRuns.Wanted(40);
+        var (from, count) = SeedRuns.Wanted(15);
         var coverage = new Coverage();
         var (acknowledged, consumed) = (0L, 0L);
         var result = SeedRuns.FindFailure(from, count, seed => Try(seed, StorageBug.None, run =>

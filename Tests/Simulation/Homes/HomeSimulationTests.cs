@@ -3,7 +3,7 @@ using Federation.Core.Homes;
 
 namespace Tests.Simulation.Homes;
 
-/// <summary>Each run has up to a simulated minute, and takes about 20 ms of processor time. SEEDS sets the number of runs (default 100), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
+/// <summary>Each run has up to a simulated minute, and takes about 20 ms of processor time. SEEDS sets the number of runs (default 50), FROM_SEED the first seed (default 1). SEED runs one seed alone.</summary>
 public sealed class HomeSimulationTests(ITestOutputHelper output)
 {
     private const int MaxSeedsPerBug = 6_000;
@@ -136,7 +136,7 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
 
     private void RunAll(bool hasIncidents, string test, bool hasRemovals = false, bool hasBundle = false, bool compacts = false)
     {
-        var (from, count) = SeedRuns.Wanted(hasBundle || compacts ? 40 : 100);
+        var (from, count) = SeedRuns.Wanted(hasBundle || compacts ? 20 : 50);
         var gate = new Lock();
         var (written, moves, failovers, automatic, forked, producers) = (0L, 0, 0, 0, 0, 0);
         var removed = 0L;

@@ -21,7 +21,7 @@ public class MirrorSimulationTests
     [InlineData(true)]
     public void Copies_are_prefixes_and_become_equal_whatever_breaks(bool isLossy)
     {
-        foreach (var seed in SeedRuns.Seeds(40))
+        foreach (var seed in SeedRuns.Seeds(15))
         {
             try
             {

@@ -111,6 +111,20 @@ public class ModernGroupTests
     }
 
     [Fact]
+    public void A_downgraded_group_rebalances_although_its_coordinator_restarts()
+    {
+        Join("modern");
+        var classic = _world.Join();
+        _world.Sync(classic.MemberId, classic.Generation);
+        Send(Heartbeat("modern", -1));
+        _world.Restart();
+        _world.Advance(TimeSpan.FromSeconds(9));
+        _world.Heartbeat(classic.MemberId, classic.Generation);
+        _world.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(ErrorCode.RebalanceInProgress, _world.Heartbeat(classic.MemberId, classic.Generation));
+    }
+
+    [Fact]
     public void A_regular_expression_follows_new_topics_and_partitions()
     {
         var joined = (GroupReply.Assigned)Send(Joining("a") with { Topics = [], Pattern = "t.*" });

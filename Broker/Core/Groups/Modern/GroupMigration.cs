@@ -60,8 +60,7 @@ internal sealed class GroupMigration(GroupTable table, ClassicGroups classic, Mo
         var former = images[0] with { MemberId = FormerMembers, InstanceId = null, Assignment = default };
         var image = new GroupImage(
             SubscribedTopics.ConsumerProtocolType, group.Target.Epoch, protocol, images[0].MemberId, table.Now.WallMs, [.. images.Where(static m => m.MemberId != FormerMembers), former]);
-        var stored = table.Settings.Bug == GroupBug.DowngradeStoredStable ? image with { Members = images } : image;
-        if (table.Execute(group, new GroupCommand.StoreGroup(group.GroupId, stored)).Reply.Error != ErrorCode.None)
+        if (table.Execute(group, new GroupCommand.StoreGroup(group.GroupId, image)).Reply.Error != ErrorCode.None)
         {
             return false;
         }

@@ -22,6 +22,9 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
 
     private readonly Queue<(long Revision, long Request)> _acknowledgements = new();
     private readonly List<ShareEffect> _effects = [];
+
+    // The members of which a lock has expired. Their answers for records that are done may be about a delivery to another member.
+    private readonly HashSet<string> _late = new(StringComparer.Ordinal);
     private ShareDeliveries? _deliveries;
     private ShareCall? _calling;
     private Instant _calledAt;
@@ -95,7 +98,8 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
         {
             _effects.Add(new ShareEffect.Answer(request, ErrorCode.InvalidRecordState, "The group does not allow renewals: share.renew.acknowledge.enable is false."));
         }
-        else if (Failure != ErrorCode.None || _deliveries?.TryAcknowledge(acknowledgements, LockFor(member, now), Settings) != true)
+        else if (Failure != ErrorCode.None || (_late.Contains(member) && acknowledgements.Any(ack => ack.First < _deliveries!.Window.Start))
+            || _deliveries?.TryAcknowledge(acknowledgements, LockFor(member, now), Settings) != true)
         {
             _effects.Add(NotHeld(request));
         }
@@ -107,7 +111,11 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
     }
 
     /// <summary>A member's session has ended. Its records become available, and their deliveries count.</summary>
-    public void Release(string member) => Abandon(held => held.Member == member);
+    public void Release(string member)
+    {
+        _late.Remove(member);
+        Abandon(held => held.Member == member);
+    }
 
     /// <summary>The log has other bounds than the group expects: retention has deleted records, or the log has lost its end.</summary>
     /// <param name="end">Null if a shorter log will get its records again.</param>
@@ -212,7 +220,14 @@ public sealed class SharePartition(long firstOffset, ShareSettings settings)
 
     private RecordLock LockFor(string member, Now now) => new(member, now.Monotonic + TimeSpan.FromMilliseconds(Settings.LockMs));
 
-    private void Expire(Now now) => Abandon(held => held.Until <= now.Monotonic && Settings.Bug != ShareBug.LocksStay);
+    private void Expire(Now now)
+    {
+        if (_deliveries?.FirstExpiry <= now.Monotonic && Settings.Bug != ShareBug.LocksStay)
+        {
+            _late.UnionWith(_deliveries.Window.Stretches.Where(stretch => stretch.Lock?.Until <= now.Monotonic).Select(static stretch => stretch.Lock!.Member));
+            Abandon(held => held.Until <= now.Monotonic);
+        }
+    }
 
     private void Abandon(Func<RecordLock, bool> isOver)
     {

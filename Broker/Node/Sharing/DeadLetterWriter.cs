@@ -42,7 +42,8 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
         }
 
         var why = DeadLetterTopics.WhyUnusable(image, name, tenantPrefix)
-            ?? (name == source.Topic.Name ? "The group reads its own dead-letter topic." : isHeld ? "The tenant has used up its quota for storage or for producing." : null);
+            ?? (name == source.Topic.Name ? "The group reads its own dead-letter topic."
+                : isHeld ? $"{name} takes no records, because the tenant has used up its quota for storage or for producing. `fed quota why` shows which." : null);
         if (why is not null || image.Find(name) is not { } topic)
         {
             return new([], Problem: why);

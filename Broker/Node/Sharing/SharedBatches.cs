@@ -6,16 +6,16 @@ using Protocol.Wire.Records;
 
 namespace Broker.Node.Sharing;
 
-/// <summary>Batches of a segment file, of which only the headers were read. A share fetch sends those in which it has acquired records.</summary>
+/// <summary>Batches of a segment file, of which only the headers were read, unless compaction has removed records from them. A share fetch sends those in which it has acquired records.</summary>
 internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
 {
     // The headers are read in blocks, because a log may have many small batches.
     private const int BlockBytes = 4096;
 
-    private readonly List<int> _positions = [0];
+    private readonly List<(int Start, int End)> _positions = [];
     private int _start;
 
-    /// <summary>In the order of the log.</summary>
+    /// <summary>In the order of the log. A batch with gaps has an entry for each run of its records, so that gaps do not count as records.</summary>
     public List<LoggedBatch> Headers { get; } = [];
 
     public int LengthBytes { get; private set; }
@@ -45,8 +45,8 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
     /// <summary>Narrows the bytes to the batches that have records of a range.</summary>
     public SharedBatches Around(long first, long last)
     {
-        _start = _positions[Headers.FindIndex(batch => batch.Last >= first)];
-        LengthBytes = _positions[Headers.FindLastIndex(batch => batch.First <= last) + 1] - _start;
+        _start = _positions[Headers.FindIndex(batch => batch.Last >= first)].Start;
+        LengthBytes = _positions[Headers.FindLastIndex(batch => batch.First <= last)].End - _start;
         return this;
     }
 
@@ -57,7 +57,7 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
     private void ReadHeaders(long from, long wanted, in FetchSlice slice)
     {
         Span<byte> block = stackalloc byte[BlockBytes];
-        for (var (at, blockStart, blockEnd) = (0, 0, 0); at < bytes.LengthBytes && wanted > 0; _positions.Add(at))
+        for (var (at, blockStart, blockEnd) = (0, 0, 0); at < bytes.LengthBytes && wanted > 0;)
         {
             if (at + RecordBatchHeader.SizeBytes > blockEnd)
             {
@@ -75,11 +75,42 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
             }
 
             var isAborted = header.IsTransactional && slice.Aborted?.Exists(aborted => aborted.ProducerId == producerId && aborted.FirstOffset <= first && first < aborted.MarkerOffset) == true;
-            Headers.Add(new(first, header.LastOffset, !header.IsControl && header.RecordCount > 0 && !isAborted));
+            var whole = new LoggedBatch(first, header.LastOffset, !header.IsControl && header.RecordCount > 0 && !isAborted);
+            foreach (var part in whole.IsDeliverable && header.RecordCount <= whole.Last - first ? RunsOf(whole, at, (int)length) : [whole])
+            {
+                Headers.Add(part);
+                _positions.Add((at, at + (int)length));
 
-            // Batches without anything to deliver count too, so that the work for one fetch is limited.
-            wanted -= Headers[^1].IsDeliverable ? header.LastOffset - Math.Max(from, first) + 1 : 1;
+                // Batches without anything to deliver count too, so that the work for one fetch is limited.
+                wanted -= part.Last < from ? 0 : part.IsDeliverable ? part.Last - Math.Max(from, part.First) + 1 : 1;
+            }
+
             at += (int)length;
         }
+    }
+
+    private List<LoggedBatch> RunsOf(LoggedBatch whole, int position, int length)
+    {
+        var batch = new byte[length];
+        for (var read = 0; read < length;)
+        {
+            read += bytes.CopyTo(position + read, batch.AsSpan(read));
+        }
+
+        var runs = new List<LoggedBatch>();
+        using var records = new RecordReader(batch);
+        while (records.MoveNext())
+        {
+            if (runs.Count > 0 && runs[^1].Last == records.Offset - 1)
+            {
+                runs[^1] = runs[^1] with { Last = records.Offset };
+            }
+            else
+            {
+                runs.Add(new(records.Offset, records.Offset));
+            }
+        }
+
+        return records.IsMalformed ? [whole] : runs[^1].Last == whole.Last ? runs : [.. runs, new(runs[^1].Last + 1, whole.Last, IsDeliverable: false)];
     }
 }

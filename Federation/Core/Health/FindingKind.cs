@@ -70,7 +70,7 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
 
     /// <summary>A share group's records wait, because their dead letters cannot be stored.</summary>
     public static readonly FindingKind DeadLettersBlocked = new(
-        "dead-letters-blocked", Severity.Warning, "Repair the group's dead-letter topic, or give the group another one. The records wait until then, and none is skipped.");
+        "dead-letters-blocked", Severity.Warning, "Repair the dead-letter topic, or raise the quota. The records wait until then, and none is skipped.");
 
     // Homes, moves and failovers.
     public static readonly FindingKind TopicUnavailable = new(

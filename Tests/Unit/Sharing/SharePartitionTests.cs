@@ -24,6 +24,16 @@ public class SharePartitionTests
     }
 
     [Fact]
+    public void A_late_answer_is_refused_although_another_member_has_accepted_the_records()
+    {
+        Acquire("a");
+        Pass(30);
+        Acquire("b");
+        Assert.Equal(ErrorCode.None, Acknowledge("b", 0, 0, AcknowledgeType.Accept));
+        Assert.Equal(ErrorCode.InvalidRecordState, Acknowledge("a", 0, 0, AcknowledgeType.Reject));
+    }
+
+    [Fact]
     public void A_renewed_lock_lasts_longer_than_the_others()
     {
         Acquire("a");

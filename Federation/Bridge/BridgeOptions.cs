@@ -69,6 +69,12 @@ public sealed record BridgeOptions
     /// <summary>The memory for the requests and answers of one tenant. All tenants together get twice as much.</summary>
     public long TenantBytes { get; init; } = Math.Max(128 * 1024 * 1024, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 16);
 
+    /// <summary>The work that one request may cause by converting records with schemas, in the steps of <see cref="SchemaRegistry.Serdes.ConversionBudget"/>.</summary>
+    public long ConversionSteps { get; init; } = 10_000_000;
+
+    /// <summary>A stream gets <see cref="ConversionSteps"/> once in this time.</summary>
+    public TimeSpan ConversionPeriod { get; init; } = TimeSpan.FromSeconds(5);
+
     public Clock Clock { get; init; } = Clock.System;
 
     /// <summary>The bridge's own log.</summary>

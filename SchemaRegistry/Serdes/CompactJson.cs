@@ -9,7 +9,7 @@ public static class CompactJson
     /// UTF-8 without white space. Members keep their order, numbers keep their digits, and only what JSON requires is escaped. Throws <see cref="ConversionException"/> for
     /// strings that are not valid Unicode, and for values that are nested too deeply.
     /// </summary>
-    public static byte[] Of(JsonElement json) => Conversion.Run(json, at =>
+    public static byte[] Of(JsonElement json) => Conversion.Run(json, budget: null, at =>
     {
         var output = new JsonOutput(at);
         output.Value(json);

@@ -10,23 +10,27 @@ namespace SchemaRegistry.Serdes;
 /// The position in one key or value that is being converted, and the work that is left for it. Work is counted, because a small schema can demand any amount: defaults
 /// that contain defaults, or a billion items of no bytes. One owner.
 /// </summary>
-internal sealed class Conversion(int inputBytes)
+/// <param name="budget">Counts the work too; null if nothing else limits it.</param>
+internal sealed class Conversion(int inputBytes, ConversionBudget? budget = null)
 {
     private const int ExcerptChars = 60;
 
     private readonly List<(string? Name, int Index)> _path = [];
-    private long _stepsLeft = Limits.MaxConversionSteps + ((long)Limits.MaxConversionStepsPerByte * inputBytes);
+    private long _stepsLeft = Math.Min(budget?.StepsOfValue ?? long.MaxValue, Limits.MaxConversionSteps + ((long)Limits.MaxConversionStepsPerByte * inputBytes));
+    private long _stepsOfResult;
 
     /// <summary>The number of objects and arrays around the current value.</summary>
     public int Depth => _path.Count;
 
     /// <summary>Converts a JSON value.</summary>
-    public static byte[] Run(JsonElement json, Func<Conversion, byte[]> convert)
+    public static byte[] Run(JsonElement json, ConversionBudget? budget, Func<Conversion, byte[]> convert)
     {
-        var at = new Conversion(JsonMarshal.GetRawUtf8Value(json).Length);
+        var at = new Conversion(JsonMarshal.GetRawUtf8Value(json).Length, budget);
         try
         {
-            return convert(at);
+            var bytes = convert(at);
+            at.CheckSize(bytes.Length);
+            return bytes;
         }
         catch (InvalidOperationException)
         {
@@ -58,6 +62,7 @@ internal sealed class Conversion(int inputBytes)
 
     public void Spend(long steps = 1)
     {
+        budget?.Spent += steps;
         if ((_stepsLeft -= steps) < 0)
         {
             throw Limit("with this schema, the value needs more work than is allowed for its size");
@@ -67,8 +72,15 @@ internal sealed class Conversion(int inputBytes)
     /// <summary>Counts steps that each read, hash or compare a text of this length.</summary>
     public void SpendOnText(int length, int times = 1) => Spend(times * (1L + (length / Limits.SchemaJsonCharsPerStep)));
 
+    /// <summary>Takes the size of the result so far. A default or a symbol of the schema can make it large in one step, so the budget counts it.</summary>
     public void CheckSize(long bytes)
     {
+        if ((bytes / Limits.SchemaJsonCharsPerStep) - _stepsOfResult is > 0 and var more)
+        {
+            _stepsOfResult += more;
+            budget?.Spent += more;
+        }
+
         if (bytes > Limits.MaxConvertedBytes)
         {
             throw Limit($"the converted value has more than {Limits.MaxConvertedBytes} bytes");

@@ -71,12 +71,13 @@ public sealed class RecordSchema
     /// <summary>The bytes of a key or value, with the schema's id. Throws <see cref="ConversionException"/> if the JSON does not match the schema.</summary>
     /// <param name="json">For Avro, either form of <see cref="AvroJson"/>; dates and times may also be in ISO 8601. For Protobuf, its JSON mapping.</param>
     /// <param name="message">The name of a Protobuf message of the schema; null for its first one.</param>
-    public byte[] Serialize(JsonElement json, string? message = null) => Conversion.Run(json, at => _codec.Serialize(Id, json, message, at));
+    /// <param name="budget">Counts the work; null for none.</param>
+    public byte[] Serialize(JsonElement json, string? message = null, ConversionBudget? budget = null) => Conversion.Run(json, budget, at => _codec.Serialize(Id, json, message, at));
 
     /// <summary>A key or value as compact JSON in UTF-8. Throws <see cref="ConversionException"/> if the bytes do not match the schema.</summary>
-    public byte[] ToJson(ReadOnlyMemory<byte> framed, AvroJson style = AvroJson.Standard)
+    public byte[] ToJson(ReadOnlyMemory<byte> framed, AvroJson style = AvroJson.Standard, ConversionBudget? budget = null)
     {
-        var at = new Conversion(framed.Length);
+        var at = new Conversion(framed.Length, budget);
         if (!SchemaFrame.TryUnwrap(framed.Span, out var id, out _) || id != Id)
         {
             throw at.Error($"the bytes do not begin with the id of schema {Id}");

@@ -55,7 +55,7 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
             for (var wait = TimeSpan.Zero; ; wait = NextWait())
             {
                 using var page = await reader.ReadAsync(Limits.MaxBridgeRecords, wait, cancel).ConfigureAwait(false);
-                await SendAsync(reader, page).ConfigureAwait(false);
+                await SendAsync(reader, page, cancel).ConfigureAwait(false);
                 if (reader.Cursor.IsDone)
                 {
                     return;
@@ -85,7 +85,7 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
         : leftMs > 0 ? TimeSpan.FromMilliseconds(Math.Min(leftMs, KeepAlive.TotalMilliseconds))
         : throw ReadTickets.Expired();
 
-    private async Task SendAsync(TopicReader reader, Page page)
+    private async Task SendAsync(TopicReader reader, Page page, CancellationToken cancel)
     {
         await _records.PrepareAsync(page.Records).ConfigureAwait(false);
         var cursor = page.Start.Copy();
@@ -96,6 +96,12 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
 
         foreach (var record in page.Records)
         {
+            if (call.Conversions.Budget.IsUsedUp)
+            {
+                await call.FlushAsync().ConfigureAwait(false);
+                await call.Conversions.RenewAsync(cancel).ConfigureAwait(false);
+            }
+
             cursor.Move(record.Partition, record.Offset + 1, record.Epoch);
             var isLast = ReferenceEquals(record, page.Records[^1]);
             _records.Write(Begin(name: null, reader.TextOf(isLast ? reader.Cursor : cursor)), record);

@@ -32,6 +32,8 @@ internal sealed class HttpCall(HttpContext context, BridgeServices services, str
     /// <summary>Whether a part of the answer is written, so that no other one can take its place.</summary>
     public bool HasBegun { get; private set; }
 
+    public ConversionWork Conversions => field ??= new(services.Options);
+
     public string Topic => Path("topic")!;
 
     /// <summary>The partition in the path; null if the route has none.</summary>

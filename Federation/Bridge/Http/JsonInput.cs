@@ -80,17 +80,29 @@ internal static class JsonInput
         }
     }
 
-    /// <summary>A key or a value as it is stored.</summary>
-    /// <param name="schema">Null for JSON without a schema.</param>
-    public static byte[]? Serialize(JsonElement json, string name, RecordSchema? schema = null)
+    /// <summary>A key or a value without a schema, as it is stored.</summary>
+    public static byte[]? Serialize(JsonElement json, string name)
     {
         try
         {
-            return json.ValueKind == JsonValueKind.Undefined ? null : schema is not null ? schema.Serialize(json) : IsMissing(json) ? null : CompactJson.Of(json);
+            return IsMissing(json) ? null : CompactJson.Of(json);
         }
         catch (ConversionException e)
         {
-            throw ProblemKind.Invalid.Error(schema is null ? $"{name}: {e.Message}" : $"{name} does not match schema {schema.Id}: {e.Message}");
+            throw ProblemKind.Invalid.Error($"{name}: {e.Message}");
+        }
+    }
+
+    /// <summary>A key or a value with a schema, as it is stored.</summary>
+    public static byte[] Serialize(JsonElement json, string name, RecordSchema schema, ConversionBudget budget)
+    {
+        try
+        {
+            return schema.Serialize(json, budget: budget);
+        }
+        catch (ConversionException e)
+        {
+            throw ProblemKind.Invalid.Error($"{name} does not match schema {schema.Id}: {e.Message}");
         }
     }
 

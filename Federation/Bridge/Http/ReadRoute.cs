@@ -31,10 +31,10 @@ internal static class ReadRoute
         {
             json.WriteStartObject();
             json.WriteStartArray("records"u8);
-            var sent = 0L;
-            foreach (var record in page.Records)
+            var (sent, count) = (0L, 0);
+            while (count < page.Records.Count && !call.Conversions.Budget.IsUsedUp)
             {
-                records.Write(json, record);
+                records.Write(json, page.Records[count++]);
                 if (json.BytesCommitted + json.BytesPending - sent >= PartBytes)
                 {
                     json.Flush();
@@ -43,9 +43,10 @@ internal static class ReadRoute
                 }
             }
 
+            var cursor = count == page.Records.Count ? reader.Cursor : page.CursorAfter(count);
             json.WriteEndArray();
-            json.WriteString("cursor"u8, reader.TextOf(reader.Cursor));
-            json.WriteBoolean("done"u8, reader.Cursor.IsDone);
+            json.WriteString("cursor"u8, reader.TextOf(cursor));
+            json.WriteBoolean("done"u8, cursor.IsDone);
             json.WriteEndObject();
         }
 

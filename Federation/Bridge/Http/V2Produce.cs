@@ -49,7 +49,8 @@ internal static class V2Produce
         {
             try
             {
-                list.Add(ReadRecord(record, format, partition, keySchema, valueSchema));
+                call.Conversions.Check();
+                list.Add(ReadRecord(record, format, partition, keySchema, valueSchema, call.Conversions.Budget));
             }
             catch (ProblemException e)
             {
@@ -113,7 +114,7 @@ internal static class V2Produce
         return (records, key, value);
     }
 
-    private static OutgoingRecord ReadRecord(JsonElement json, Format format, int? partition, RecordSchema? keySchema, RecordSchema? valueSchema)
+    private static OutgoingRecord ReadRecord(JsonElement json, Format format, int? partition, RecordSchema? keySchema, RecordSchema? valueSchema, ConversionBudget budget)
     {
         var (key, value, timestamp) = (default(byte[]), default(byte[]), default(long?));
         RecordHeader[] headers = [];
@@ -122,10 +123,10 @@ internal static class V2Produce
             switch (name)
             {
                 case "key":
-                    key = format.Convert(member, name, keySchema);
+                    key = format.Convert(member, name, keySchema, budget);
                     break;
                 case "value":
-                    value = format.Convert(member, name, valueSchema);
+                    value = format.Convert(member, name, valueSchema, budget);
                     break;
                 case "partition":
                     partition = JsonInput.Int32(member, name) ?? partition;
@@ -147,10 +148,11 @@ internal static class V2Produce
     /// <param name="Schemas">Null for a format without schemas.</param>
     private sealed record Format(bool IsBinary = false, SchemaType? Schemas = null)
     {
-        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema) => IsBinary ? JsonInput.Base64(json, name)
-            : Schemas is not null && schema is null && !JsonInput.IsMissing(json)
+        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget) => IsBinary ? JsonInput.Base64(json, name)
+            : schema is not null ? JsonInput.Serialize(json, name, schema, budget)
+            : Schemas is not null && !JsonInput.IsMissing(json)
                 ? throw ProblemKind.Invalid.Error($"it has a {name}, but the request has neither {name}_schema nor {name}_schema_id", name == "key" ? 42201 : 42202)
-            : JsonInput.Serialize(json, name, schema);
+            : JsonInput.Serialize(json, name);
     }
 
     /// <summary>How a request names the schema of its keys or values.</summary>

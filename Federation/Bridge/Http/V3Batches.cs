@@ -25,6 +25,7 @@ internal static class V3Batches
             (OutgoingRecord Record, V3Note Note) read;
             try
             {
+                call.Conversions.Check();
                 read = await records.ReadAsync(entry, id).ConfigureAwait(false);
                 if (read.Record.Partition >= writer.Partitions && !hasRefreshed)
                 {

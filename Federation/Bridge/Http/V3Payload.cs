@@ -45,7 +45,7 @@ internal sealed record V3Payload(string Part)
         try
         {
             var (schema, subject, version) = await payload.FindSchemaAsync(call).ConfigureAwait(false);
-            var bytes = JsonInput.IsMissing(payload.Data) ? null : JsonInput.Serialize(payload.Data, $"{part}.data", schema);
+            var bytes = JsonInput.IsMissing(payload.Data) ? null : JsonInput.Serialize(payload.Data, $"{part}.data", schema, call.Conversions.Budget);
             return (bytes, bytes is null ? null : new(schema.Type == SchemaType.Json ? "JSONSCHEMA" : schema.Type.Name(), bytes.Length, subject, schema.Id, version));
         }
         catch (SchemaLookupException e)

@@ -105,6 +105,11 @@ internal sealed class V3Stream(HttpCall call, V3Records records)
                 continue;
             }
 
+            if (call.Conversions.Budget.IsUsedUp)
+            {
+                await call.Conversions.RenewAsync(cancel).ConfigureAwait(false);
+            }
+
             // Each record of a stream is a request of its own.
             var key = _key is null ? null : Write.KeyOfPart(_key, _count);
             _count++;

@@ -13,6 +13,19 @@ namespace Federation.Bridge.Reading;
 /// <param name="Start">The cursor before the records.</param>
 internal sealed record Page(Cursor Start, List<StoredRecord> Records, Allowance? Memory = null) : IDisposable
 {
+    /// <summary>The cursor for a client that gets only the first records.</summary>
+    public Cursor CursorAfter(int count)
+    {
+        var cursor = Start.Copy();
+        foreach (var record in Records.Take(count))
+        {
+            cursor.Move(record.Partition, record.Offset + 1, record.Epoch);
+        }
+
+        cursor.PutLast(Records[0].Partition);
+        return cursor;
+    }
+
     public void Dispose() => Memory?.Dispose();
 }
 

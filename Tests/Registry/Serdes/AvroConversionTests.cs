@@ -58,6 +58,25 @@ public class AvroConversionTests
     public void An_error_names_the_position(string text, string json, string error) => Assert.Equal(error, Converting.SchemaOf(SchemaType.Avro, text).ErrorFor(json));
 
     [Fact]
+    public void A_budget_counts_long_results_and_failures_and_gives_each_value_half_of_its_steps()
+    {
+        var (symbol, budget) = (Converting.SchemaOf(SchemaType.Avro, $$"""{"type":"enum","name":"E","symbols":["{{new string('A', 10_000)}}"]}"""), new ConversionBudget(100));
+        symbol.ToJson(SchemaFrame.Wrap(Converting.Id, [0]), budget: budget);
+        Assert.True(budget.IsUsedUp);
+
+        var nulls = Converting.SchemaOf(SchemaType.Avro, """{"type":"array","items":"null"}""");
+        nulls.ToJson(SchemaFrame.Wrap(Converting.Id, [2 * 40, 0]), budget: budget);
+        budget = new(100);
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            Assert.False(budget.IsUsedUp);
+            Assert.Throws<ConversionException>(() => nulls.ToJson(SchemaFrame.Wrap(Converting.Id, [2 * 60, 0]), budget: budget));
+        }
+
+        Assert.True(budget.IsUsedUp);
+    }
+
+    [Fact]
     public void A_small_input_cannot_demand_much_work()
     {
         // Each level has two fields whose defaults contain the next level: 2^40 values.

@@ -3,10 +3,19 @@ namespace Tests.Unit.Bridge;
 /// <summary>The bridge in a region whose cluster is Apache Kafka.</summary>
 public sealed class BridgeOnKafkaTests
 {
+    private static int Port => int.Parse(RealParts.KafkaCluster().Split(',')[0].Split(':')[^1]);
+
+    [Fact(Explicit = true)]
+    public async Task A_share_group_of_Kafka_takes_each_kind_of_acknowledgement()
+    {
+        await using var bridge = await OwnBridge.StartAsync(Port, static options => options);
+        await GrpcConsumeTests.AcknowledgeInEachWayAsync(bridge.Client, $"bridge-{Guid.NewGuid():N}");
+    }
+
     [Fact]
     public async Task Keys_and_cursors_hold_at_another_gateway()
     {
-        var (port, topic) = (int.Parse(RealParts.KafkaCluster().Split(',')[0].Split(':')[^1]), $"bridge-{Guid.NewGuid():N}");
+        var (port, topic) = (Port, $"bridge-{Guid.NewGuid():N}");
         await using var first = await OwnBridge.StartAsync(port, static options => options);
         await using var second = await OwnBridge.StartAsync(port, static options => options);
         await Wait.UntilAsync(async () => (await WriteAsync(first, "a", "1")).Status == 200);

@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Broker.Node;
 using Confluent.Kafka;
 using Federation.Standalone;
+using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Records;
@@ -180,6 +181,18 @@ internal sealed class Caller : IDisposable
     }
 
     public Task<Reply> ReadAsync(string topic, string query = "") => GetAsync($"topics/{topic}/records?{query}");
+
+    /// <summary>The id of the tenant's cluster, for the API v3.</summary>
+    public async Task<string> ClusterAsync() => (string)(await GetAsync("v3/clusters")).Ok()["data"]![0]!["cluster_id"]!;
+
+    /// <summary>Produces with a gRPC stream that has one request.</summary>
+    public async Task<ProduceResponse> StreamAsync(ProduceRequest request)
+    {
+        using var call = Grpc.ProduceStream(deadline: DateTime.UtcNow.AddMinutes(1));
+        await call.RequestStream.WriteAsync(request);
+        await call.RequestStream.CompleteAsync();
+        return await call.ResponseStream.ReadAllAsync().SingleAsync();
+    }
 
     public async Task<JsonNode> ControlAsync(string path, object body) => (await SendAsync(HttpMethod.Post, path, JsonContent.Create(body))).Ok();
 

@@ -3,7 +3,6 @@ using Confluent.Kafka;
 using Grpc.Core;
 using Protocol.Contracts.Records;
 using AckType = Protocol.Contracts.Records.Acknowledgement.Types.Type;
-using Record = Protocol.Contracts.Records.Record;
 
 namespace Tests.Unit.Bridge;
 
@@ -12,12 +11,14 @@ namespace Tests.Unit.Bridge;
 public sealed class GrpcConsumeTests(BridgeWorld world)
 {
     [Fact]
-    public async Task Acknowledgements_make_room_and_decide_what_comes_again()
+    public async Task Acknowledgements_make_room_and_decide_what_comes_again() => await AcknowledgeInEachWayAsync(world.Eu, await world.TopicAsync());
+
+    /// <param name="topic">An empty one with one partition.</param>
+    internal static async Task AcknowledgeInEachWayAsync(Caller caller, string topic)
     {
-        var topic = await world.TopicAsync();
-        await world.Eu.WriteAsync(topic, "before the group");
-        using var consumer = await Consumer.JoinAsync(world.Eu, new() { Topic = topic, Group = topic, MaxOutstandingRecords = 3 });
-        await world.Eu.Grpc.ProduceAsync(new() { Topic = topic, Records = { "abcde".Select(static letter => GrpcTests.Of($"{letter}")) } });
+        await caller.WriteAsync(topic, "before the group");
+        using var consumer = await GrpcConsumer.JoinAsync(caller, new() { Topic = topic, Group = topic, MaxOutstandingRecords = 3 });
+        await caller.Grpc.ProduceAsync(new() { Topic = topic, Records = { "abcde".Select(static letter => GrpcTests.Of($"{letter}")) } });
         Assert.Equal("a1 b1 c1", await consumer.TakeAsync(3));
 
         // The answers show that no further record has come meanwhile.
@@ -28,7 +29,7 @@ public sealed class GrpcConsumeTests(BridgeWorld world)
         Assert.Equal("ok", await consumer.AckAsync((4, AckType.Accept)));
         await consumer.LeaveAsync();
 
-        using var next = await Consumer.JoinAsync(world.Eu, new() { Topic = topic, Group = topic });
+        using var next = await GrpcConsumer.JoinAsync(caller, new() { Topic = topic, Group = topic });
         Assert.Equal("b3 e2", await next.TakeAsync(2));
     }
 
@@ -84,56 +85,8 @@ public sealed class GrpcConsumeTests(BridgeWorld world)
         Assert.Equal(StatusCode.PermissionDenied, await StatusAsync(new() { Topic = topic, Group = "g" }));
         await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "app", "--operation", "read", "--topic", topic);
         Assert.Equal(StatusCode.PermissionDenied, await StatusAsync(new() { Topic = topic, Group = "g", FromEarliest = true }));
-        (await Consumer.JoinAsync(caller, new() { Topic = topic, Group = "g" })).Dispose();
+        (await GrpcConsumer.JoinAsync(caller, new() { Topic = topic, Group = "g" })).Dispose();
 
-        async Task<StatusCode> StatusAsync(Subscription subscription) => (await Assert.ThrowsAsync<RpcException>(() => Consumer.JoinAsync(caller, subscription))).StatusCode;
-    }
-
-    /// <summary>A consumer of a topic with one partition.</summary>
-    private sealed class Consumer(AsyncDuplexStreamingCall<ConsumeRequest, ConsumeResponse> call) : IDisposable
-    {
-        private readonly Queue<AcknowledgementResult> _results = new();
-
-        /// <summary>The records that have arrived, and that the test has not taken.</summary>
-        public Queue<Record> Waiting { get; } = new();
-
-        public static async Task<Consumer> JoinAsync(Caller caller, Subscription subscription)
-        {
-            var call = caller.Grpc.Consume(deadline: DateTime.UtcNow.AddMinutes(1));
-            await call.RequestStream.WriteAsync(new() { Subscription = subscription });
-            Assert.True(await call.ResponseStream.MoveNext());
-            Assert.Empty(call.ResponseStream.Current.Records);
-            return new(call);
-        }
-
-        /// <summary>The values of the next records, each with its delivery count, in the order of their offsets.</summary>
-        public async Task<string> TakeAsync(int count) =>
-            string.Join(' ', (await NextAsync(Waiting, count)).OrderBy(static record => record.Offset).Select(static record => $"{record.Value.ToStringUtf8()}{record.DeliveryCount}"));
-
-        public async Task<string> AckAsync(params (long Offset, AckType Type)[] acks)
-        {
-            await call.RequestStream.WriteAsync(new() { Acknowledgements = { acks.Select(static ack => new Acknowledgement { Offset = ack.Offset, Type = ack.Type }) } });
-            return string.Join(' ', (await NextAsync(_results, acks.Length)).Select(static result => result.Error?.Reason ?? "ok"));
-        }
-
-        public async Task LeaveAsync()
-        {
-            await call.RequestStream.CompleteAsync();
-            Assert.False(await call.ResponseStream.MoveNext());
-        }
-
-        public void Dispose() => call.Dispose();
-
-        private async Task<List<T>> NextAsync<T>(Queue<T> queue, int count)
-        {
-            while (queue.Count < count)
-            {
-                Assert.True(await call.ResponseStream.MoveNext());
-                call.ResponseStream.Current.Records.ToList().ForEach(Waiting.Enqueue);
-                call.ResponseStream.Current.Acknowledged.ToList().ForEach(_results.Enqueue);
-            }
-
-            return [.. Enumerable.Range(0, count).Select(_ => queue.Dequeue())];
-        }
+        async Task<StatusCode> StatusAsync(Subscription subscription) => (await Assert.ThrowsAsync<RpcException>(() => GrpcConsumer.JoinAsync(caller, subscription))).StatusCode;
     }
 }

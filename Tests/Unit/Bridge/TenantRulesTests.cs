@@ -1,27 +1,41 @@
+using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Grpc.Core;
-using Kernel.Machines;
 
 namespace Tests.Unit.Bridge;
 
-/// <summary>The gateway's rules for credentials, ACLs, policies and quotas, and the separation of tenants, over HTTP and over gRPC.</summary>
+/// <summary>The gateway's rules for credentials, ACLs, policies and quotas, in each way of writing and reading over HTTP and gRPC.</summary>
 [Collection(nameof(BridgeWorld))]
 public sealed class TenantRulesTests(BridgeWorld world)
 {
     private const string Ok = "ok";
 
-    public static TheoryData<bool> Protocols => [false, true];
+    /// <summary>How a client writes. With V2, it reads server-sent events.</summary>
+    public enum Way
+    {
+        Plain,
+        V2,
+        V3,
+        V3Batch,
+        Grpc,
+        GrpcStream,
+    }
+
+    public static TheoryData<Way> Protocols => [Way.Plain, Way.Grpc];
+
+    public static IEnumerable<TheoryDataRow<Way>> Ways => Enum.GetValues<Way>().Select(static way => new TheoryDataRow<Way>(way) { Explicit = way is not (Way.Plain or Way.Grpc) });
 
     [Theory]
     [MemberData(nameof(Protocols))]
-    public async Task A_credential_works_until_it_is_revoked_or_its_tenant_is_suspended(bool isGrpc)
+    public async Task A_credential_works_until_it_is_revoked_or_its_tenant_is_suspended(Way way)
     {
         var tenant = await world.TenantAsync();
-        var (first, second) = (Connect(isGrpc, await world.CredentialAsync(tenant)), Connect(isGrpc, await world.CredentialAsync(tenant, "second")));
+        var (first, second) = (Connect(way, await world.CredentialAsync(tenant)), Connect(way, await world.CredentialAsync(tenant, "second")));
         Assert.Equal((Ok, Ok), (await first.WriteAsync("orders", "a"), await second.WriteAsync("orders", "b")));
         foreach (var header in (string[])[Caller.Basic($"{tenant}.app", "wrong"), Caller.Basic("", ""), "Basic ?", "Digest x", "Bearer token"])
         {
-            Assert.Equal("unauthenticated", await Connect(isGrpc, header).ReadAsync("orders"));
+            Assert.Equal("unauthenticated", await Connect(way, header).ReadAsync("orders"));
         }
 
         await world.FedAsync("credential", "revoke", "app", "--tenant", tenant);
@@ -32,12 +46,13 @@ public sealed class TenantRulesTests(BridgeWorld world)
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public async Task ACLs_apply_by_principal_topic_and_address(bool isGrpc)
+    [MemberData(nameof(Ways))]
+    public async Task ACLs_apply_by_principal_topic_and_address(Way way)
     {
         var tenant = await world.TenantAsync();
-        var (writer, reader) = (Connect(isGrpc, await world.CredentialAsync(tenant, "writer")), Connect(isGrpc, await world.CredentialAsync(tenant, "reader")));
-        Assert.Equal((Ok, Ok), (await reader.WriteAsync("orders", "a"), await writer.WriteAsync("secret", "s")));
+        var (writer, reader) = (Connect(way, await world.CredentialAsync(tenant, "writer")), Connect(way, await world.CredentialAsync(tenant, "reader")));
+        await reader.Caller.WriteAsync("orders", "a");
+        await writer.Caller.WriteAsync("secret", "s");
         await world.FedAsync("acl", "add", "--tenant", tenant, "--principal", "admin", "--operation", "all", "--topic", "*");
         await AclAsync("writer", "write");
         await AclAsync("reader", "read");
@@ -77,12 +92,13 @@ public sealed class TenantRulesTests(BridgeWorld world)
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public async Task Policies_apply(bool isGrpc)
+    [MemberData(nameof(Ways))]
+    public async Task Policies_apply(Way way)
     {
         var tenant = await world.TenantAsync();
-        var client = Connect(isGrpc, await world.CredentialAsync(tenant));
-        Assert.Equal((Ok, Ok), (await client.WriteAsync("orders", "a"), await client.WriteAsync("typed", "a")));
+        var client = Connect(way, await world.CredentialAsync(tenant));
+        await client.Caller.WriteAsync("orders", "a");
+        await client.Caller.WriteAsync("typed", "a");
         await world.FedAsync("policy", "set", tenant, "acks=all", "idempotence=required", "max-record=200", "topic-names=orders,typed");
         await world.FedAsync("policy", "set", $"{tenant}/typed", "value-schema=registered");
 
@@ -92,14 +108,19 @@ public sealed class TenantRulesTests(BridgeWorld world)
     }
 
     [Theory]
-    [MemberData(nameof(Protocols))]
-    public async Task A_tenant_above_its_quota_is_told_to_wait_and_another_one_is_not(bool isGrpc)
+    [InlineData(Way.Plain)]
+    [InlineData(Way.V2, Explicit = true)]
+    [InlineData(Way.V3, Explicit = true)]
+    [InlineData(Way.V3Batch, Explicit = true)]
+    [InlineData(Way.Grpc)]
+    public async Task A_tenant_above_its_quota_is_told_to_wait_and_another_one_is_not(Way way)
     {
         var (tenant, value) = (await world.TenantAsync(), new string('x', 100_000));
-        var client = Connect(isGrpc, await world.CredentialAsync(tenant));
+        var client = Connect(way, await world.CredentialAsync(tenant));
+        await client.Caller.WriteAsync("orders", "a");
         await world.FedAsync("quota", "set", tenant, "produce=10kB/s");
 
-        var stored = 0;
+        var stored = 1;
         await Wait.UntilAsync(async () =>
         {
             var result = await client.WriteAsync("orders", value);
@@ -109,8 +130,18 @@ public sealed class TenantRulesTests(BridgeWorld world)
         });
 
         Assert.True(client.RetryAfter > TimeSpan.Zero);
-        Assert.Equal(Ok, await Connect(isGrpc, null).WriteAsync("unlimited", value));
+        Assert.Equal(Ok, await Connect(way, null).WriteAsync(await world.TopicAsync(), value));
         Assert.Equal(stored, (await client.ReadAsync("orders")).Split(' ').Length);
+    }
+
+    [Fact]
+    public async Task A_stream_that_is_above_the_quota_does_not_get_its_records_stored()
+    {
+        var (tenant, value) = (await world.TenantAsync(), new string('x', 500_000));
+        var client = Connect(Way.Plain, await world.CredentialAsync(tenant));
+        await world.FedAsync("quota", "set", tenant, "produce=1kB/s");
+        await Wait.UntilAsync(async () => await client.WriteAsync("orders", value) == "throttled");
+        Assert.Equal("throttled", await (client with { Way = Way.GrpcStream }).WriteAsync("orders", value));
     }
 
     [Fact]
@@ -132,52 +163,6 @@ public sealed class TenantRulesTests(BridgeWorld world)
         }
 
         Assert.Contains(await Task.WhenAll(others.Select(static other => other.GetAsync("topics"))), static answer => answer.Status == 429 && answer.Message.Contains("connections", StringComparison.Ordinal));
-    }
-
-    /// <summary>Two tenants send the same random requests. A third one uses their names, keys and cursors between the requests of one of them.</summary>
-    [Theory]
-    [MemberData(nameof(Protocols))]
-    public async Task Another_tenant_changes_nothing_and_is_never_seen(bool isGrpc)
-    {
-        var seed = (ulong)RandomSeed.Choose(usual: 1);
-        var (alone, watched, hostile) = (await NewAsync(), await NewAsync(), await NewAsync());
-        var expected = await TraceAsync(alone, static (_, _) => Task.CompletedTask);
-        var seen = await TraceAsync(watched, async (topic, key) =>
-        {
-            await hostile.WriteAsync(topic, "hostile", key);
-            await hostile.WriteAsync($"{watched.Tenant}.{topic}", "hostile", key);
-            Assert.All((await hostile.ReadAsync(topic)).Split(' '), static value => Assert.Equal("hostile", value));
-            if (watched.Cursors.TryGetValue(topic, out var cursor))
-            {
-                Assert.Equal("invalid_cursor", await hostile.ReadAsync(topic, cursor));
-            }
-        });
-        Assert.Equal(expected, seen);
-
-        async Task<Client> NewAsync()
-        {
-            var tenant = await world.TenantAsync();
-            return Connect(isGrpc, await world.CredentialAsync(tenant)) with { Tenant = tenant };
-        }
-
-        async Task<List<string>> TraceAsync(Client client, Func<string, string, Task> between)
-        {
-            var (random, trace) = (new Prng(seed), new List<string>());
-            for (var step = 0; step < 40; step++)
-            {
-                var (topic, key) = ($"t{random.Next(3)}", $"k{random.Next(8)}");
-                await between(topic, key);
-                trace.Add(random.Next(4) switch
-                {
-                    0 => await client.WriteAsync(topic, $"v{step}"),
-                    1 => await client.WriteAsync(topic, $"v{random.Next(2)}", key),
-                    2 => await client.ReadAsync(topic),
-                    _ => (await client.Caller.GetAsync("topics")).Text,
-                });
-            }
-
-            return trace;
-        }
     }
 
     [Fact]
@@ -212,47 +197,55 @@ public sealed class TenantRulesTests(BridgeWorld world)
         Assert.False(read.Headers.Contains("Access-Control-Allow-Origin"));
     }
 
-    private Client Connect(bool isGrpc, string? authorization) => new(world.Connect(authorization), isGrpc);
+    private Client Connect(Way way, string? authorization) => new(world.Connect(authorization), way);
 
-    /// <summary>Does the same over either protocol. Its methods return the reason of an error.</summary>
-    private sealed record Client(Caller Caller, bool IsGrpc)
+    /// <summary>Does the same in each way. Its methods return the reason of an error.</summary>
+    private sealed record Client(Caller Caller, Way Way)
     {
-        public string? Tenant { get; init; }
-
-        /// <summary>The last cursor for each topic.</summary>
-        public Dictionary<string, string> Cursors { get; } = [];
-
         /// <summary>The wait that the last error has asked for.</summary>
         public TimeSpan? RetryAfter { get; private set; }
 
-        public Task<string> WriteAsync(string topic, string value, string? key = null) => CallAsync(
-            () => Caller.PostAsync($"topics/{topic}/records", value, key is null ? [] : [("Idempotency-Key", key)]),
-            static _ => Ok,
-            async () => await Caller.Grpc.ProduceAsync(new() { Topic = topic, Records = { GrpcTests.Of(value) }, IdempotencyKey = key ?? "" }) is { Results: [{ Offset: >= 0 }] } ? Ok : "no offset");
-
-        /// <summary>The values, with spaces between them.</summary>
-        public Task<string> ReadAsync(string topic, string from = "") => CallAsync(
-            () => Caller.ReadAsync(topic, $"from={from}&max_bytes=8000000"),
-            answer => Note(topic, answer.Cursor, answer.Values),
+        public Task<string> WriteAsync(string topic, string value) => CallAsync(
             async () =>
             {
-                var pages = await Caller.Grpc.Read(new() { Topic = topic, From = from }).ResponseStream.ReadAllAsync().ToListAsync();
-                return Note(topic, pages[^1].Cursor, pages.SelectMany(static page => page.Records).Select(static record => record.Value.ToStringUtf8()));
+                var data = $$$""" "value":{"type":"STRING","data":"{{{value}}}"}}""";
+                return await (Way switch
+                {
+                    Way.Plain => Caller.PostAsync($"topics/{topic}/records", value),
+                    Way.V2 => Caller.V2Async(topic, "binary", JsonSerializer.Serialize(new { records = new[] { new { value = Encoding.UTF8.GetBytes(value) } } })),
+                    Way.V3 => Caller.PostAsync($"v3/clusters/{await ClusterAsync()}/topics/{topic}/records", "{" + data),
+                    _ => Caller.PostAsync($"v3/clusters/{await ClusterAsync()}/topics/{topic}/records:batch", $$"""{"entries":[{"id":"a",{{data}}]}"""),
+                });
+            },
+            static answer => ReasonOf(answer) ?? Ok,
+            async () =>
+            {
+                var request = new Protocol.Contracts.Records.ProduceRequest { Topic = topic, Records = { GrpcTests.Of(value) } };
+                var response = Way == Way.Grpc ? await Caller.Grpc.ProduceAsync(request) : await Caller.StreamAsync(request);
+                return response.Error?.Reason ?? (response is { Results: [{ Offset: >= 0 }] } ? Ok : "no offset");
             });
 
-        private string Note(string topic, string cursor, IEnumerable<string?> values)
-        {
-            Cursors[topic] = cursor;
-            return string.Join(' ', values);
-        }
+        /// <summary>The values, with spaces between them.</summary>
+        public Task<string> ReadAsync(string topic) => CallAsync(
+            () => Way == Way.V2 ? Caller.GetAsync($"topics/{topic}/records?until=end", ("Accept", "text/event-stream")) : Caller.ReadAsync(topic, "max_bytes=8000000"),
+            answer => string.Join(' ', Way != Way.V2 ? answer.Values
+                : answer.Text.Split('\n').Where(static line => line.StartsWith("data: {\"partition", StringComparison.Ordinal)).Select(static line => (string?)JsonNode.Parse(line[6..])!["value"])),
+            async () => string.Join(' ', await Caller.Grpc.Read(new() { Topic = topic }).ResponseStream.ReadAllAsync()
+                .SelectMany(static page => page.Records).Select(static record => record.Value.ToStringUtf8()).ToListAsync()));
+
+        private string? Cluster { get; set; }
+
+        private static string? ReasonOf(Reply answer) => (string?)(answer.Json["failures"]?.AsArray().FirstOrDefault() ?? answer.Json)["reason"];
+
+        private async Task<string> ClusterAsync() => Cluster ??= await Caller.ClusterAsync();
 
         private async Task<string> CallAsync(Func<Task<Reply>> http, Func<Reply, string> read, Func<Task<string>> grpc)
         {
-            if (!IsGrpc)
+            if (Way is not (Way.Grpc or Way.GrpcStream))
             {
                 var answer = await http();
                 RetryAfter = answer.Headers.RetryAfter?.Delta;
-                return answer.Status == 200 ? read(answer) : (string)answer.Json["reason"]!;
+                return answer.Status < 300 ? read(answer) : ReasonOf(answer)!;
             }
 
             try

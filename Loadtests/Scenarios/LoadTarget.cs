@@ -172,15 +172,18 @@ public sealed class LoadTarget : IDisposable
         }
     }
 
-    private static async Task<IssuedCredential> ReadAsync(string file, CancellationToken cancel)
+    /// <summary>Reads what `fed credential create` or `fed tenant create` prints with `-o json`.</summary>
+    internal static async Task<IssuedCredential> ReadAsync(string file, CancellationToken cancel)
     {
         try
         {
-            return JsonSerializer.Deserialize(await File.ReadAllTextAsync(file, cancel).ConfigureAwait(false), TenantJson.Default.IssuedCredential)!;
+            var json = JsonElement.Parse(await File.ReadAllTextAsync(file, cancel).ConfigureAwait(false));
+            json = json.ValueKind == JsonValueKind.Object && json.TryGetProperty("credential", out var inner) ? inner : json;
+            return json.Deserialize(TenantJson.Default.IssuedCredential) ?? throw new JsonException();
         }
         catch (Exception e) when (e is JsonException or IOException or UnauthorizedAccessException)
         {
-            throw new LoadException($"{file} is not what `fed credential create … -o json` prints: {e.Message}", e);
+            throw new LoadException($"{file} is not what `fed credential create … -o json` prints: {(e is JsonException ? "it has no credential in JSON" : e.Message)}", e);
         }
     }
 }

@@ -1,9 +1,12 @@
 using System.Globalization;
+using System.Net;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Federation.Bridge.Sessions;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.WebUtilities;
 
 namespace Federation.Bridge.Http;
 
@@ -63,6 +66,38 @@ internal sealed class HttpCall(HttpContext context, BridgeServices services, str
         [var value] => value,
         _ => throw ProblemKind.Invalid.Error($"the query has {name} twice"),
     };
+
+    /// <summary>The bytes of a parameter, which need not be UTF-8; null if it is missing.</summary>
+    public byte[]? QueryBytes(string name)
+    {
+        foreach (var pair in new QueryStringEnumerable(Query(name) is null ? null : context.Request.QueryString.Value))
+        {
+            if (pair.DecodeName().Span.Equals(name, StringComparison.OrdinalIgnoreCase))
+            {
+                var encoded = Encoding.UTF8.GetBytes(pair.EncodedValue.ToString());
+                return WebUtility.UrlDecodeToBytes(encoded, 0, encoded.Length);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Refuses a parameter that the route would ignore: the request would do something else than its client thinks.</summary>
+    public void CheckQuery(IReadOnlyList<RouteParameter> parameters)
+    {
+        if (!context.Request.QueryString.HasValue)
+        {
+            return;
+        }
+
+        var known = parameters.Where(static parameter => !parameter.IsHeader).Select(static parameter => parameter.Name).ToList();
+        if (context.Request.Query.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase)) is { } unknown)
+        {
+            throw unknown.Equals(ReadQuery.Ticket, StringComparison.OrdinalIgnoreCase)
+                ? ProblemKind.Forbidden.Error("a ticket only reads records; this request needs a credential")
+                : ProblemKind.Invalid.Error($"the parameter {Problem.Quote(unknown)} is not known; {(known.Count > 0 ? $"possible are {string.Join(", ", known)}" : "this route has none")}");
+        }
+    }
 
     /// <summary>A whole number in the query; null if it is missing.</summary>
     public long? Number(string name, long min, long max) => Query(name) is not { } text ? null

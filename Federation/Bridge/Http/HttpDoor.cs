@@ -57,6 +57,7 @@ internal sealed class HttpDoor(BridgeServices services)
                 throw new ProblemException(foreign);
             }
 
+            call.CheckQuery(route.Parameters);
             using var session = route.IsPublic ? null : await services.Sessions.EnterAsync(CallerOf(call, route)).ConfigureAwait(false);
             call.Session = session!;
             await route.Serve(call).ConfigureAwait(false);

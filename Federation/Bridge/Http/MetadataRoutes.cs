@@ -61,7 +61,7 @@ internal static class MetadataRoutes
 
     public static async Task ClusterAsync(HttpCall call)
     {
-        await MetadataAsync(call, []).ConfigureAwait(false);
+        call.Session.ClusterId = (await MetadataAsync(call, []).ConfigureAwait(false)).ClusterId;
         await call.AnswerAsync(ClusterOf(call, await CheckClusterAsync(call).ConfigureAwait(false)), BridgeJson.Default.V3Cluster).ConfigureAwait(false);
     }
 
@@ -69,7 +69,7 @@ internal static class MetadataRoutes
     public static async ValueTask<string> CheckClusterAsync(HttpCall call)
     {
         var id = call.Path("cluster")!;
-        return id == call.Session.ClusterId || id == (call.Session.ClusterId = (await MetadataAsync(call, []).ConfigureAwait(false)).ClusterId)
+        return id == call.Session.ClusterId || id == (call.Session.ClusterId = (await MetadataAsync(call, [], isForWriting: true).ConfigureAwait(false)).ClusterId)
             ? id
             : throw ProblemKind.NotFound.Error($"there is no cluster {Problem.Quote(id)}; the tenant's cluster is {call.Session.ClusterId}");
     }
@@ -78,8 +78,8 @@ internal static class MetadataRoutes
 
     private static V3Cluster ClusterOf(HttpCall call, string id) => new("KafkaCluster", new($"{ClustersUrl(call)}/{id}"), id);
 
-    private static Task<MetadataResponse> MetadataAsync(HttpCall call, List<MetadataRequest.MetadataRequestTopic>? topics) =>
-        call.Session.AskAsync(connection => connection.MetadataAsync(topics, creates: false, call.Aborted), call.Aborted);
+    private static Task<MetadataResponse> MetadataAsync(HttpCall call, List<MetadataRequest.MetadataRequestTopic>? topics, bool isForWriting = false) =>
+        call.Session.AskAsync(connection => connection.MetadataAsync(topics, creates: false, call.Aborted), call.Aborted, isForWriting: isForWriting);
 
     /// <summary>The topic of the path. It has the path's partition, if there is one.</summary>
     private static async Task<Topic> FindAsync(HttpCall call)

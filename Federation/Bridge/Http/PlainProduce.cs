@@ -29,9 +29,7 @@ internal static class PlainProduce
             throw ProblemKind.Invalid.Error("this route would store the whole body as one record; for the API v2, remove /records from the path", StatusCodes.Status415UnsupportedMediaType);
         }
 
-        var key = call.Query("key") ?? call.Header(KeyHeader);
-        var common = new OutgoingRecord(
-            OutgoingRecord.BytesOf(key is null ? null : Encoding.UTF8.GetBytes(key)), null, HeadersOf(call), (int?)call.Number("partition", 0, int.MaxValue), call.Number("timestamp", 0, long.MaxValue));
+        var common = new OutgoingRecord(OutgoingRecord.BytesOf(KeyOf(call)), null, HeadersOf(call), (int?)call.Number("partition", 0, int.MaxValue), call.Number("timestamp", 0, long.MaxValue));
         var isTombstone = call.Word("tombstone", "true", "false") == "true";
         using var body = await RequestBody.ReadAsync(call).ConfigureAwait(false);
         if (isTombstone && !body.Bytes.IsEmpty)
@@ -74,6 +72,13 @@ internal static class PlainProduce
 
         await call.EndAsync().ConfigureAwait(false);
     }
+
+    private static byte[]? KeyOf(HttpCall call) => (call.QueryBytes("key"), call.Header(KeyHeader)) switch
+    {
+        (var bytes, null) => bytes,
+        (null, { } text) => Encoding.UTF8.GetBytes(text),
+        _ => throw ProblemKind.Invalid.Error($"the request has both the parameter key and the header {KeyHeader}"),
+    };
 
     private static RecordHeader[] HeadersOf(HttpCall call)
     {

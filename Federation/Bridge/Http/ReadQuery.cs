@@ -30,12 +30,6 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
     /// <summary>Throws <see cref="ProblemException"/>.</summary>
     public static ReadQuery Of(HttpCall call)
     {
-        var known = Parameters.Where(static parameter => !parameter.IsHeader).Select(static parameter => parameter.Name).ToList();
-        if (call.Context.Request.Query.Keys.FirstOrDefault(name => !known.Contains(name, StringComparer.OrdinalIgnoreCase)) is { } unknown)
-        {
-            throw ProblemKind.Invalid.Error($"the parameter {Problem.Quote(unknown)} is not known; possible are {string.Join(", ", known)}");
-        }
-
         var isStream = EventStream.IsWanted(call.Context.Request);
         var limit = call.Number("limit", 1, Limits.MaxBridgeRecords);
         if (isStream && limit is not null)

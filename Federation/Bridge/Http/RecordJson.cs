@@ -105,7 +105,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
     {
         try
         {
-            if (schema is not null && TryEmbed(json, names, schema.ToJson(bytes, budget: call.Conversions.Budget)))
+            if (schema is not null && TryEmbed(json, names, schema.ToJson(bytes, AvroJson.Plain, call.Conversions.Budget)))
             {
                 json.WriteNumber(names.SchemaId, schema.Id);
                 return;

@@ -34,8 +34,8 @@ internal readonly record struct StartPoint(long? TimestampMs = null, long? Offse
     /// <summary>Throws <see cref="ProblemException"/>.</summary>
     public static StartPoint Parse(string text) => text switch
     {
-        "" or "earliest" => new(TimestampMs: Sessions.TopicCalls.Earliest),
-        "latest" => new(TimestampMs: Sessions.TopicCalls.Latest),
+        "" or "earliest" or "start" => new(TimestampMs: Sessions.TopicCalls.Earliest),
+        "latest" or "end" => new(TimestampMs: Sessions.TopicCalls.Latest),
         ['A', ..] => new(Cursor: text),
         _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => new(Offset: offset),
 

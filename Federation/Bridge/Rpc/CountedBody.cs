@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using Federation.Bridge.Sessions;
+using Kernel;
 using Microsoft.AspNetCore.Http.Features;
 
 namespace Federation.Bridge.Rpc;
@@ -7,6 +9,8 @@ namespace Federation.Bridge.Rpc;
 /// <summary>The body of a call. gRPC leaves the bytes of a message in it until all have arrived; meanwhile, they count against the tenant's memory.</summary>
 internal sealed class CountedBody(PipeReader inner, Allowance memory) : PipeReader, IRequestBodyPipeFeature, IDisposable
 {
+    private static readonly Problem TooLarge = ProblemKind.TooLarge.Because($"a message may have {Limits.MaxBridgeBodyBytes} bytes; send several requests");
+
     private readonly Lock _gate = new();
     private ReadResult _last;
     private bool _isDisposed;
@@ -16,10 +20,10 @@ internal sealed class CountedBody(PipeReader inner, Allowance memory) : PipeRead
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         _last = await inner.ReadAsync(cancellationToken).ConfigureAwait(false);
-        if (!TryCount(_last.Buffer.Length))
+        if ((IsTooLarge(_last.Buffer) ? TooLarge : TryCount(_last.Buffer.Length) ? null : Allowance.NoMemory) is { } problem)
         {
             inner.AdvanceTo(_last.Buffer.End);
-            throw GrpcErrors.Of(Allowance.NoMemory);
+            throw GrpcErrors.Of(problem);
         }
 
         return _last;
@@ -51,6 +55,13 @@ internal sealed class CountedBody(PipeReader inner, Allowance memory) : PipeRead
             _isDisposed = true;
             memory.Dispose();
         }
+    }
+
+    /// <summary>A message begins with a flag and its length. The library would refuse it with RESOURCE_EXHAUSTED, after which clients try again.</summary>
+    private static bool IsTooLarge(ReadOnlySequence<byte> message)
+    {
+        var reader = new SequenceReader<byte>(message);
+        return reader.TryRead(out _) && reader.TryReadBigEndian(out int length) && (uint)length > Limits.MaxBridgeBodyBytes;
     }
 
     /// <summary>A read can end after its call has.</summary>

@@ -4,7 +4,7 @@ using Kernel.Machines;
 namespace Federation.Bridge.Sessions;
 
 /// <summary>
-/// The connections of one session. Writes and short requests share one. A reader needs one of its own, because answers keep their order, and a fetch waits for records. Each
+/// The connections of one session. Writes share one. A reader needs one of its own, because answers keep their order, and a fetch waits for records. Each
 /// counts against the tenant's quota for connections. Thread-safe.
 /// </summary>
 /// <param name="open">Opens a connection. Throws <see cref="ProblemException"/>, as the members here do.</param>

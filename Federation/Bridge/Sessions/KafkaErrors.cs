@@ -6,6 +6,7 @@ namespace Federation.Bridge.Sessions;
 internal static class KafkaErrors
 {
     private const int InvalidTopicName = 42206;
+    private const string AclHint = ". Writing needs Write on the topic, and reading needs Read on the topic and on its group. `fed acl list` shows the ACLs, and `fed acl add` adds one";
 
     /// <param name="subject">What the error is about, such as "topic 'orders'".</param>
     /// <param name="message">The gateway's message; null if it has none.</param>
@@ -16,7 +17,7 @@ internal static class KafkaErrors
         {
             ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => (ProblemKind.UnknownTopic, $"there is no {subject}"),
             ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed =>
-                (ProblemKind.Forbidden, $"the tenant's ACLs do not allow this for {subject}"),
+                (ProblemKind.Forbidden, $"the tenant's ACLs do not allow this for {subject}{AclHint}"),
             ErrorCode.InvalidTopicException => (ProblemKind.Invalid, $"{subject} cannot exist: its name is not legal, or it is reserved"),
             ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => (ProblemKind.TooLarge, $"the record is larger than max.message.bytes of {subject}"),
             ErrorCode.ThrottlingQuotaExceeded => (ProblemKind.Throttled, "the tenant has exceeded a quota"),

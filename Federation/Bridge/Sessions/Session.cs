@@ -76,14 +76,15 @@ internal sealed class Session : IDisposable
 
     /// <summary>Sends short requests, and repeats them while the brokers are unavailable. Throws <see cref="ProblemException"/>.</summary>
     /// <param name="isPatient">Whether the client waits if it has exceeded a quota, as in a stream.</param>
-    public async Task<T> AskAsync<T>(Func<GatewayConnection, Task<T>> ask, CancellationToken cancel, bool isPatient = false)
+    /// <param name="isForWriting">Whether to use the connection of the writes. Other requests take their own, so that a quota for writing does not delay them.</param>
+    public async Task<T> AskAsync<T>(Func<GatewayConnection, Task<T>> ask, CancellationToken cancel, bool isPatient = false, bool isForWriting = false)
     {
         var attempts = NewAttempts();
         while (true)
         {
             try
             {
-                using var lease = await Connections.ShareAsync().ConfigureAwait(false);
+                using var lease = await (isForWriting ? Connections.ShareAsync() : Connections.TakeAsync()).ConfigureAwait(false);
                 if (!isPatient)
                 {
                     RefuseIfThrottled(lease.Connection);

@@ -37,7 +37,7 @@ internal sealed class TopicWriters(Session session)
         {
             try
             {
-                var found = await session.AskAsync(connection => connection.FindAsync(topic, cancel, creates), cancel, isPatient).ConfigureAwait(false);
+                var found = await session.AskAsync(connection => connection.FindAsync(topic, cancel, creates), cancel, isPatient, isForWriting: true).ConfigureAwait(false);
                 writer = _writers.GetOrAdd(topic, _ => new(session, topic, found.Partitions.Count));
                 writer.Partitions = found.Partitions.Count;
                 return writer;

@@ -127,15 +127,17 @@ internal sealed class Write(IReadOnlyList<OutgoingRecord> records, long timestam
             return null;
         }
 
-        var (index, worst) = Results.Index().Where(static entry => entry.Item.Problem is not null).MaxBy(static entry => WeightOf(entry.Item.Problem!));
-        var problem = worst.Problem! with { MayBeWritten = Results.Any(static result => result.Problem?.MayBeWritten == true) };
+        var worst = Results.Select(static result => result.Problem).OfType<Problem>().MaxBy(WeightOf)!;
+        var problem = worst with { MayBeWritten = Results.Any(static result => result.Problem?.MayBeWritten == true) };
         if (Results.Length == 1)
         {
             return problem;
         }
 
-        var rest = Stored > 0 ? $"{Stored} of {Results.Length} records are stored: {StoredRanges()}" : problem.MayBeWritten ? "No record is known to be stored" : "No record is stored";
-        return problem with { Message = $"records[{index}]: {problem.Message.TrimEnd('.')}. {rest}" };
+        var rest = Stored > 0 ? $"{Stored} of {Results.Length} records are stored: {RangesWith(null)}" : problem.MayBeWritten ? "No record is known to be stored" : "No record is stored";
+
+        // A batch is refused as a whole, often without a word about which of its records is the cause.
+        return problem with { Message = $"records[{RangesWith(worst)}]: {problem.Message.TrimEnd('.')}. {rest}" };
     }
 
     private static int WeightOf(Problem problem) =>
@@ -144,13 +146,14 @@ internal sealed class Write(IReadOnlyList<OutgoingRecord> records, long timestam
         : problem == WriteQueue.RefusedWithOthers ? 0
         : 1;
 
-    private string StoredRanges()
+    /// <summary>The positions of the records that have a problem, or of those that are stored.</summary>
+    private string RangesWith(Problem? problem)
     {
         var ranges = new List<string>();
         for (var first = 0; first < Results.Length && ranges.Count <= MaxShownRanges; first++)
         {
             var end = first;
-            while (end < Results.Length && Results[end].Problem is null)
+            while (end < Results.Length && Results[end].Problem == problem)
             {
                 end++;
             }

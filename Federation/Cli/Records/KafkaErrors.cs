@@ -28,7 +28,7 @@ internal static class KafkaErrors
             : reason;
     }
 
-    public static CliException Of(string what, Error error) => new($"{what}: {ReasonOf(error)}", ExitCodeOf(error));
+    public static CliException Of(string what, Error error) => new($"{what}: {ReasonOf(error)}{HintFor(error.Code)}", ExitCodeOf(error));
 
     /// <summary>Creates a client. Throws <see cref="CliException"/> if librdkafka refuses a setting.</summary>
     public static T Build<T>(Func<T> build)
@@ -46,4 +46,14 @@ internal static class KafkaErrors
             throw new CliException($"this installation has no Kafka client for {RuntimeInformation.RuntimeIdentifier}. Build it on this machine. {e.Message}", ExitCode.Error);
         }
     }
+
+    /// <summary>librdkafka does not pass on the gateway's explanation of these errors.</summary>
+    private static string HintFor(ErrorCode code) => code switch
+    {
+        ErrorCode.MsgSizeTooLarge =>
+            ". This record, or the batch that begins with it, is above the topic's max.message.bytes or the rule max-batch of `fed policy`. -X batch.size=BYTES sends smaller batches",
+        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed =>
+            ". Writing needs an ACL with Write on the topic, and reading needs Read on the topic and on its group. `fed acl list` shows the ACLs, and `fed acl add` adds one",
+        _ => "",
+    };
 }

@@ -44,7 +44,7 @@ public sealed class ConversionWorkTests(BridgeWorld world)
             (cursor, isDone) = ((string)page["cursor"]!, (bool)page["done"]!);
         }
 
-        Assert.Equal(["012", "345", "678", "9"], pages);
+        Assert.Equal(["0123", "4567", "89"], pages);
         var events = HttpReadTests.EventsAsync(client, $"topics/{topic}/records?format=json&until=end", null).Where(static one => one.EventType == "message");
         Assert.Equal("0123456789", string.Concat(await events.Select(static one => OffsetOf(JsonNode.Parse(one.Data))).ToListAsync()));
 

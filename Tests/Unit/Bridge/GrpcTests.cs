@@ -71,11 +71,13 @@ public sealed class GrpcTests(BridgeWorld world)
             (new() { Topic = topic, Records = { Enumerable.Repeat(new NewRecord(), 2 * Limits.MaxBridgeRecords) } }, null, "or as many acknowledgements"),
             (new() { Topic = topic, Records = { new NewRecord { Headers = { Enumerable.Repeat(new Header(), 2 * Limits.MaxBridgeHeaders) } } } }, null, "headers in all"),
             (new() { Topic = topic, Records = { Of(new('x', 2 * Limits.MaxBridgeBodyBytes)) } }, gzip, "after decompression"),
-            (new() { Topic = topic, Records = { Of(new('x', Limits.MaxBridgeBodyBytes)) } }, null, "maximum configured message size"),
+            (new() { Topic = topic, Records = { Of(new('x', Limits.MaxBridgeBodyBytes)) } }, null, "send several requests"),
         ];
         foreach (var (request, headers, message) in refused)
         {
-            Assert.Contains(message, (await Assert.ThrowsAsync<RpcException>(async () => await Eu.ProduceAsync(request, headers))).Status.Detail, StringComparison.Ordinal);
+            var failure = await Assert.ThrowsAsync<RpcException>(async () => await Eu.ProduceAsync(request, headers));
+            Assert.Contains(message, failure.Status.Detail, StringComparison.Ordinal);
+            Assert.Equal((StatusCode.InvalidArgument, "too_large"), (failure.StatusCode, failure.Trailers.GetValue("error-reason")));
         }
 
         Assert.Single((await world.Eu.ReadAsync(topic)).Values);

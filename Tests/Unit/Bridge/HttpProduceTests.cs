@@ -45,7 +45,8 @@ public sealed class HttpProduceTests(BridgeWorld world)
     }
 
     [Theory]
-    [InlineData("avro", Avro, """{"id":9007199254740993,"age":{"int":7}}""", """{"id":"x"}""")]
+    [InlineData("avro", Avro, """{"id":9007199254740993,"age":7}""", """{"id":"x"}""")]
+    [InlineData("avro", """{"type":"bytes","logicalType":"decimal","precision":20,"scale":2}""", "-123456789012345678.91", "true")]
     [InlineData("protobuf", "syntax = \"proto3\"; message User { string name = 1; }", """{"name":"ann"}""", """{"name":7}""")]
     [InlineData("jsonschema", """{"type":"object","properties":{"n":{"type":"integer"}}}""", """{"n":1}""", """{"n":"x"}""")]
     public async Task A_schema_is_registered_and_its_records_are_read_as_JSON_in_another_region(string format, string schema, string value, string wrong)
@@ -142,6 +143,20 @@ public sealed class HttpProduceTests(BridgeWorld world)
             + """{"partition":0,"offset":1,"timestamp":1700000000001,"key":"k","value":null,"headers":[]}],"cursor":"A""",
             (await Eu.ReadAsync(topic)).Text,
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_in_the_query_has_any_bytes_and_no_parameter_is_ignored()
+    {
+        var topic = await world.TopicAsync();
+        (await Eu.PostAsync($"topics/{topic}/records?key=%FF%00+%25FF", "x")).Ok();
+        Assert.Equal("400 400 invalid", (await Eu.PostAsync($"topics/{topic}/records?partiton=0", "x")).Error);
+        Assert.Equal("400 400 invalid", (await Eu.PostAsync($"topics/{topic}/records?key=a", "x", ("Kafka-Key", "b"))).Error);
+        Assert.Equal("400 400 invalid", (await Eu.V2Async($"{topic}?partition=0", "json", """{"records":[{"value":1}]}""")).Error);
+        Assert.Equal("403 40301 forbidden", (await Eu.PostAsync($"topics/{topic}/records?ticket=any", "x")).Error);
+        Assert.Equal("403 40301 forbidden", (await Eu.GetAsync("topics?ticket=any")).Error);
+        var record = Assert.Single((await Eu.ReadAsync(topic, "from=start&format=binary")).Ok()["records"]!.AsArray());
+        Assert.Equal([0xFF, 0, .. " %FF"u8], Convert.FromBase64String((string)record!["key"]!));
     }
 
     [Fact]

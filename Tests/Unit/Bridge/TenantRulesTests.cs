@@ -66,6 +66,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
             Assert.Equal(("forbidden", "forbidden"), (await writer.WriteAsync(topic, "x"), await reader.ReadAsync(topic)));
         }
 
+        Assert.Contains("fed acl add", (await writer.Caller.ReadAsync("orders")).Message, StringComparison.Ordinal);
         Assert.Equal(["orders"], (await reader.Caller.GetAsync("topics")).Ok().AsArray().GetValues<string>());
         await AclAsync("reader", "read", "--deny", "--host", "192.0.2.1");
         Assert.Equal("a b", await reader.ReadAsync("orders"));
@@ -120,7 +121,7 @@ public sealed class TenantRulesTests(BridgeWorld world)
         await client.Caller.WriteAsync("orders", "a");
         await world.FedAsync("quota", "set", tenant, "produce=10kB/s");
 
-        var stored = 1;
+        var stored = 0;
         await Wait.UntilAsync(async () =>
         {
             var result = await client.WriteAsync("orders", value);
@@ -131,7 +132,10 @@ public sealed class TenantRulesTests(BridgeWorld world)
 
         Assert.True(client.RetryAfter > TimeSpan.Zero);
         Assert.Equal(Ok, await Connect(way, null).WriteAsync(await world.TopicAsync(), value));
-        Assert.Equal(stored, (await client.ReadAsync("orders")).Split(' ').Length);
+
+        // The quota for writing does not hold back other requests.
+        (await client.Caller.GetAsync("topics")).Ok();
+        Assert.Equal(string.Join(' ', Enumerable.Repeat(value, stored).Prepend("a")), await client.ReadAsync("orders"));
     }
 
     [Fact]

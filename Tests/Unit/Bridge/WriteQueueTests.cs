@@ -86,6 +86,14 @@ public sealed class WriteQueueTests
         Assert.Equal("records[2]: topic 'orders' is not available at present (NotEnoughReplicas). 3 of 5 records are stored: 0, 3-4", write.Failure()!.Message);
     }
 
+    [Fact]
+    public void A_refusal_that_names_no_record_blames_all_of_its_batch()
+    {
+        var write = Add(3);
+        Assert.True(Settle(Take(), ErrorCode.InvalidRecord));
+        Assert.StartsWith("records[0-2]: ", write.Failure()!.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>A gateway of another release must recognize a repeated request.</summary>
     [Fact]
     public void The_ids_and_the_sequence_of_a_key_never_change()

@@ -59,7 +59,7 @@ public sealed class RecordInputTests
     [InlineData("a.txt", "a\nZürich", "a.txt, line 2: byte 0xFC is not UTF-8. Save the file as UTF-8")]
     [InlineData("a.csv", "Report\na;b\n1;2\n", "a.csv, line 2 (record 1): the row has 2 fields, but the header has 1, with the delimiter ';'. If the file begins with a title")]
     [InlineData("a.csv", "Report,,\na,b,c\n", "a.csv, line 2 (record 1): column 2 has a value, but no name in the header. If the file begins with a title")]
-    [InlineData("a.csv", "a,b\n1,2\n\n3\n", "a.csv, line 4 (record 2): the row has 1 fields, but the header has 2")]
+    [InlineData("a.csv", "a,b\n1,2\n\n3\n", "a.csv, line 4 (record 2): the row has 1 field, but the header has 2")]
     [InlineData("a.csv", "a,b\n1,\"2\n3,4\n", "a.csv, line 2: a field begins with a quote, but does not end with one")]
     [InlineData("a.csv", "00501,NY\n00544,NY\n", "a.csv, line 1: '00501' looks like data, not like the name of a column")]
     [InlineData("a.csv", "a,a\n1,2\n", "a.csv, line 1: two columns have the name 'a'")]

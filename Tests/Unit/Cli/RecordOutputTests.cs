@@ -12,6 +12,12 @@ public sealed class RecordOutputTests
     private static readonly TopicRecord Hostile = new(null, [.. "a\u001B[2J\u009B\u202E\né"u8, 0xFF]) { Partition = 3, Offset = 7, Timestamp = 1000, Headers = [new("h\r", [7])] };
 
     [Theory]
+    [InlineData(Confluent.Kafka.ErrorCode.MsgSizeTooLarge, "max-batch")]
+    [InlineData(Confluent.Kafka.ErrorCode.TopicAuthorizationFailed, "fed acl add")]
+    public void An_error_that_librdkafka_does_not_explain_names_its_remedy(Confluent.Kafka.ErrorCode code, string remedy) =>
+        Assert.Contains(remedy, KafkaErrors.Of("line 1", new(code)).Message, StringComparison.Ordinal);
+
+    [Theory]
     [InlineData("text", "3:7  1970-01-01T00:00:01.000Z  (null)  a\\u001B[2J\\u009B\\u202E\\né\\xFF  h\\r=\\u0007\n")]
     [InlineData("value", "a\\u001B[2J\\u009B\\u202E\\né\\xFF\n")]
     [InlineData("raw", "a\\u001B[2J\\u009B\\u202E\\né\\xFF")]

@@ -16,6 +16,23 @@ public sealed class LoadTargetTests : IDisposable
     }
 
     [Fact]
+    public async Task A_credential_is_read_alone_or_from_the_answer_for_a_new_tenant()
+    {
+        const string Credential = """
+            {"tenant":"acme","name":"app","principal":"app","bootstrap":{"eu":"eu:9093"},"securityProtocol":"SASL_SSL","mechanism":"SCRAM-SHA-512",
+             "username":"acme.app","password":"p","ca":"PEM"}
+            """;
+        foreach (var text in (string[])[Credential, $$"""{"isComplete":true,"credential":{{Credential}}}"""])
+        {
+            await File.WriteAllTextAsync(_file, text);
+            Assert.Equal("acme.app", (await LoadTarget.ReadAsync(_file, CancellationToken.None)).Username);
+        }
+
+        await File.WriteAllTextAsync(_file, """{"isComplete":true,"credential":null}""");
+        await Assert.ThrowsAsync<LoadException>(() => LoadTarget.ReadAsync(_file, CancellationToken.None));
+    }
+
+    [Fact]
     public void Load_tests_send_the_operators_token()
     {
         File.WriteAllText(_file, "secret\n");

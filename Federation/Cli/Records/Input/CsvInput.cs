@@ -80,7 +80,7 @@ internal sealed partial class CsvInput : IDisposable
         if (unnamed.Item is not null || row.Length <= Array.FindLastIndex(_header, static name => name.Length > 0))
         {
             var problem = row.Length == _header.Length ? $"column {unnamed.Index + 1} has a value, but no name in the header"
-                : $"the row has {row.Length} fields, but the header has {_header.Length}, with the delimiter '{_parser.Delimiter}'";
+                : $"the row has {row.Length} {(row.Length == 1 ? "field" : "fields")}, but the header has {_header.Length}, with the delimiter '{_parser.Delimiter}'";
             throw place.Error(_count == 1 ? $"{problem}. {TitleHint}; --delimiter sets another delimiter" : problem);
         }
 

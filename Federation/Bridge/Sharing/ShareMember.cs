@@ -11,6 +11,7 @@ namespace Federation.Bridge.Sharing;
 internal sealed class ShareMember(string group, string topic, Guid topicId, Clock clock)
 {
     private const short Version = 1;
+    private const short FindVersion = 3;
     private const int Leaving = -1;
 
     /// <summary>The group assigns partitions some time after a member has joined. Until then, the member asks this often.</summary>
@@ -35,6 +36,12 @@ internal sealed class ShareMember(string group, string topic, Guid topicId, Cloc
         }
 
         var answer = await SendAsync(connection, _epoch, cancel).ConfigureAwait(false);
+        if ((ErrorCode)answer.ErrorCode is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable)
+        {
+            // The gateway finds the coordinator itself. But a new Kafka cluster has none until a client asks for one.
+            await connection.AskAsync<FindCoordinatorRequest, FindCoordinatorResponse>(new() { Key = group }, FindVersion, FindVersion, cancel).ConfigureAwait(false);
+        }
+
         if (answer.ErrorCode != 0)
         {
             _epoch = (ErrorCode)answer.ErrorCode is ErrorCode.UnknownMemberId or ErrorCode.FencedMemberEpoch ? 0 : _epoch;

@@ -5,6 +5,7 @@ public sealed class BridgeOnKafkaTests
 {
     private static int Port => int.Parse(RealParts.KafkaCluster().Split(',')[0].Split(':')[^1]);
 
+    /// <summary>Run it alone on a new cluster too: that has no coordinator yet.</summary>
     [Fact(Explicit = true)]
     public async Task A_share_group_of_Kafka_takes_each_kind_of_acknowledgement()
     {

@@ -60,8 +60,8 @@ public class AvroConversionTests
     [Fact]
     public void A_budget_counts_long_results_and_failures_and_gives_each_value_half_of_its_steps()
     {
-        var (symbol, budget) = (Converting.SchemaOf(SchemaType.Avro, $$"""{"type":"enum","name":"E","symbols":["{{new string('A', 10_000)}}"]}"""), new ConversionBudget(100));
-        symbol.ToJson(SchemaFrame.Wrap(Converting.Id, [0]), budget: budget);
+        var (text, budget) = (Converting.SchemaOf(SchemaType.Avro, "\"string\""), new ConversionBudget(100));
+        text.ToJson(text.BytesFor($"\"{new string('a', 10_000)}\""), budget: budget);
         Assert.True(budget.IsUsedUp);
 
         var nulls = Converting.SchemaOf(SchemaType.Avro, """{"type":"array","items":"null"}""");

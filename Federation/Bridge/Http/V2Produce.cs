@@ -44,13 +44,16 @@ internal static class V2Produce
         var keySchema = await key.FindAsync(call, format).ConfigureAwait(false);
         var valueSchema = await value.FindAsync(call, format).ConfigureAwait(false);
         using var list = new RecordList(call.Session.NewAllowance());
+        using var binary = format.IsBinary ? new Base64Buffer(body.Bytes.Length) : null;
         var partition = call.Partition;
+        Func<JsonElement, string, ReadOnlyMemory<byte>?> convert = binary is not null ? binary.Decode
+            : (json, name) => OutgoingRecord.BytesOf(format.Convert(json, name, name == "key" ? keySchema : valueSchema, call.Conversions.Budget));
         foreach (var record in records.EnumerateArray())
         {
             try
             {
                 call.Conversions.Check();
-                list.Add(ReadRecord(record, format, partition, keySchema, valueSchema, call.Conversions.Budget));
+                list.Add(ReadRecord(record, partition, convert));
             }
             catch (ProblemException e)
             {
@@ -114,19 +117,19 @@ internal static class V2Produce
         return (records, key, value);
     }
 
-    private static OutgoingRecord ReadRecord(JsonElement json, Format format, int? partition, RecordSchema? keySchema, RecordSchema? valueSchema, ConversionBudget budget)
+    private static OutgoingRecord ReadRecord(JsonElement json, int? partition, Func<JsonElement, string, ReadOnlyMemory<byte>?> convert)
     {
-        var (key, value, timestamp) = (default(byte[]), default(byte[]), default(long?));
+        var (key, value, timestamp) = (default(ReadOnlyMemory<byte>?), default(ReadOnlyMemory<byte>?), default(long?));
         RecordHeader[] headers = [];
         foreach (var (name, member) in JsonInput.Members(json, "a record"))
         {
             switch (name)
             {
                 case "key":
-                    key = format.Convert(member, name, keySchema, budget);
+                    key = convert(member, name);
                     break;
                 case "value":
-                    value = format.Convert(member, name, valueSchema, budget);
+                    value = convert(member, name);
                     break;
                 case "partition":
                     partition = JsonInput.Int32(member, name) ?? partition;
@@ -142,14 +145,14 @@ internal static class V2Produce
             }
         }
 
-        return new(OutgoingRecord.BytesOf(key), OutgoingRecord.BytesOf(value), headers, partition, timestamp);
+        return new(key, value, headers, partition, timestamp);
     }
 
     /// <param name="Schemas">Null for a format without schemas.</param>
     private sealed record Format(bool IsBinary = false, SchemaType? Schemas = null)
     {
-        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget) => IsBinary ? JsonInput.Base64(json, name)
-            : schema is not null ? JsonInput.Serialize(json, name, schema, budget)
+        public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget) =>
+            schema is not null ? JsonInput.Serialize(json, name, schema, budget)
             : Schemas is not null && !JsonInput.IsMissing(json)
                 ? throw ProblemKind.Invalid.Error($"it has a {name}, but the request has neither {name}_schema nor {name}_schema_id", name == "key" ? 42201 : 42202)
             : JsonInput.Serialize(json, name);

@@ -39,9 +39,9 @@ public sealed class HttpProduceTests(BridgeWorld world)
     public async Task Null_differs_from_empty_and_a_records_partition_wins_over_the_path()
     {
         var topic = await world.TopicAsync(partitions: 2);
-        (await Eu.V2Async($"{topic}/partitions/1", "binary", """{"records":[{"key":"","value":null},{"value":"/w==","partition":0}]}""")).Ok();
+        (await Eu.V2Async($"{topic}/partitions/1", "binary", """{"records":[{"key":"","value":null},{"value":"\/w==","partition":0},{"key":"AQ==","value":"AgM="}]}""")).Ok();
         var records = (await Eu.ReadAsync(topic, "format=binary")).Ok()["records"]!.AsArray();
-        Assert.Equal(["0 null /w==", "1  null"], records.Select(static record => $"{record!["partition"]} {record["key"] ?? "null"} {record["value"] ?? "null"}"));
+        Assert.Equal(["0 null /w==", "1  null", "1 AQ== AgM="], records.Select(static record => $"{record!["partition"]} {record["key"] ?? "null"} {record["value"] ?? "null"}"));
     }
 
     [Theory]

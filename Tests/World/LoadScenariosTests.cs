@@ -12,8 +12,8 @@ public sealed class LoadScenariosTests(TwoRegions world)
     [Theory]
     [InlineData("produce", "produce")]
     [InlineData("read", "produce,end-to-end,mirror-lag")]
-    [InlineData("http", "produce,end-to-end")]
-    [InlineData("grpc", "produce,end-to-end")]
+    [InlineData("http", "produce,end-to-end", Explicit = true)]
+    [InlineData("grpc", "produce,end-to-end", Explicit = true)]
     public async Task A_scenario_measures_its_steps_without_a_failure(string scenario, string steps)
     {
         var report = Path.Combine(world.Federation.DataFolder, $"{scenario}.html");

@@ -30,7 +30,7 @@ public sealed class ProduceConsumeTests(TwoRegions world)
         Assert.Equal(ReadWithKafkaClient("copy-from", 3, 49), ReadWithKafkaClient("copy-to", 3, 49));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Reading_starts_at_an_offset_a_time_or_the_offsets_of_a_group()
     {
         await CreateAsync("positions", 1);

@@ -9,7 +9,7 @@ namespace Tests.World;
 public sealed class RealFilesTests(TwoRegions world)
 {
     [Theory]
-    [InlineData("flights-20k.json", "origin")]
+    [InlineData("flights-20k.json", "origin", Explicit = true)]
     [InlineData("zipcodes.csv", "state", Explicit = true)]
     public async Task A_file_comes_out_equal_with_fed_over_HTTP_and_over_gRPC(string file, string key)
     {

@@ -24,7 +24,7 @@ internal sealed record FoundGroup(string Tenant, string Name, IReadOnlyList<Grou
         if (Places.Count == 0)
         {
             throw Troubles.Count > 0 ? RefusedException.Unavailable(string.Join("; ", Troubles))
-                : RefusedException.NotFound($"tenant {Tenant} has no consumer group {Name} in any region{advice}");
+                : RefusedException.NotFound($"tenant {Tenant} has no consumer group {Name} in {(Reached is [var only] ? only : "any region")}{advice}");
         }
     }
 

@@ -45,12 +45,13 @@ public class SharePartitionTests
     }
 
     [Fact]
-    public void The_group_stays_before_a_rejected_record_until_its_dead_letter_is_stored()
+    public void The_group_stays_before_a_rejected_record_until_its_dead_letter_is_stored_even_if_retention_deletes_it()
     {
         Acquire("a");
         Acknowledge("a", 0, 0, AcknowledgeType.Reject);
         Acknowledge("a", 1, 9, AcknowledgeType.Accept);
         _partition.OnParked([], _now);
+        _partition.Confine(start: 5, end: null);
         Pass(60);
         Assert.Equal((0, 2), (_storedStart, _effects.OfType<ShareEffect.Park>().Count()));
         Assert.Empty(Acquire("a"));

@@ -145,7 +145,7 @@ internal sealed class IncrementalAlterConfigsApi : AlterSettingsApi<IncrementalA
     }
 
     protected override void Rewrite(Changed resource, string setting, Func<string, string> rewrite) =>
-        resource.Configs.ForEach(config => config.Value = config.Name == setting && config.Value is { } value ? rewrite(value) : config.Value);
+        resource.Configs.ForEach(config => config.Value = config.Name == setting && config.ConfigOperation != Delete && config.Value is { } value ? rewrite(value) : config.Value);
 
     protected override void Refuse(IncrementalAlterConfigsResponse response, Changed resource, ErrorCode error, string? reason) => response.Responses.Add(
         new() { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = (short)error, ErrorMessage = reason });

@@ -62,9 +62,12 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
         await using var client = await ConnectAsync(gateway);
         await CreateAsync(client, "dlq.plain");
         Reserve("dlq.secret");
-        var result = await SetAsync(client, ResourceTypes.Group, "refused", DeadLetter.TopicSetting, topic);
+        var result = await SetDeadLetterTopicAsync(client, "refused", topic);
         Assert.Equal(error, (ErrorCode)result.ErrorCode);
         Assert.Contains(reason, result.ErrorMessage, StringComparison.Ordinal);
+
+        // The value of a deletion means nothing.
+        Assert.Equal(0, (await SetDeadLetterTopicAsync(client, "refused", topic, operation: 1)).ErrorCode);
     }
 
     [Fact]
@@ -73,7 +76,7 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
         await using var client = await ConnectAsync(region.Gateway);
         var id = await CreateAsync(client, "jobs");
         await CreateAsync(client, "dlq.jobs", DeadLetter.EnableSetting);
-        await Wait.UntilAsync(async () => (await SetAsync(client, ResourceTypes.Group, "workers", DeadLetter.TopicSetting, "dlq.jobs")).ErrorCode == 0);
+        await Wait.UntilAsync(async () => (await SetDeadLetterTopicAsync(client, "workers", "dlq.jobs")).ErrorCode == 0);
         await Door.CallAsync<DeleteTopicsResponse>(client, 5, new DeleteTopicsRequest { TimeoutMs = 30_000, TopicNames = ["dlq.jobs"] });
         var start = new AlterShareGroupOffsetsRequest { GroupId = "workers", Topics = [new() { TopicName = "jobs", Partitions = [new()] }] };
         await Wait.UntilAsync(async () => await Door.CallAsync<AlterShareGroupOffsetsResponse>(client, 0, start) is { ErrorCode: 0, Responses: [{ Partitions: [{ ErrorCode: 0 }] }] });
@@ -103,15 +106,16 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
 
     private static Task<FrameClient> ConnectAsync(GatewayNode gateway) => FrameClient.ConnectAsync("127.0.0.1", gateway.EndPoint.Port, "test");
 
-    private static async Task<Guid> CreateAsync(FrameClient client, string name, params string[] enabled) => (await Door.CallAsync<CreateTopicsResponse>(client, 7, new CreateTopicsRequest
+    private static async Task<Guid> CreateAsync(FrameClient client, string name, string? enabled = null) => (await Door.CallAsync<CreateTopicsResponse>(client, 7, new CreateTopicsRequest
     {
-        TimeoutMs = 30_000, Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 3, Configs = [.. enabled.Select(static setting => new CreateTopicsRequest.CreatableTopic.CreatableTopicConfig { Name = setting, Value = "true" })] }],
+        TimeoutMs = 30_000,
+        Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 3, Configs = enabled is null ? [] : [new() { Name = enabled, Value = "true" }] }],
     })).Topics[0].TopicId;
 
-    private static async Task<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse> SetAsync(FrameClient client, sbyte type, string name, string setting, string value) =>
+    private static async Task<IncrementalAlterConfigsResponse.AlterConfigsResourceResponse> SetDeadLetterTopicAsync(FrameClient client, string group, string topic, sbyte operation = 0) =>
         (await Door.CallAsync<IncrementalAlterConfigsResponse>(client, 1, new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = type, ResourceName = name, Configs = [new() { Name = setting, Value = value }] }],
+            Resources = [new() { ResourceType = ResourceTypes.Group, ResourceName = group, Configs = [new() { Name = DeadLetter.TopicSetting, Value = topic, ConfigOperation = operation }] }],
         })).Responses[0];
 
     /// <summary>Only another user may use the topic from now on.</summary>

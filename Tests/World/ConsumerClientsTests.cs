@@ -27,7 +27,7 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
 
         var letters = Read($"dlq.{Name}", 2).OrderBy(static letter => letter.Value, StringComparer.Ordinal);
         Assert.Equal(["rejected java 0 0 java-queue 1", "released java 1 0 java-queue 5"], letters.Select(Describe));
-        await UntilNoLagAsync(Tenant, $"{Name}-queue", "eu", "us");
+        await UntilOffsetsAsync(Tenant, $"{Name}-queue", static offsets => offsets["eu"].Concat(offsets["us"]).Count(static offset => offset == "100") == 6);
     }
 
     [Fact(Explicit = true)]
@@ -39,7 +39,9 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
         var tenant = await federation.NewTenantAsync();
         await tenant.FedAsync("eu", "topic", "create", Name, "--partitions", "3", "--home", "eu", "--mirror", "us");
         await ReadAsync(tenant, Name);
-        await UntilNoLagAsync(tenant, $"{Name}-queue", "eu", "us");
+
+        // Apache Kafka stores a start offset one acknowledgement later. In the second partition, there were several.
+        await UntilOffsetsAsync(tenant, $"{Name}-queue", static offsets => offsets["eu"].ToList() is [_, not "0", _] && offsets["us"].SequenceEqual(offsets["eu"]));
     }
 
     [Fact(Explicit = true)]
@@ -93,7 +95,7 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
 
         await using (var last = new ServerProcess(command))
         {
-            await UntilNoLagAsync(Tenant, "sample-queue", "eu");
+            await UntilOffsetsAsync(Tenant, "sample-queue", static offsets => offsets["eu"].ToList() is ["334", "333", "333"]);
             await Wait.UntilAsync(() => Task.FromResult(Unprocessed() is ["order-617"]), () => $"not processed: {string.Join(' ', Unprocessed())}");
 
             List<string> Unprocessed() => [.. orders.Except(lines.Concat($"{last}".Split('\n')).Select(static line => line.Replace("processed ", "", StringComparison.Ordinal)))];
@@ -148,16 +150,15 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
             new() { RequestTimeout = Wait.Limit });
     }
 
-    private static Task UntilNoLagAsync(TestTenant tenant, string group, params string[] regions)
+    /// <param name="isReached">Gets the group's offsets by region, in the order of the partitions.</param>
+    private static Task UntilOffsetsAsync(TestTenant tenant, string group, Func<ILookup<string, string>, bool> isReached)
     {
         var table = "";
         return Wait.UntilAsync(
             async () =>
             {
-                // TOPIC PARTITION REGION OFFSET END ...
                 table = await tenant.FedAsync("eu", "group", "describe", group);
-                var rows = table.Split('\n').Select(static line => line.Split('\t')).ToList();
-                return regions.All(region => rows.Count(row => row is [_, _, var of, var offset, var end, ..] && of == region && offset == end && end != "0") == 3);
+                return isReached(table.Split('\n').Select(static line => line.Split('\t')).Where(static row => row.Length > 3).ToLookup(static row => row[2], static row => row[3]));
             },
             () => table);
     }

@@ -7,8 +7,8 @@ namespace Tests.World;
 /// <summary>A gateway that splits requests among three brokers answers as one Kafka broker does.</summary>
 public sealed class ThreeBrokersGatewayTests(ThreeBrokersGatewayTests.Region region, ITestOutputHelper output) : IClassFixture<ThreeBrokersGatewayTests.Region>
 {
-    /// <summary>The scenarios of the APIs that the gateway splits by leader, and of transactions.</summary>
-    private const string Scenarios = "^(05|06|07|09|14)";
+    /// <summary>The scenarios of the APIs that the gateway splits by leader, of the consumer protocol, of share groups and of transactions.</summary>
+    private const string Scenarios = "^(05|06|07|09|12|13|14)";
 
     [Fact]
     public async Task The_gateway_answers_as_Apache_Kafka_does()

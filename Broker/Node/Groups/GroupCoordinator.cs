@@ -81,7 +81,10 @@ public sealed class GroupCoordinator : IDisposable
     internal ValueTask<GroupReply> SubmitAsync(GroupType type, string groupId, Func<long, GroupInput> input)
     {
         var request = NextRequest();
-        return WhyUnavailable(type) is { } refusal ? new(refusal) : SubmitAsync(groupId, input(request), request);
+
+        // The empty id has no coordinator, so every broker refuses it.
+        var empty = groupId.Length == 0 ? new GroupReply.Denied(ErrorCode.InvalidRequest, "The group id is empty.") : null;
+        return (WhyUnavailable(type) ?? empty) is { } refusal ? new(refusal) : SubmitAsync(groupId, input(request), request);
     }
 
     /// <summary>Null if the cluster has groups of this type. Older brokers would not understand their records.</summary>

@@ -124,6 +124,7 @@ public sealed class RealClusterTests(RealClusterTests.Region region) : IClassFix
         {
             await using var direct = await FrameClient.ConnectAsync(broker.Host, broker.Port, "test");
             Assert.Equal(ErrorCode.InvalidGroupId, (ErrorCode)(await Door.CallAsync<HeartbeatResponse>(direct, 4, new HeartbeatRequest())).ErrorCode);
+            Assert.Equal(ErrorCode.InvalidRequest, (ErrorCode)(await Door.CallAsync<ShareGroupHeartbeatResponse>(direct, 1, new ShareGroupHeartbeatRequest())).ErrorCode);
         }
 
         // The client has found its coordinator through another gateway.

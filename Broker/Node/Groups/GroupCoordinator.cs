@@ -81,10 +81,11 @@ public sealed class GroupCoordinator : IDisposable
     internal ValueTask<GroupReply> SubmitAsync(GroupType type, string groupId, Func<long, GroupInput> input)
     {
         var request = NextRequest();
+        var asked = input(request);
 
-        // The empty id has no coordinator, so every broker refuses it.
-        var empty = groupId.Length == 0 ? new GroupReply.Denied(ErrorCode.InvalidRequest, "The group id is empty.") : null;
-        return (WhyUnavailable(type) ?? empty) is { } refusal ? new(refusal) : SubmitAsync(groupId, input(request), request);
+        // Clients find no coordinator for the empty group, so every broker refuses its members.
+        var empty = asked is GroupInput.ModernHeartbeat { GroupId: "" } ? new GroupReply.Denied(ErrorCode.InvalidRequest, "The group id is empty.") : null;
+        return (WhyUnavailable(type) ?? empty) is { } refusal ? new(refusal) : SubmitAsync(groupId, asked, request);
     }
 
     /// <summary>Null if the cluster has groups of this type. Older brokers would not understand their records.</summary>

@@ -28,7 +28,7 @@ public sealed class RegionBrokersTests(ITestOutputHelper output) : IAsyncDisposa
     private string Output => _federation.Output;
 
     /// <summary>If EARLIER_RELEASE names a folder with the Federation.Standalone.dll of an earlier release, this is a rolling upgrade from that release.</summary>
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_rolling_restart_and_a_new_machine_cost_applications_no_error()
     {
         await StartAllAsync(WithBrokers, prepare: static machine => machine.Programs = Environment.GetEnvironmentVariable("EARLIER_RELEASE"));

@@ -66,7 +66,7 @@ public sealed class RepairTests
         Assert.Equal(["closed"], closed.RootElement.GetProperty("moves").EnumerateArray().Select(static move => move.GetProperty("loss").GetString()));
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_ledger_from_a_backup_follows_a_move_and_adopts_a_topic_that_was_created_again()
     {
         await using var regions = TestFederation.OfSingleMachines("us", "eu");

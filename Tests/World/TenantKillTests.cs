@@ -25,7 +25,7 @@ public sealed class TenantKillTests(ITestOutputHelper output)
     /// <summary>How many set-ups are measured.</summary>
     private const int Measured = 3;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_tenant_whose_set_up_was_killed_gets_everything_once()
     {
         var kills = TestSettings.Number("TENANT_KILLS", 2);

@@ -19,6 +19,10 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
 
     public override bool IsSettled => !_mustJoin && _joined is null && _toRevoke is null;
 
+    /// <summary>The partitions that a member has said it owns.</summary>
+    public static List<int> ClaimsOf(JoinedMember member) =>
+        [.. ConsumerProtocol.Read<ConsumerProtocolSubscription>(member.Metadata)!.OwnedPartitions.SelectMany(static topic => topic.Partitions)];
+
     public override void OnTopicChanged() => _mustJoin = true;
 
     public override void Disconnect()
@@ -81,12 +85,7 @@ internal sealed class ClassicConsumer(MixedGroupSimulation world, string? instan
 
     private List<MemberAssignment> Assign(IReadOnlyList<JoinedMember> members)
     {
-        var claims = members.Select(static member => ConsumerProtocol.Read<ConsumerProtocolSubscription>(member.Metadata)!.OwnedPartitions.SelectMany(static topic => topic.Partitions).ToList()).ToList();
-        foreach (var (member, claim) in members.Zip(claims).Where(static each => each.First.InstanceId is not null))
-        {
-            World.OnStaticMemberInRebalance(member.MemberId, claim);
-        }
-
+        var claims = members.Select(ClaimsOf).ToList();
         var order = members.Select(static member => member.InstanceId ?? member.MemberId).Order(StringComparer.Ordinal).ToList();
         return [.. members.Select((member, i) => new MemberAssignment(member.MemberId, Bytes(new ConsumerProtocolAssignment
         {

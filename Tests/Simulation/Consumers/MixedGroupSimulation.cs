@@ -113,15 +113,6 @@ internal sealed class MixedGroupSimulation
         }
     }
 
-    /// <summary>The classic protocol keeps a static member that misses a rebalance, and assigns by its last subscription. Only its old generation fences it.</summary>
-    public void OnStaticMemberInRebalance(string memberId, List<int> claimed)
-    {
-        foreach (var consumer in Living.Where(consumer => consumer.MemberId == memberId && consumer.Owned.Except(claimed).Any()))
-        {
-            consumer.IsZombie = true;
-        }
-    }
-
     /// <summary>Returns the position after some records.</summary>
     public long Process(int partition, long position)
     {
@@ -198,6 +189,13 @@ internal sealed class MixedGroupSimulation
     private void OnAnswer(long request, GroupReply reply)
     {
         Invariant.Require("G4", _asked.Remove(request, out var onReply), "a request is answered twice");
+
+        // The classic protocol keeps a static member that misses a rebalance, with its last subscription. Only its old generation fences it.
+        foreach (var member in reply is GroupReply.Joined { SkipAssignment: false } joined ? joined.Members.Where(static member => member.InstanceId is not null) : [])
+        {
+            Living.Where(consumer => consumer.MemberId == member.MemberId && consumer.Owned.Except(ClassicConsumer.ClaimsOf(member)).Any()).ToList().ForEach(static late => late.IsZombie = true);
+        }
+
         if (reply is GroupReply.Described)
         {
             onReply!(reply);

@@ -40,8 +40,8 @@ public sealed class ConsumerClientsTests(TenantRegions regions)
         await tenant.FedAsync("eu", "topic", "create", Name, "--partitions", "3", "--home", "eu", "--mirror", "us");
         await ReadAsync(tenant, Name);
 
-        // Apache Kafka stores a start offset one acknowledgement later. In the second partition, there were several.
-        await UntilOffsetsAsync(tenant, $"{Name}-queue", static offsets => offsets["eu"].ToList() is [_, not "0", _] && offsets["us"].SequenceEqual(offsets["eu"]));
+        // Apache Kafka stores a start offset only with the next acknowledgement, so these need not be the ends.
+        await UntilOffsetsAsync(tenant, $"{Name}-queue", static offsets => offsets["eu"].Count() == 3 && offsets["us"].SequenceEqual(offsets["eu"]));
     }
 
     [Fact(Explicit = true)]

@@ -61,8 +61,8 @@ internal sealed class KafkaStartOffsets(string clientId, Clock clock) : IAsyncDi
     {
         try
         {
-            var question = new ApiVersionsRequest { ClientSoftwareName = "federation-mirror", ClientSoftwareVersion = "1" };
-            using var versions = await broker.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(question).ConfigureAwait(false);
+            // The version of this request is not negotiated, and every broker has the first one.
+            using var versions = await broker.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), maxVersion: 0).ConfigureAwait(false);
             bool Serves(ApiKey key) => versions.Message.ApiKeys.Exists(api => api.ApiKey == (short)key);
 
             if (!Serves(ApiKey.ReadShareGroupState))

@@ -45,12 +45,12 @@ internal static class EmptyBatches
 
         try
         {
-            if (new RecordBatchHeader(Copy(external, HeaderBytes)).RecordCount != 0)
+            if (new RecordBatchHeader(external.Copy(0, HeaderBytes)).RecordCount != 0)
             {
                 return false;
             }
 
-            bytes = Copy(external, external.LengthBytes);
+            bytes = external.Copy(0, external.LengthBytes);
         }
         catch (IOException)
         {
@@ -65,17 +65,6 @@ internal static class EmptyBatches
         }
 
         return walk.PositionBytes == bytes.Length;
-    }
-
-    private static byte[] Copy(IExternalBytes external, int length)
-    {
-        var bytes = new byte[length];
-        for (var read = 0; read < length;)
-        {
-            read += external.CopyTo(read, bytes.AsSpan(read));
-        }
-
-        return bytes;
     }
 
     private sealed class Joined(byte[] head, IExternalBytes rest) : IExternalBytes

@@ -99,13 +99,7 @@ internal sealed class DeadLetterBatch(Partition source, string groupId, string t
     {
         var slice = source.Read(offset, ReadBytes, minOneBatch: true);
         using var external = slice.Records.External ?? throw new IOException($"the record cannot be read: {(slice.Error == ErrorCode.None ? ErrorCode.OffsetNotAvailable : slice.Error)}");
-        var bytes = new byte[external.LengthBytes];
-        for (var read = 0; read < bytes.Length;)
-        {
-            read += external.CopyTo(read, bytes.AsSpan(read));
-        }
-
-        return bytes;
+        return external.Copy(0, external.LengthBytes);
     }
 
     private bool TryAdd(RecordRun run, long offset, byte[]? key, byte[]? value, List<RecordHeader> own)

@@ -91,14 +91,8 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
 
     private List<LoggedBatch> RunsOf(LoggedBatch whole, int position, int length)
     {
-        var batch = new byte[length];
-        for (var read = 0; read < length;)
-        {
-            read += bytes.CopyTo(position + read, batch.AsSpan(read));
-        }
-
         var runs = new List<LoggedBatch>();
-        using var records = new RecordReader(batch);
+        using var records = new RecordReader(bytes.Copy(position, length));
         while (records.MoveNext())
         {
             if (runs.Count > 0 && runs[^1].Last == records.Offset - 1)

@@ -41,13 +41,8 @@ public sealed class PendingCommits
     /// newer topic.
     /// </summary>
     /// <param name="idOf">The id of the topic with a name; null if it is unknown.</param>
-    public void RemoveForOtherTopics(Func<string, Guid?> idOf, TimeSpan after, Instant now)
-    {
-        foreach (var (key, _) in _commits.Where(pending => now - pending.Value.ReceivedAt >= after && !pending.Value.MayBeFor(idOf(pending.Key.Topic))).ToList())
-        {
-            _commits.Remove(key);
-        }
-    }
+    public void RemoveForOtherTopics(Func<string, Guid?> idOf, TimeSpan after, Instant now) =>
+        Remove(commit => now - commit.ReceivedAt >= after && !commit.MayBeFor(idOf(commit.Topic)));
 
     /// <summary>Lowers the offsets of commits that are too high.</summary>
     /// <param name="highestOf">The highest offset that a commit may have.</param>

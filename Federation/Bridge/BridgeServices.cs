@@ -41,7 +41,7 @@ internal sealed partial class BridgeServices : IDisposable
 
     public Task EndStreamsAsync() => _stopping.CancelAsync();
 
-    /// <summary>What the client is told about an exception. One that is not expected is logged.</summary>
+    /// <summary>Converts an exception to the error that the client gets. Logs unexpected exceptions.</summary>
     public Problem ProblemOf(Exception failure)
     {
         if (failure is ProblemException known)

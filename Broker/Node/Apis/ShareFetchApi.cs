@@ -49,7 +49,7 @@ internal sealed class ShareFetchApi(ShareBroker shares, FindBroker find) : Api<S
             waitMs = error == ErrorCode.None ? waitMs : 0;
         }
 
-        var wanted = new ShareWish(request.IsRenewAck ? 0 : request.MaxRecords, Math.Min(request.MaxBytes, Limits.MaxFetchBytes), request.ShareAcquireMode == RecordLimitMode);
+        var wanted = new ShareFetchLimits(request.IsRenewAck ? 0 : request.MaxRecords, Math.Min(request.MaxBytes, Limits.MaxFetchBytes), request.ShareAcquireMode == RecordLimitMode);
         foreach (var (id, delivery) in await session.FetchAsync(wanted, TimeSpan.FromMilliseconds(Math.Max(0, waitMs)), context.Closed).ConfigureAwait(false))
         {
             var answer = AnswerOf(id);

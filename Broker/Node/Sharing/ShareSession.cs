@@ -7,9 +7,9 @@ using Protocol.Wire.Codec;
 
 namespace Broker.Node.Sharing;
 
-/// <summary>What a fetch may still take.</summary>
+/// <summary>How many more records and bytes a share fetch may return.</summary>
 /// <param name="IsStrict">Whether the number of records holds even within a batch (KIP-1206).</param>
-internal readonly record struct ShareWish(int Records, int Bytes, bool IsStrict);
+internal readonly record struct ShareFetchLimits(int Records, int Bytes, bool IsStrict);
 
 /// <summary>What a fetch gets from one partition.</summary>
 internal sealed record ShareDelivery(ErrorCode Error, string? Message = null)
@@ -128,13 +128,13 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
     }
 
     /// <summary>Acquires records. Waits until there are some, a partition has an error, or the time is up.</summary>
-    public async ValueTask<List<(PartitionId Id, ShareDelivery Delivery)>> FetchAsync(ShareWish wish, TimeSpan maxWait, CancellationToken closed)
+    public async ValueTask<List<(PartitionId Id, ShareDelivery Delivery)>> FetchAsync(ShareFetchLimits limits, TimeSpan maxWait, CancellationToken closed)
     {
         var end = shares.Clock.Monotonic + maxWait;
         while (true)
         {
             var signal = _signal = new(TaskCreationOptions.RunContinuationsAsynchronously);
-            var (deliveries, mayWait) = Acquire(wish);
+            var (deliveries, mayWait) = Acquire(limits);
             var left = end - shares.Clock.Monotonic;
             if (deliveries.Count > 0 || !mayWait || left <= TimeSpan.Zero || closed.IsCancellationRequested)
             {
@@ -160,17 +160,17 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
         }
     }
 
-    private (List<(PartitionId, ShareDelivery)> Deliveries, bool MayWait) Acquire(ShareWish wish)
+    private (List<(PartitionId, ShareDelivery)> Deliveries, bool MayWait) Acquire(ShareFetchLimits limits)
     {
         var deliveries = new List<(PartitionId, ShareDelivery)>();
         lock (_gate)
         {
             // Each fetch begins after the partition at which the last one ended, so that a busy partition does not starve the others.
-            var (first, count, hasRecords, mayWait) = (_first, _partitions.Count, false, wish.Records > 0 && _partitions.Count > 0);
-            for (var i = 0; i < count && wish.Records > 0 && (wish.Bytes > 0 || !hasRecords); i++)
+            var (first, count, hasRecords, mayWait) = (_first, _partitions.Count, false, limits.Records > 0 && _partitions.Count > 0);
+            for (var i = 0; i < count && limits.Records > 0 && (limits.Bytes > 0 || !hasRecords); i++)
             {
                 var at = (first + i) % count;
-                if (Acquire(at, wish, hasRecords) is not { } delivery)
+                if (Acquire(at, limits, hasRecords) is not { } delivery)
                 {
                     continue;
                 }
@@ -178,8 +178,8 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
                 deliveries.Add((_partitions.GetAt(at).Key, delivery));
                 if (delivery.Acquired.Count > 0)
                 {
-                    var records = delivery.IsAlone ? wish.Records : (int)Math.Min(wish.Records, delivery.Acquired.Sum(static range => range.Last - range.First + 1));
-                    (wish, hasRecords, _first) = (new(wish.Records - records, wish.Bytes - delivery.Records.LengthBytes, wish.IsStrict), true, at + 1);
+                    var records = delivery.IsAlone ? limits.Records : (int)Math.Min(limits.Records, delivery.Acquired.Sum(static range => range.Last - range.First + 1));
+                    (limits, hasRecords, _first) = (new(limits.Records - records, limits.Bytes - delivery.Records.LengthBytes, limits.IsStrict), true, at + 1);
                 }
             }
 
@@ -187,7 +187,7 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
         }
     }
 
-    private ShareDelivery? Acquire(int at, ShareWish wish, bool hasOthers)
+    private ShareDelivery? Acquire(int at, ShareFetchLimits limits, bool hasOthers)
     {
         var (id, log) = _partitions.GetAt(at);
         if (log is null or { IsDropped: true })
@@ -203,6 +203,6 @@ internal sealed class ShareSession(ShareBroker shares, string groupId, string me
             _read.Add(log);
         }
 
-        return log.Acquire(this, wish, hasOthers);
+        return log.Acquire(this, limits, hasOthers);
     }
 }

@@ -21,9 +21,9 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
     public int LengthBytes { get; private set; }
 
     /// <summary>Reads batches from an offset on, until they have the wanted records. Null if there are none. Throws <see cref="IOException"/>.</summary>
-    public static SharedBatches? Read(Partition partition, long from, ShareWish wish, bool minOneBatch, bool readsCommitted)
+    public static SharedBatches? Read(Partition partition, long from, ShareFetchLimits limits, bool minOneBatch, bool readsCommitted)
     {
-        var slice = partition.Read(from, Math.Max(0, wish.Bytes), minOneBatch, readsCommitted);
+        var slice = partition.Read(from, Math.Max(0, limits.Bytes), minOneBatch, readsCommitted);
         if (slice.Records.External is not { } bytes)
         {
             return slice.Error == ErrorCode.KafkaStorageError ? throw new IOException($"{partition.Name} cannot be read") : null;
@@ -32,7 +32,7 @@ internal sealed class SharedBatches(IExternalBytes bytes) : IExternalBytes
         var batches = new SharedBatches(bytes);
         try
         {
-            batches.ReadHeaders(from, wish.Records, slice);
+            batches.ReadHeaders(from, limits.Records, slice);
             return batches;
         }
         catch

@@ -61,7 +61,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
 
     /// <summary>Acquires records for a session. Null if there are none now: the session is woken when there may be some.</summary>
     /// <param name="hasOthers">The response has records of other partitions already.</param>
-    public ShareDelivery? Acquire(ShareSession session, ShareWish wish, bool hasOthers)
+    public ShareDelivery? Acquire(ShareSession session, ShareFetchLimits limits, bool hasOthers)
     {
         lock (_gate)
         {
@@ -75,7 +75,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             _tenant = (session.TenantPrefix, session.HoldsDeadLetters);
             try
             {
-                return _isDropped || !IsLed ? null : Read(session, wish, hasOthers);
+                return _isDropped || !IsLed ? null : Read(session, limits, hasOthers);
             }
             catch (IOException)
             {
@@ -120,7 +120,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
 
     private bool IsLed => partition is { IsLeader: true, IsDeleted: false, IsIsolated: false } && partition.AssignedEpoch == _leaderEpoch;
 
-    private ShareDelivery? Read(ShareSession session, ShareWish wish, bool hasOthers)
+    private ShareDelivery? Read(ShareSession session, ShareFetchLimits limits, bool hasOthers)
     {
         // A new leader's high watermark may be lower than the last one's, and a mirror may be removing records.
         var (settings, now) = (session.Settings, shares.Clock.Now);
@@ -139,13 +139,13 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             return null;
         }
 
-        if (from >= end || SharedBatches.Read(partition, from, wish, minOneBatch: !hasOthers, settings.ReadsCommitted) is not { } batches)
+        if (from >= end || SharedBatches.Read(partition, from, limits, minOneBatch: !hasOthers, settings.ReadsCommitted) is not { } batches)
         {
             Watch(end, settings);
             return null;
         }
 
-        var acquired = _machine.Acquire(session.MemberId, from, batches.Headers, wish.Records, wish.IsStrict, now);
+        var acquired = _machine.Acquire(session.MemberId, from, batches.Headers, limits.Records, limits.IsStrict, now);
         if (acquired.Count == 0)
         {
             // There were only markers, aborted records or gaps. Others may follow.

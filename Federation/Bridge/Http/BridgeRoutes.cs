@@ -24,7 +24,7 @@ public sealed record BridgeRoute(string Method, string Pattern, string Summary, 
     /// <summary>Whether the request needs no credential. Its call then has no session.</summary>
     internal bool IsPublic { get; init; }
 
-    /// <summary>Whether a ticket can stand for the credential.</summary>
+    /// <summary>Whether the route accepts a ticket instead of a credential.</summary>
     internal bool TakesTickets { get; init; }
 
     internal Func<HttpCall, Task> Serve { get; init; } = null!;

@@ -9,7 +9,7 @@ using Protocol.Wire.Records;
 namespace Federation.Bridge.Http;
 
 /// <summary>
-/// Turns CloudEvents 1.0 from their HTTP binding into their Kafka binding. An event keeps its mode and its bytes: it is checked, and not written anew. Members throw
+/// Turns CloudEvents 1.0 from their HTTP binding into their Kafka binding. It validates each event, and leaves its mode and its bytes unchanged. Members throw
 /// <see cref="ProblemException"/>.
 /// </summary>
 internal static class CloudEvents

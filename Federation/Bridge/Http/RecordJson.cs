@@ -120,7 +120,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
         json.WriteString(names.Error, error ?? "it cannot be shown as JSON");
     }
 
-    /// <summary>Writes JSON anew, because it may have line breaks and control characters. Numbers keep their digits.</summary>
+    /// <summary>Serializes a record's JSON again, because it may have line breaks and control characters. Numbers keep their digits.</summary>
     private bool TryEmbed(Utf8JsonWriter json, Names names, byte[] bytes)
     {
         try

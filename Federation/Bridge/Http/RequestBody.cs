@@ -55,7 +55,7 @@ internal sealed class RequestBody(Allowance memory) : IDisposable
         }
     }
 
-    /// <summary>What a client is told if the server cannot read its body.</summary>
+    /// <summary>The error for a request whose body the server cannot read.</summary>
     public static Problem ProblemOf(BadHttpRequestException failure) => ProblemKind.Invalid.Because($"the body cannot be read: {failure.Message}") with { Code = failure.StatusCode };
 
     public async ValueTask AppendAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel)

@@ -29,9 +29,9 @@ internal sealed class CursorStart(Session session, ReadOptions options, GatewayC
         // In another region, the name of an active-active topic means that region's part. The cursor continues in its own part.
         if ((named.TopicId == cursor.TopicId ? named : await connection.FindAsync(cursor.TopicId, cancel).ConfigureAwait(false)) is not { } topic)
         {
-            var anew = await WithEndsAsync(named, await CreateAsync(named, StartPoint.Parse("")).ConfigureAwait(false)).ConfigureAwait(false);
+            var fromStart = await WithEndsAsync(named, await CreateAsync(named, StartPoint.Parse("")).ConfigureAwait(false)).ConfigureAwait(false);
             var why = $"the cursor is from another {TopicCalls.Describe(options.Topic)}, which was deleted, or which exists only in another region";
-            throw new ProblemException(ProblemKind.TopicRecreated.Because(why) with { Cursor = session.Services.Cursors.Write(anew, session.Tenant, options.Topic) });
+            throw new ProblemException(ProblemKind.TopicRecreated.Because(why) with { Cursor = session.Services.Cursors.Write(fromStart, session.Tenant, options.Topic) });
         }
 
         if (cursor.TakesNewPartitions && topic.Partitions.Count > cursor.Positions.Count)

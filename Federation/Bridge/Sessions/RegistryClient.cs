@@ -11,7 +11,7 @@ internal sealed class RegistryClient(BridgeOptions options) : IDisposable
 
     private readonly HttpClient _http = new(HandlerOf(options)) { Timeout = options.RetryTime, MaxResponseContentBufferSize = Limits.MaxSchemaRequestBytes };
 
-    /// <summary>What a client is told if its schema cannot be used.</summary>
+    /// <summary>The error for a request whose schema cannot be used.</summary>
     public static Problem ProblemOf(SchemaLookupException failure) => failure.Failure switch
     {
         SchemaLookupFailure.Unavailable => ProblemKind.Unavailable.Because(failure.Message),

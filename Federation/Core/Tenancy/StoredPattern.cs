@@ -10,7 +10,7 @@ namespace Federation.Core.Tenancy;
 /// </summary>
 public static class StoredPattern
 {
-    /// <summary>The stored form. The empty expression stands for none, and stays empty.</summary>
+    /// <summary>Encodes a regular expression for the coordinator. An empty string means that the consumer has none, and is not encoded.</summary>
     public static string Write(string pattern) => pattern.Length == 0 ? "" : $"#[{Convert.ToBase64String(Encoding.UTF8.GetBytes(pattern))}]";
 
     /// <summary>The consumer's expression; empty if there is none, or if no gateway has stored it.</summary>

@@ -19,7 +19,7 @@ internal static class RequestNames
     public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null) =>
         answer.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers), r.Version);
 
-    /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The empty id stands for a topic that the request names.</summary>
+    /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
     public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.TopicIds.NameOf(id) is not null;
 
     /// <summary>Why the cluster must not create a topic, by the tenant's name: the federation has it. Null if the cluster may.</summary>

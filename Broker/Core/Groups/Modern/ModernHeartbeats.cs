@@ -2,7 +2,7 @@ using Protocol.Wire;
 
 namespace Broker.Core.Groups.Modern;
 
-/// <summary>ConsumerGroupHeartbeat and ShareGroupHeartbeat: who may join, stay and leave, and what a member is told. Part of the <see cref="GroupMachine"/>.</summary>
+/// <summary>Handles ConsumerGroupHeartbeat and ShareGroupHeartbeat: adds and removes members, and returns their assignments. Part of the <see cref="GroupMachine"/>.</summary>
 internal sealed class ModernHeartbeats(GroupTable table, ModernGroups groups, GroupMigration migration)
 {
     // A partition moves in up to three heartbeats of two members, and is not read in between. So members ask again sooner while their group changes.

@@ -369,6 +369,24 @@ public static class Limits
     /// <summary>A group's name in metrics and findings.</summary>
     public const int MaxGroupLabelChars = 200;
 
+    /// <summary>Topics that have metrics in one region. As many tenants and as many partitions have them.</summary>
+    public const int MaxMeasuredTopics = 1000;
+
+    /// <summary>Topics of one tenant that have metrics in one region. As many of its partitions have them.</summary>
+    public const int MaxMeasuredTopicsPerTenant = 200;
+
+    /// <summary>Topics in one answer about traffic.</summary>
+    public const int MaxTrafficTopics = 1000;
+
+    /// <summary>Producers without idempotence that a region remembers for one tenant. Those with the same topic, principal, library and acks count as one.</summary>
+    public const int MaxWatchedProducersPerTenant = 200;
+
+    /// <summary>Days for which the usage of tenants is kept.</summary>
+    public const int UsageDays = 400;
+
+    /// <summary>A file with the usage that one process has counted on one day. A tenant takes about 150 bytes.</summary>
+    public const int MaxUsageSheetBytes = 64 * 1024 * 1024;
+
     /// <summary>Offsets before a parked record that one command parks too.</summary>
     public const int MaxEarlierParkedRecords = 10_000;
 

@@ -390,6 +390,24 @@ public static class Limits
     /// <summary>Offsets before a parked record that one command parks too.</summary>
     public const int MaxEarlierParkedRecords = 10_000;
 
+    /// <summary>Items on one page of a list of the control API.</summary>
+    public const int MaxPageItems = 1000;
+
+    /// <summary>The path, and the details, of an entry in the audit log. Longer ones are cut, so that a page fits into a message between regions.</summary>
+    public const int MaxAuditTextChars = 400;
+
+    /// <summary>Entries on one page of the audit log.</summary>
+    public const int MaxAuditPageEntries = 500;
+
+    /// <summary>One file of the audit log.</summary>
+    public const int MaxAuditFileBytes = 2 * 1024 * 1024;
+
+    /// <summary>Files of the audit log that a control node keeps for operators of the federation, and again for operators of tenants.</summary>
+    public const int MaxAuditFiles = 8;
+
+    /// <summary>An operator's pass for a tenant's records, as a header.</summary>
+    public const int MaxRecordPassChars = 2048;
+
     /// <summary>Dead letters that one request lists.</summary>
     public const int MaxListedDeadLetters = 1000;
 

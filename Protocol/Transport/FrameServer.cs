@@ -117,7 +117,7 @@ public sealed class FrameServer : IAsyncDisposable
         var loop = _loops.Next();
         var (clientEnd, serverEnd) = MemorySocket.CreatePair(loop);
         var near = new ClientConnection(loop, Kernel.Limits.MaxResponseFrameBytes, isInline: false);
-        var far = new ServerConnection(this, loop, new(new(client.Address, 0), Interlocked.Increment(ref _lastConnectionId)), _options);
+        var far = new ServerConnection(this, loop, new(new(client.Address, 0), Interlocked.Increment(ref _lastConnectionId)) { Pass = client.Pass }, _options);
         if (client.Certificate is { } certificate)
         {
             far.Handler.OnEncrypted(certificate);

@@ -6,7 +6,11 @@ namespace Protocol.Transport;
 /// <summary>What a server is told of a connection that it accepts.</summary>
 /// <param name="Remote">The client's address.</param>
 /// <param name="Id">A number that no other connection of the process has.</param>
-public readonly record struct AcceptedConnection(IPEndPoint Remote, long Id);
+public readonly record struct AcceptedConnection(IPEndPoint Remote, long Id)
+{
+    /// <inheritdoc cref="MemoryClient.Pass"/>
+    public string? Pass { get; init; }
+}
 
 /// <summary>How a frame server listens.</summary>
 public sealed record FrameServerOptions

@@ -9,7 +9,11 @@ public delegate MemoryConnection MemoryListener(MemoryClient client);
 /// <summary>A client in the server's process, which acts for a client on the network.</summary>
 /// <param name="Address">The address that the server sees.</param>
 /// <param name="Certificate">The certificate that the server sees. The caller has verified it.</param>
-public sealed record MemoryClient(IPAddress Address, string ClientId, X509Certificate2? Certificate = null);
+public sealed record MemoryClient(IPAddress Address, string ClientId, X509Certificate2? Certificate = null)
+{
+    /// <summary>A credential that only clients in the server's process can use; null for none.</summary>
+    public string? Pass { get; init; }
+}
 
 /// <summary>What a server knows about the client of a connection.</summary>
 /// <param name="Tenant">Null while the client has not signed in.</param>

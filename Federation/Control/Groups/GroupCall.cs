@@ -78,12 +78,14 @@ public sealed record GroupAnswer
     public long Offset { get; init; }
 }
 
-/// <summary>Ends a command about groups or dead letters with a message for the operator.</summary>
+/// <summary>Ends a request with a message for the operator.</summary>
 internal sealed class RefusedException(Refusal refusal) : Exception(refusal.Message)
 {
     public Refusal Refusal => refusal;
 
     public static RefusedException Invalid(string message) => new(new(StatusCodes.Status400BadRequest, message));
+
+    public static RefusedException Forbidden(string message) => new(new(StatusCodes.Status403Forbidden, message));
 
     public static RefusedException NotFound(string message) => new(new(StatusCodes.Status404NotFound, message));
 

@@ -16,7 +16,11 @@ public enum OperatorRole
 }
 
 /// <summary>A person or program that may use the control API.</summary>
-public sealed record Operator(string Name, OperatorRole Role);
+public sealed record Operator(string Name, OperatorRole Role)
+{
+    /// <summary>The only tenants that the operator manages, sorted; null for an operator of the whole federation.</summary>
+    public IReadOnlyList<string>? Tenants { get; init; }
+}
 
 /// <summary>
 /// The operators and the hashes of their tokens and certificates. The file has one line per operator: name, role, and the SHA-256 of the token or of the certificate in

@@ -74,7 +74,11 @@ public sealed record BundleResource
 public sealed record BundleMember(string Name, int Partitions, string State, string? Reason);
 
 /// <summary>Answer of `GET /v1/bundles`.</summary>
-public sealed record BundleList(BundleResource[] Bundles);
+public sealed record BundleList(BundleResource[] Bundles)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
 
 /// <summary>The JSON of bundles: camelCase, nulls left out.</summary>
 [JsonSourceGenerationOptions(

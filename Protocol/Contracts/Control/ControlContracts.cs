@@ -103,7 +103,19 @@ public sealed record TopicList(TopicResource[] Topics)
 
     /// <summary>With `?local=true`: the regions whose topics are missing in <see cref="Local"/>.</summary>
     public UnreachableRegion[]? Unreachable { get; init; }
+
+    /// <summary>With `?groups=true`: the groups of those topics in this answer that have some.</summary>
+    public TopicGroups[]? Groups { get; init; }
+
+    /// <summary>With `limit`. Federated and local topics share one order, by tenant and name.</summary>
+    public PageResource? Page { get; init; }
 }
+
+/// <summary>The consumer groups that read a topic. `GET /v1/groups?topic=NAME` lists them.</summary>
+/// <param name="Groups">How many there are.</param>
+/// <param name="LagRecords">The highest lag that one of them has in this topic; absent if none is known.</param>
+/// <param name="LagSeconds">The same in seconds.</param>
+public sealed record TopicGroups(string Tenant, string Topic, int Groups, long? LagRecords, double? LagSeconds);
 
 /// <summary>A topic that is not federated: only one region's cluster has it. Other regions may have other topics with the same name.</summary>
 public sealed record LocalTopicResource(string Tenant, string Name, int Partitions, string Region);
@@ -132,7 +144,22 @@ public sealed record MirrorResource
 }
 
 /// <summary>Answer of `GET /v1/mirrors`.</summary>
-public sealed record MirrorList(MirrorResource[] Mirrors);
+public sealed record MirrorList(MirrorResource[] Mirrors)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
+
+/// <summary>All partitions that one region mirrors from another one.</summary>
+/// <param name="Connecting">How many of them do not reach their home.</param>
+/// <param name="Failed">How many have stopped.</param>
+/// <param name="LagRecords">The sum of the known lags.</param>
+/// <param name="LagMs">The highest lag; -1 if none is known.</param>
+public sealed record MirrorLink(string Source, string Region, int Partitions, int Connecting, int Failed, long LagRecords, long LagMs);
+
+/// <summary>Answer of `GET /v1/mirrors/links`.</summary>
+/// <param name="Unknown">The regions that do not answer. The links to them are missing.</param>
+public sealed record MirrorLinkList(MirrorLink[] Links, string[] Unknown);
 
 /// <summary>The addresses of a region.</summary>
 public sealed record RegionResource(string Name, string Kafka, string Broker, string Http, bool Ready);
@@ -170,6 +197,7 @@ public sealed record Problem(string Title, int Status, string? Detail);
 [JsonSerializable(typeof(TopicResource))]
 [JsonSerializable(typeof(TopicList))]
 [JsonSerializable(typeof(MirrorList))]
+[JsonSerializable(typeof(MirrorLinkList))]
 [JsonSerializable(typeof(RegionList))]
 [JsonSerializable(typeof(NodeList))]
 [JsonSerializable(typeof(HealthResource))]

@@ -10,7 +10,11 @@ public sealed record DeadLetterTopic(string Tenant, string Name, string Region, 
 
 /// <summary>Answer of `GET /v1/dead-letters`.</summary>
 /// <param name="Troubles">Messages about regions that could not be reached.</param>
-public sealed record DeadLetterTopicList(DeadLetterTopic[] Topics, string[] Troubles);
+public sealed record DeadLetterTopicList(DeadLetterTopic[] Topics, string[] Troubles)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
 
 /// <summary>Where a record is in a dead-letter topic.</summary>
 public sealed record DeadLetterPosition([property: JsonRequired] int Partition, [property: JsonRequired] long Offset)

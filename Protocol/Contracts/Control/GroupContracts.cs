@@ -68,7 +68,14 @@ public sealed record GroupPosition(string Topic, int Partition, long Offset, lon
 
 /// <summary>Answer of `GET /v1/groups` and `GET /v1/groups/NAME`.</summary>
 /// <param name="Troubles">Messages about regions that could not be reached.</param>
-public sealed record GroupList(GroupResource[] Groups, string[] Troubles);
+public sealed record GroupList(GroupResource[] Groups, string[] Troubles)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+
+    /// <summary>With `limit`: how many milliseconds ago the groups were read. Many groups are not read again for each request.</summary>
+    public long? AgeMs { get; init; }
+}
 
 /// <summary>The JSON of groups: camelCase, nulls left out.</summary>
 [JsonSourceGenerationOptions(

@@ -111,6 +111,9 @@ public sealed record MoveList(MoveResource[] Moves)
 
     /// <summary>The topics that keep their home in the region `from`, because they have no mirror. Only `POST /v1/moves?staying=true` has this member, and only if there are some.</summary>
     public StayingTopic[]? Staying { get; init; }
+
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
 }
 
 /// <summary>A topic that a drain or a failover of its home's region has not moved.</summary>

@@ -37,7 +37,11 @@ public sealed record QuotaResource
 }
 
 /// <summary>Answer of `GET /v1/quotas`.</summary>
-public sealed record QuotaList(QuotaResource[] Quotas);
+public sealed record QuotaList(QuotaResource[] Quotas)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
 
 /// <summary>How much of a limit a tenant uses in a region, and whether its clients must wait.</summary>
 public sealed record QuotaUsageResource

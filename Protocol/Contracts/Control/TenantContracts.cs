@@ -89,7 +89,11 @@ public sealed record TenantRemovalResource
 public sealed record RegionRemovalResource(string Region, int Topics, int Groups);
 
 /// <summary>Answer of `GET /v1/tenants`.</summary>
-public sealed record TenantList(TenantResource[] Tenants);
+public sealed record TenantList(TenantResource[] Tenants)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
 
 /// <summary>Body of `POST /v1/tenants/{tenant}/credentials`.</summary>
 public sealed record CreateCredentialBody
@@ -169,7 +173,11 @@ public sealed record AclBody
 }
 
 /// <summary>A tenant's ACLs.</summary>
-public sealed record AclList(AclBody[] Acls);
+public sealed record AclList(AclBody[] Acls)
+{
+    /// <inheritdoc cref="PageResource"/>
+    public PageResource? Page { get; init; }
+}
 
 /// <summary>The JSON of the tenant endpoints.</summary>
 [JsonSourceGenerationOptions(

@@ -1,0 +1,54 @@
+using Federation.Control.Groups;
+using Federation.Control.Http;
+using Microsoft.AspNetCore.Http;
+
+namespace Federation.Control.Access;
+
+/// <summary>The operator of one request. A route gets it as a parameter. It collects the tenants that the request is about, for the audit log.</summary>
+/// <param name="isSignedIn">False if the request needs no token.</param>
+internal sealed class Caller(Operator who, bool isSignedIn)
+{
+    private readonly SortedSet<string> _concerned = new(StringComparer.Ordinal);
+
+    public Operator Operator => who;
+
+    public bool IsSignedIn => isSignedIn;
+
+    /// <summary>Whether this is an operator of the whole federation.</summary>
+    public bool SeesAll => who.Tenants is null;
+
+    /// <summary>The tenants whose operators may see the request in the audit log.</summary>
+    public IReadOnlyCollection<string> Concerned => _concerned;
+
+    /// <summary>Binds a parameter of a route. Without <see cref="OperatorCheck"/>, it fails.</summary>
+    public static ValueTask<Caller?> BindAsync(HttpContext context) => new(context.Features.Get<Caller>());
+
+    /// <summary>Whether an answer may have something of this tenant.</summary>
+    public bool Sees(string tenant) => who.Tenants?.Contains(tenant) != false;
+
+    /// <summary>
+    /// The one tenant that a request is about. Null only if an operator of the whole federation names none. Throws <see cref="RefusedException"/> if the caller does not manage it,
+    /// with the same message whether it exists or not.
+    /// </summary>
+    /// <param name="tenant">The tenant that the request names; null if it names none.</param>
+    public string? Choose(string? tenant)
+    {
+        if (who.Tenants is { } own)
+        {
+            tenant ??= own.Count == 1 ? own[0] : throw RefusedException.Invalid($"{who.Name} manages the tenants {string.Join(", ", own)}; choose one with --tenant");
+            tenant = Sees(tenant) ? tenant : throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", own)}");
+        }
+
+        Note(tenant);
+        return tenant;
+    }
+
+    /// <summary>Lets a tenant's operators see this request in the audit log, unless the caller does not manage the tenant.</summary>
+    public void Note(string? tenant)
+    {
+        if (tenant is not null && Kernel.Ids.TenantId.IsLegal(tenant) && Sees(tenant))
+        {
+            _concerned.Add(tenant);
+        }
+    }
+}

@@ -56,7 +56,6 @@ public sealed class CompactedOffsetsTests : IAsyncLifetime
         var before = Log.SizeBytes;
         await Wait.UntilAsync(() => !_node.Node.Cleaner.RunRound() && Log.SizeBytes < before / 2, "the log was not compacted");
         await _node.RestartAsync();
-        await Wait.UntilAsync(async () => (await AskAsync("open", number => new GroupInput.List(number))).Error == ErrorCode.None, "the groups were not loaded");
 
         (string Group, long? Offset)[] expected =
             [("rewritten", 1), ("deleted", null), ("committed", 4), ("aborted", 5), ("overtaken", 8), ("open", 9), ("busy", CommitsPerSegment)];

@@ -56,7 +56,7 @@ public sealed class GroupApisTests : IAsyncLifetime
         var member = await JoinAndSync();
         Assert.Equal(0, await Commit(10, 42, member, 1));
         await _node.RestartAsync();
-        Assert.Equal(42, await FetchWhenLoaded());
+        Assert.Equal(42, await Fetch());
         var heartbeat = await Call<HeartbeatRequest, HeartbeatResponse>(4, new() { GroupId = Group, GenerationId = 1, MemberId = member });
         Assert.Equal(0, heartbeat.ErrorCode);
         var described = await Call<DescribeGroupsRequest, DescribeGroupsResponse>(6, new() { Groups = [Group, "none"], IncludeAuthorizedOperations = true });
@@ -237,25 +237,10 @@ public sealed class GroupApisTests : IAsyncLifetime
         return reply.Topics[0].Partitions[0].ErrorCode;
     }
 
-    private async Task<long> Fetch() => (await FetchAnswer()).Groups[0].Topics[0].Partitions[0].CommittedOffset;
-
-    private Task<OffsetFetchResponse> FetchAnswer()
-        => Call<OffsetFetchRequest, OffsetFetchResponse>(9, new() { Groups = [new() { GroupId = Group, Topics = [new() { Name = "t", PartitionIndexes = [0] }] }] });
-
-    private async Task<long> FetchWhenLoaded()
+    private async Task<long> Fetch()
     {
-        using var late = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-        while (true)
-        {
-            var answer = await FetchAnswer();
-            if (answer.Groups[0].ErrorCode != (short)ErrorCode.CoordinatorLoadInProgress)
-            {
-                return answer.Groups[0].Topics[0].Partitions[0].CommittedOffset;
-            }
-
-            Assert.False(late.IsCancellationRequested, "the groups are not loaded");
-            await Task.Yield();
-        }
+        var answer = await Call<OffsetFetchRequest, OffsetFetchResponse>(9, new() { Groups = [new() { GroupId = Group, Topics = [new() { Name = "t", PartitionIndexes = [0] }] }] });
+        return answer.Groups[0].Topics[0].Partitions[0].CommittedOffset;
     }
 
     private Task<TResponse> Call<TRequest, TResponse>(short version, TRequest request, Func<byte[], byte[]>? change = null, string clientId = "client")

@@ -8,6 +8,7 @@ using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Framing;
+using Protocol.Wire.Messages;
 
 namespace Tests.Unit.Groups;
 
@@ -31,10 +32,17 @@ internal sealed class GroupNode : IAsyncDisposable
         return node;
     }
 
+    /// <summary>Returns when the groups of every partition of the offsets topic are loaded. Each partition loads by itself, and ListGroups asks all of them.</summary>
     public async Task RestartAsync()
     {
         await _node.DisposeAsync();
         await StartNodeAsync();
+        using var late = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while ((await Call<ListGroupsRequest, ListGroupsResponse>(4, new())).ErrorCode == (short)ErrorCode.CoordinatorLoadInProgress)
+        {
+            Assert.False(late.IsCancellationRequested, "the groups are not loaded");
+            await Task.Yield();
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -1,5 +1,6 @@
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
+using Broker.Node.Tiering;
 using Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -90,6 +91,9 @@ public sealed record BrokerOptions
     /// long.MaxValue if no other region has the topic. The cleaner calls this in each round. It must not block.
     /// </summary>
     public Func<Guid, string, int, long>? CleanableEnd { get; init; }
+
+    /// <summary>The object store for topics with remote.storage.enable; null: the broker has no tiered storage.</summary>
+    public TieringOptions? Tiering { get; init; }
 
     /// <summary>The listeners. The line that the broker prints when it is ready has the first one.</summary>
     public required IReadOnlyList<Listener> Listeners { get; init; }

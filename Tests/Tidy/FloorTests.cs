@@ -28,7 +28,8 @@ public class FloorTests
         ["QuotaService.Holder"] = ["QuotaService.Core", "Hosting", "Protocol.Contracts"],
         ["QuotaService.Service"] = ["QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Contracts", "Kernel"],
         ["SchemaRegistry.Service"] = ["SchemaRegistry.Core", "Hosting", "Protocol.Transport", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
-        ["Broker.Node"] = ["Broker.Core", "Hosting", "Protocol.Transport", "Protocol.Wire", "Kernel"],
+        ["Broker.Stores"] = ["Hosting", "Kernel"],
+        ["Broker.Node"] = ["Broker.Core", "Broker.Stores", "Hosting", "Protocol.Transport", "Protocol.Wire", "Kernel"],
 
         // A gateway holds quota leases. QuotaService.Core has the rules for both sides: the gateway that holds a lease, and the quota service that grants it.
         ["Federation.Gateway"] = ["Federation.Core", "QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],

@@ -45,6 +45,9 @@ public sealed record BridgeOptions
     /// <summary>The origins whose web pages may read and write records, such as `https://shop.example`.</summary>
     public IReadOnlyList<string> Origins { get; init; } = [];
 
+    /// <summary>The advertised addresses of the HTTP listeners. Browsers need no credential under their names.</summary>
+    public IReadOnlyList<string> Urls { get; init; } = [];
+
     /// <summary>The federation's secret, for cursors and tickets, and for the schema registry.</summary>
     public required ReadOnlyMemory<byte> Secret { get; init; }
 

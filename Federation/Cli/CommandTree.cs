@@ -45,6 +45,7 @@ internal static class CommandTree
             OtherProgram("run", "Runs a region, or some of its roles, on a machine: fed run --help"),
             OtherProgram("control", "Shows, saves and recovers the control ledger: fed control --help"),
             OtherProgram("load", "Runs load tests: fed load --help"),
+            Demo.DemoCommand.Build(),
             TopicCommands.Build(),
             ProduceCommand.Build(),
             ConsumeCommand.Build(),
@@ -69,6 +70,8 @@ internal static class CommandTree
             InitCommand.Build(),
             CertCommand.Build(),
             OperatorCommand.Build(),
+            AccessCommands.BuildWhoAmI(),
+            AccessCommands.BuildAudit(),
             CompletionCommand.Build(),
         };
     }

@@ -9,6 +9,7 @@ internal static class Examples
 {
     public static IReadOnlyList<string> All { get; } =
     [
+        "fed demo --duration 1h",
         "fed topic create flights --partitions 6 --home eu --mirror us",
         "fed topic create payments --home eu --mirror us,ap --config retention.ms=86400000 --config rpo.max=5s",
         "fed topic create orders --partitions 6 --active-active eu,us",
@@ -102,6 +103,9 @@ internal static class Examples
         "fed init --region eu-west=eu.example --region us-east=us.example --witness witness.example",
         "fed cert --out certs eu-west.example us-east.example",
         "fed operator alice --role admin --file operators",
+        "fed operator bob --role admin --tenant acme --file operators",
+        "fed audit --tenant acme --since 7d",
+        "fed audit --operator alice --search DELETE",
         "fed status --ready",
         "fed status --check",
         "fed completion bash > ~/.local/share/bash-completion/completions/fed",

@@ -103,7 +103,7 @@ internal static class GroupCommands
             }
 
             Print(parsed, limits, GroupJson.Default.GroupLimits, ["GROUP", "RECORDS", "SECONDS"], [[group, limits.Records is { } r ? $"{r}" : NoLimit, limits.Seconds is { } s ? $"{s}" : NoLimit]]);
-            var (known, _) = await client.GetAsync(ControlClient.OfTenant("/v1/groups", whose ?? "demo"), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
+            var (known, _) = await client.GetAsync(ControlClient.OfTenant("/v1/groups", whose), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
             Say(parsed, known.Groups.Any(other => other.Name == group) ? [] : [$"No region reports a group {group} now. The limits apply when it exists."]);
             return code;
         });

@@ -117,11 +117,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
 
     /// <summary>The state of all regions and of the control quorum, with the findings of all health checks.</summary>
     /// <param name="control">The control quorum; null where one node keeps the ledger.</param>
-    public async Task<StatusResource> StatusAsync(RegionId seenFrom, QuorumResource? control, CancellationToken cancel)
+    /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
+    public async Task<StatusResource> StatusAsync(RegionId seenFrom, QuorumResource? control, CancellationToken cancel, Func<string, bool>? isShown = null)
     {
         var regions = options.Regions();
         var reports = await Task.WhenAll(regions.Select(region => ExamineAsync(region.Region, cancel))).ConfigureAwait(false);
-        return FederationStatus.Describe(seenFrom.Name, [.. regions.Zip(reports)], control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs);
+        return FederationStatus.Describe(seenFrom.Name, [.. regions.Zip(reports)], control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs, isShown);
     }
 
     /// <summary>The findings that `fed status` shows in a region.</summary>
@@ -171,7 +172,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     internal async Task<TopicResource[]> DescribeAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
         var reports = await ReportsAsync(topics, cancel).ConfigureAwait(false);
-        return [.. topics.Select(topic => TopicStates.Describe(topic, reports))];
+        return TopicStates.Describe(topics, reports);
     }
 
     /// <summary>One topic, or null.</summary>
@@ -179,16 +180,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         ledger.Image.Topics.TryGetValue($"{tenant}.{name}", out var topic) ? await DescribeAsync(topic, cancel).ConfigureAwait(false) : null;
 
     /// <summary>Every mirrored partition, as reported by the region that has the mirror.</summary>
-    public async Task<MirrorResource[]> MirrorsAsync(string? tenant, string? topic, CancellationToken cancel)
-    {
-        var reports = await Task.WhenAll(options.Regions().Select(region => ReportAsync(region.Region, cancel))).ConfigureAwait(false);
-        return
-        [
-            .. reports.SelectMany(static report => report.Mirrors).Select(TopicStates.Describe)
-                .Where(m => (tenant is null || m.Tenant == tenant) && (topic is null || m.Topic == topic))
-                .OrderBy(m => m.Topic, StringComparer.Ordinal).ThenBy(m => m.Region, StringComparer.Ordinal).ThenBy(m => m.Partition),
-        ];
-    }
+    public async Task<MirrorResource[]> MirrorsAsync(string? tenant, string? topic, CancellationToken cancel) =>
+        [.. (await ReadMirrorsAsync(cancel).ConfigureAwait(false)).Partitions(name => name == (tenant ?? name)).Where(mirror => mirror.Topic == (topic ?? mirror.Topic))];
+
+    /// <summary>Asks all regions for their mirrors.</summary>
+    internal async Task<ReportedMirrors> ReadMirrorsAsync(CancellationToken cancel) =>
+        new(await Task.WhenAll(options.Regions().Select(async region => (region.Region, await ReportAsync(region.Region, cancel).ConfigureAwait(false)))).ConfigureAwait(false));
 
     /// <summary>
     /// Creates a federated topic, and waits until its home and its mirrors exist. If a region's cluster refuses the topic or its mirror, the ledger does not change.

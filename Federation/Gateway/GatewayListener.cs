@@ -130,7 +130,7 @@ internal sealed class GatewayListener
     private IConnectionHandler Accept(AcceptedConnection accepted) =>
         !_isOpen ? TooEarly.Instance
         : _signIn is null or { IsOpen: true } ? new TenantConnection(accepted, TenantOf(_services.Options.Tenant), TenantConnection.Anonymous, _services)
-        : new SignInConnection(accepted, this, _signIn, _services);
+        : new SignInConnection(accepted, this, _signIn, _services).WithPass(accepted.Pass);
 
     /// <summary>Closes the connection of a client that connected before the listener was ready. The client connects again.</summary>
     private sealed class TooEarly : IConnectionHandler

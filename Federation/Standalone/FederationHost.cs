@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using Broker.Node;
 using Federation.Control;
+using Federation.Control.Audit;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Control.Peers;
@@ -43,6 +44,9 @@ public sealed class FederationHost : IAsyncDisposable
     private volatile RegionHost[] _serving = [];
 
     private FederationHost(FederationOptions options) => _options = options;
+
+    /// <summary>The regions that run in this process.</summary>
+    internal IReadOnlyList<RegionHost> Regions => _serving;
 
     /// <summary>Returns when every region serves. Throws <see cref="FederationStartException"/> or <see cref="BrokerStartException"/>.</summary>
     public static async Task<FederationHost> StartAsync(FederationOptions options, ILoggerFactory loggers, CancellationToken cancel)
@@ -125,7 +129,8 @@ public sealed class FederationHost : IAsyncDisposable
         Own(listed as IDisposable);
         var tls = _options.Tls is { } files ? new MachineTls(files, loggers.CreateLogger("tls")) : null;
         await CheckAloneAsync([_options.OwnControlNode, _options.Regions[0].Control?.Peers?.Url], tls, clock, cancel).ConfigureAwait(false);
-        var ledger = await LedgerAccess.OpenAsync(_options, tls, clock, loggers.CreateLogger("control"), cancel).ConfigureAwait(false);
+        var audit = new AuditLog(_options.DataFolder, clock, loggers.CreateLogger("audit"));
+        var ledger = await LedgerAccess.OpenAsync(_options, tls, clock, loggers.CreateLogger("control"), cancel, audit).ConfigureAwait(false);
         _parts.Add(ledger);
         if (_options.Node is not null)
         {
@@ -158,6 +163,10 @@ public sealed class FederationHost : IAsyncDisposable
             Node = _options.Node,
             Tls = tls,
             Operators = _options.OperatorsFile is null && _options.AdminToken is null ? null : new(_options.OperatorsFile, _options.AdminToken),
+            Audit = audit,
+
+            // `fed up` listens on loopback, so all its names are known. Other processes may have any name behind a proxy.
+            TrustedHosts = _options.Node is null ? new(_options.Regions.SelectMany(static region => region.Http?.Origins ?? [])) : null,
             Tenants = new RegistryTenants(listed, ledger.Ledger, ledger.Secret, clock),
             IsStarted = () => _isStarted,
             Clock = clock,
@@ -251,6 +260,7 @@ public sealed class FederationHost : IAsyncDisposable
                 Region = () => region.Federation.Peers.Find(region.Region),
                 Secret = region.Federation.Secret,
                 Http = () => LedgerAccess.HttpOf(region.Options, region.Ledger),
+                Audit = region.Federation.Audit,
                 Logger = region.Logger("control"),
             };
             _parts.Add(await PeerServer.StartAsync(listener.Bind, options, region.Federation.Tls is { } tls ? tls.Listen : null, cancel).ConfigureAwait(false));

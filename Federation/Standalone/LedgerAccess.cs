@@ -1,3 +1,4 @@
+using Federation.Control.Audit;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Control.Quorum;
@@ -26,12 +27,12 @@ internal sealed class LedgerAccess : IAsyncDisposable
     public byte[] Secret { get; private set; }
 
     /// <summary>Returns when a state of the ledger is available. A process that starts for the first time waits for its control node, and logs that it does.</summary>
-    public static async Task<LedgerAccess> OpenAsync(FederationOptions options, MachineTls? tls, Clock clock, ILogger logger, CancellationToken cancel)
+    public static async Task<LedgerAccess> OpenAsync(FederationOptions options, MachineTls? tls, Clock clock, ILogger logger, CancellationToken cancel, AuditLog? audit = null)
     {
         var folder = Path.Combine(options.DataFolder, "control");
         if (options.ControlQuorum.Count > 0)
         {
-            return await OpenQuorumAsync(folder, options, tls, clock, logger, cancel).ConfigureAwait(false);
+            return await OpenQuorumAsync(folder, options, tls, audit, clock, logger, cancel).ConfigureAwait(false);
         }
 
         if (options.ControlNode is not { } control)
@@ -73,7 +74,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
             ?? RegionAddresses.Of(ledger.Image).Where(known => known.Region == region.Region).Select(static known => known.HttpInside ?? known.Http).FirstOrDefault();
 
     private static async Task<LedgerAccess> OpenQuorumAsync(
-        string folder, FederationOptions options, MachineTls? tls, Clock clock, ILogger logger, CancellationToken cancel)
+        string folder, FederationOptions options, MachineTls? tls, AuditLog? audit, Clock clock, ILogger logger, CancellationToken cancel)
     {
         var region = options.Regions[0];
         var listener = options.Witness ?? region.Control?.Peers;
@@ -93,7 +94,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
         {
             if (listener is not null)
             {
-                var peers = new PeerOptions { Ledger = quorum, Region = () => access.Region(), Secret = default, Http = () => HttpOf(region, quorum), Logger = logger };
+                var peers = new PeerOptions { Ledger = quorum, Region = () => access.Region(), Secret = default, Http = () => HttpOf(region, quorum), Audit = audit, Logger = logger };
                 access._server = await PeerServer.StartAsync(listener.Bind, peers, tls is null ? null : tls.Listen, cancel).ConfigureAwait(false);
             }
 

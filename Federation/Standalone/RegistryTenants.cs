@@ -12,7 +12,7 @@ namespace Federation.Standalone;
 
 /// <summary>
 /// The tenants of the schema registries: those of the tenants file, or without a file the open development tenant, and all tenants of the federation. These use the
-/// credentials with which their Kafka clients sign in. The federation's gateways can read the schemas of all its tenants, and act for their clients. Thread-safe.
+/// credentials with which their Kafka clients sign in, or an operator's pass. The federation's gateways can read the schemas of all its tenants, and act for their clients. Thread-safe.
 /// </summary>
 /// <param name="listed">The tenants of the file, or the development tenant.</param>
 /// <param name="secret">The federation's secret.</param>
@@ -48,6 +48,13 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
             return Admit(signedIn, principal);
         }
 
+        if (RecordPass.IsIn(question.Authorization))
+        {
+            return RecordPass.Read(secret.Span, question.Authorization!, clock.WallMs) is { } pass && pass.Tenant == (question.PathTenant ?? pass.Tenant) && pass.AccountIn(tenants) is { } own
+                ? Admit(own, pass.Principal, pass.MayWrite)
+                : TenantAnswer.Unauthorized;
+        }
+
         var answer = listed.Find(question);
         if (Read(question.Authorization) is not var (user, password) || user.IndexOf('.', StringComparison.Ordinal) is not (>= 0 and var dot))
         {
@@ -79,9 +86,9 @@ internal sealed class RegistryTenants(ITenantDirectory listed, IFederationView l
     }
 
     /// <summary>The rights of a principal that has proved who it is.</summary>
-    private TenantAnswer Admit(TenantAccount account, string principal) =>
+    private TenantAnswer Admit(TenantAccount account, string principal, bool mayWrite = true) =>
         account.State is TenantState.Active or TenantState.ReadOnly && (region is not { } here || account.WhyRefused(here) is null)
-            ? new(200, account.Id.Name, new TopicRights(account.Acls, Acl.UserPrefix + principal))
+            ? new(200, account.Id.Name, new TopicRights(account.Acls, Acl.UserPrefix + principal, mayWrite))
             : TenantAnswer.Unauthorized;
 
     /// <summary>User name and password of an Authorization header; null if it has none.</summary>

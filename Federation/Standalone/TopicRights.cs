@@ -9,16 +9,18 @@ namespace Federation.Standalone;
 /// ACLs for one address do not apply. Immutable.
 /// </summary>
 /// <param name="principal">The principal, including "User:".</param>
-internal sealed class TopicRights(AclSet acls, string principal) : ITenantRights
+/// <param name="mayWrite">False for a viewer, who changes nothing, whatever the ACLs allow.</param>
+internal sealed class TopicRights(AclSet acls, string principal, bool mayWrite = true) : ITenantRights
 {
     private static readonly string[] Suffixes = ["-key", "-value"];
 
     /// <inheritdoc />
-    public bool AllowsAll => acls.IsEmpty;
+    public bool AllowsAll => acls.IsEmpty && mayWrite;
 
     public bool Allows(RegistryOperation operation, SubjectName subject) => operation switch
     {
         RegistryOperation.SubjectRead or RegistryOperation.SubjectCompatibilityRead => May(AclOperation.Describe, subject),
+        not (RegistryOperation.GlobalCompatibilityRead or RegistryOperation.GlobalSubjectsRead or RegistryOperation.Any) when !mayWrite => false,
         RegistryOperation.SubjectWrite => May(AclOperation.Write, subject),
         RegistryOperation.SubjectDelete => May(AclOperation.Delete, subject),
         RegistryOperation.SubjectCompatibilityWrite => May(AclOperation.AlterConfigs, subject),

@@ -36,6 +36,9 @@ public sealed record RegistryOptions
     /// <summary>Sets up TLS for connections to the registries of other regions; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 
+    /// <summary>The host names that browsers may use; null: all.</summary>
+    public TrustedHosts? TrustedHosts { get; init; }
+
     /// <summary>The log of a tenant.</summary>
     public required Func<string, ISchemaLog> OpenLog { get; init; }
 
@@ -184,6 +187,7 @@ public sealed class RegistryNode : IAsyncDisposable
         web.UseRequestDecompression();
         web.Run(http => http.Request.Path.Value switch
         {
+            _ when options.TrustedHosts?.WhyRefused(name => http.Request.Headers[name]) is { } why => RegistryHttp.ForbidAsync(http.Response, why),
             "/metrics" when isOpen || http.Connection.LocalPort == options.MetricsPort =>
                 http.Response.WriteAsync(metrics.Text(registries.Opened.Select(tenant => tenant.Registry))),
             "/health" => HealthAsync(http, atStart, registries, isOpen),

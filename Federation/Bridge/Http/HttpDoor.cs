@@ -12,7 +12,7 @@ internal sealed class HttpDoor(BridgeServices services)
 {
     private const string Rest = BridgeRoutes.Prefix + "/{**rest}";
 
-    private readonly WebPages _pages = new(services.Options.Origins);
+    private readonly WebPages _pages = new(services.Options.Origins, new(services.Options.Origins.Concat(services.Options.Urls)));
 
     /// <inheritdoc cref="BridgeNode.MapAbsent"/>
     public static void MapAbsent(IEndpointRouteBuilder server) => server.Map(Rest, static context => Answers.WriteAsync(
@@ -100,6 +100,8 @@ internal sealed class HttpDoor(BridgeServices services)
             caller = services.Entrance.CallerOf(call.Context, Caller.Http);
         }
 
-        return caller.IsAnonymous && _pages.WhyNotOpen(call.Context.Request) is { } problem ? throw new ProblemException(problem) : caller;
+        return caller.IsAnonymous && _pages.WhyNotOpen(call.Context.Request) is { } problem ? throw new ProblemException(problem)
+            : caller.Pass is { MayWrite: false } && !HttpMethods.IsGet(route.Method) ? throw ProblemKind.Forbidden.Error("the pass of a viewer only reads; writing requires the role admin")
+            : caller;
     }
 }

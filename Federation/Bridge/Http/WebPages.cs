@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 namespace Federation.Bridge.Http;
 
 /// <summary>Lets the pages of the allowed origins use the routes (CORS), and keeps other pages from writing.</summary>
-internal sealed class WebPages(IReadOnlyList<string> origins)
+internal sealed class WebPages(IReadOnlyList<string> origins, TrustedHosts hosts)
 {
     private const string HowToAllow = "allow it with `fed up --origin` or the setting http.origins";
 
@@ -28,14 +28,9 @@ internal sealed class WebPages(IReadOnlyList<string> origins)
             : null;
     }
 
-    /// <summary>
-    /// Why a page may not write without a credential; null if it may, or if the request is not from a page. The owner of a name can make it point to this machine, and the
-    /// browser then takes his page for one of the same origin.
-    /// </summary>
-    public Problem? WhyNotOpen(HttpRequest request) => request.Headers.Origin is [{ } origin, ..] && !IsAllowed(request) && !HttpMethods.IsGet(request.Method)
-        && !(Uri.TryCreate(origin, UriKind.Absolute, out var page) && (page.IsLoopback || page.HostNameType is UriHostNameType.IPv4 or UriHostNameType.IPv6))
-            ? ProblemKind.Forbidden.Because($"a web page of {Problem.Quote(origin)} needs a credential; or {HowToAllow}")
-            : null;
+    /// <summary>Why a page needs a credential; null if it does not, or if the request is not from a page.</summary>
+    public Problem? WhyNotOpen(HttpRequest request) =>
+        !IsAllowed(request) && hosts.WhyRefused(name => request.Headers[name]) is { } why ? ProblemKind.Forbidden.Because($"without a credential, {why}") : null;
 
     /// <summary>Answers a browser that asks whether an allowed page may send a request. Returns false for all other requests.</summary>
     public bool AnswerPreflight(HttpContext context)

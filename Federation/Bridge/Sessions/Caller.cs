@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.Tenancy.Authentication;
 
 namespace Federation.Bridge.Sessions;
 
@@ -14,6 +15,9 @@ internal sealed record Caller(string Protocol, IPAddress Address, string? Author
     public const string Grpc = "grpc";
     public const string Basic = "Basic ";
     public const string Bearer = "Bearer ";
+
+    /// <summary>The operator's pass in <see cref="Authorization"/>; null if that has none.</summary>
+    public RecordPass? Pass { get; init; }
 
     public bool IsAnonymous => Authorization is null && Certificate is null;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.Tenancy.Authentication;
 using Microsoft.AspNetCore.Http;
 
 namespace Federation.Bridge.Sessions;
@@ -20,6 +21,16 @@ internal sealed class Entrance(BridgeOptions options)
     {
         var caller = new Caller(protocol, Plain(context.Connection.RemoteIpAddress));
         var local = Plain(context.Connection.LocalIpAddress);
+        if (RecordPass.IsIn(authorization))
+        {
+            var pass = RecordPass.Read(options.Secret.Span, authorization!, options.Clock.WallMs);
+            var why = pass is null ? SignInContext.WrongPass
+                : protocol != Caller.Http ? "passes are accepted only below /kafka"
+                : (options.Sasl ?? options.Certificates) is null ? "this gateway has no listener at which tenants sign in, so it accepts no passes"
+                : null;
+            return why is null ? caller with { Authorization = authorization, Pass = pass } : throw ProblemKind.Unauthenticated.Error(why);
+        }
+
         if (!string.IsNullOrEmpty(authorization))
         {
             var isToken = authorization.StartsWith(Caller.Bearer, StringComparison.OrdinalIgnoreCase);

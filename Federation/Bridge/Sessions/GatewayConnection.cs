@@ -89,7 +89,7 @@ internal sealed class GatewayConnection : IDisposable
     /// <summary>Signs in, also a second time (KIP-368). No other request may be sent meanwhile.</summary>
     public async Task SignInAsync()
     {
-        if (_caller.Authorization is not { } authorization)
+        if (_caller is not { Authorization: { } authorization, Pass: null })
         {
             return;
         }
@@ -116,10 +116,11 @@ internal sealed class GatewayConnection : IDisposable
     private static MemoryConnection Connect(Caller caller, BridgeOptions options)
     {
         using var certificate = caller.Certificate is null ? null : X509CertificateLoader.LoadCertificate(Convert.FromBase64String(caller.Certificate));
-        var listener = caller.Authorization is not null ? options.Sasl : certificate is not null ? options.Certificates : options.Open;
+        var listener = caller.Pass is not null ? options.Sasl ?? options.Certificates
+            : caller.Authorization is not null ? options.Sasl : certificate is not null ? options.Certificates : options.Open;
         try
         {
-            return listener!(new(caller.Address, caller.Protocol, certificate));
+            return listener!(new(caller.Address, caller.Protocol, certificate) { Pass = caller.Pass is null ? null : caller.Authorization });
         }
         catch (IOException)
         {

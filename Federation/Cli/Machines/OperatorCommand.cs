@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Kernel.Ids;
 
 namespace Federation.Cli.Machines;
 
@@ -16,11 +17,16 @@ internal static class OperatorCommand
 
     private static readonly Option<string?> Certificate = new("--certificate") { Description = "The operator's certificate, a PEM file, to use instead of a token" };
 
+    private static readonly Option<string[]> Tenant = new("--tenant")
+    {
+        Description = "The operator manages only this tenant, within its quotas and policies. Repeatable (default: the whole federation)",
+    };
+
     public static Command Build()
     {
         Role.OneOf("viewer", "admin");
-        return new Command("operator", "Adds an operator to a file, and prints the token once. To revoke the token, remove the operator's line") { Name, Role, File, Certificate }
-            .Runs((parsed, _) => Task.FromResult(Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, parsed.GetValue(File)!, parsed.GetValue(Certificate))));
+        return new Command("operator", "Adds an operator to a file, and prints the token once. To revoke the token, remove the operator's line") { Name, Role, Tenant, File, Certificate }
+            .Runs((parsed, _) => Task.FromResult(Add(parsed.GetValue(Name)!, parsed.GetValue(Role)!, TenantsOf(parsed), parsed.GetValue(File)!, parsed.GetValue(Certificate))));
     }
 
     /// <summary>Throws <see cref="CliException"/> if an operator cannot have the name.</summary>
@@ -39,11 +45,21 @@ internal static class OperatorCommand
 
     private static string LineOf(string name, string role, byte[] proof) => $"{name} {role} {Convert.ToHexStringLower(proof)}\n";
 
-    private static int Add(string name, string role, string file, string? certificate)
+    /// <summary>An empty name, such as that of a variable that is not set, must not make an operator of the whole federation.</summary>
+    private static string[] TenantsOf(ParseResult parsed)
+    {
+        string[] tenants = [.. (parsed.GetValue(Tenant) ?? []).SelectMany(static names => names.Split(',', StringSplitOptions.TrimEntries)).Distinct()];
+        return Array.Find(tenants, static tenant => !TenantId.IsLegal(tenant)) is { } wrong
+            ? throw new CliException($"'{wrong}' is not a tenant's name: 1 to 32 of a-z, 0-9 and '-', beginning with a letter", ExitCode.Usage)
+            : tenants;
+    }
+
+    private static int Add(string name, string role, string[] tenants, string file, string? certificate)
     {
         CheckName(name);
         var token = NewToken();
         var line = certificate is null ? LineOf(name, role, token) : LineOf(name, role, FingerprintOf(certificate));
+        line = tenants.Length == 0 ? line : $"{line.TrimEnd()} {string.Join(',', tenants)}\n";
         try
         {
             // Some editors leave the last line without a line break.
@@ -53,6 +69,11 @@ internal static class OperatorCommand
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new CliException($"{file} cannot be written: {e.Message}", ExitCode.Error);
+        }
+
+        if (tenants.Length > 0)
+        {
+            Output.Say("With operators of tenants, /metrics at a region's HTTP address needs a token. The address in the setting `metrics` needs none.");
         }
 
         if (certificate is not null)

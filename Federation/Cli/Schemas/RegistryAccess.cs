@@ -70,6 +70,9 @@ internal static class RegistryAccess
         return new(address, authorization, handler);
     }
 
+    /// <summary>The header for name:password.</summary>
+    public static AuthenticationHeaderValue Basic(string user) => new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
+
     /// <summary>The address that the user names; null if it is that of the region.</summary>
     private static string? AddressOf(ParseResult parsed) =>
         parsed.GetValue(Address) ?? (Environment.GetEnvironmentVariable(AddressVariable) is { Length: > 0 } url ? url : null);
@@ -86,7 +89,7 @@ internal static class RegistryAccess
 
         user ??= Environment.GetEnvironmentVariable(UserVariable)?.TrimEnd('\r', '\n') is { Length: > 0 } set ? set : otherwise;
         return string.IsNullOrEmpty(user) ? null
-            : user.Contains(':') ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))
+            : user.Contains(':') ? Basic(user)
             : throw new CliException("--user: name:password is expected", ExitCode.Usage);
     }
 }

@@ -20,11 +20,21 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     /// <summary>The tenants whose operators may see the request in the audit log.</summary>
     public IReadOnlyCollection<string> Concerned => _concerned;
 
+    /// <summary>Why the operator sends the request, for the audit log; null if no reason was given.</summary>
+    public string? Reason { get; set; }
+
+    /// <summary>The operator as the ACLs of tenants name it, without "User:". No credential can have a principal with a colon.</summary>
+    public string Principal => $"operator:{who.Name}";
+
     /// <summary>Binds a parameter of a route. Without <see cref="OperatorCheck"/>, it fails.</summary>
     public static ValueTask<Caller?> BindAsync(HttpContext context) => new(context.Features.Get<Caller>());
 
     /// <summary>Whether an answer may have something of this tenant.</summary>
     public bool Sees(string tenant) => who.Tenants?.Contains(tenant) != false;
+
+    /// <summary>The same for a list with the parameter `tenant`.</summary>
+    /// <param name="only">The parameter; null for all tenants.</param>
+    public bool Lists(string tenant, string? only) => tenant == (only ?? tenant) && Sees(tenant);
 
     /// <summary>
     /// The one tenant that a request is about. Null only if an operator of the whole federation names none. Throws <see cref="RefusedException"/> if the caller does not manage it,

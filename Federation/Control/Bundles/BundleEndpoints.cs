@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
@@ -16,24 +17,31 @@ internal static class BundleEndpoints
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
         var bundles = options.Control.Bundles;
-        app.MapMethods("/v1/bundles", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
-            Results.Json(new BundleList(await bundles.ListAsync(tenant, null, cancel).ConfigureAwait(false)), BundleJson.Default.BundleList)).Produces<BundleList>();
+        app.MapMethods("/v1/bundles", Reads.Methods, async (Caller caller, int? limit, int? offset, string? search, string? tenant, CancellationToken cancel) =>
+        {
+            var all = await bundles.ListAsync(tenant, null, cancel).ConfigureAwait(false);
+            var (items, page) = new ListQuery(limit, offset, search).Take(all.Where(bundle => caller.Sees(bundle.Tenant)), static bundle => $"{bundle.Tenant}.{bundle.Name}");
+            return Results.Json(new BundleList(items) { Page = page }, BundleJson.Default.BundleList);
+        }).Produces<BundleList>().For(Scope.Filtered);
         app.MapMethods("/v1/bundles/{name}", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => DescribeAsync(bundles, tenant ?? DevelopmentTenant, name, cancel))
-            .Produces<BundleResource>();
-        app.MapPost("/v1/bundles", (string? tenant, BundleWish body, CancellationToken cancel) => CreateAsync(options, tenant ?? DevelopmentTenant, body, cancel))
-            .ProducesChange<BundleResource>(isCreated: true);
-        app.MapPatch("/v1/bundles/{name}", (string name, string? tenant, AlterBundleBody body, CancellationToken cancel) =>
-            AlterAsync(bundles, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<BundleResource>();
+            .Produces<BundleResource>().For(Scope.Tenant);
+        app.MapPost("/v1/bundles", (Caller caller, string? tenant, BundleWish body, CancellationToken cancel) => CreateAsync(options, caller, tenant ?? DevelopmentTenant, body, cancel))
+            .ProducesChange<BundleResource>(isCreated: true).For(Scope.Tenant);
+        app.MapPatch("/v1/bundles/{name}", (Caller caller, string name, string? tenant, AlterBundleBody body, CancellationToken cancel) =>
+        {
+            new SelfService(options.Control, caller, tenant ?? DevelopmentTenant).CheckChange(topic: null, body.Mirrors ?? []);
+            return AlterAsync(bundles, tenant ?? DevelopmentTenant, name, body, cancel);
+        }).ProducesChange<BundleResource>().For(Scope.Tenant);
         app.MapDelete("/v1/bundles/{name}", async (string name, string? tenant, CancellationToken cancel) =>
-            Answer(await bundles.DeleteAsync(tenant ?? DevelopmentTenant, name, cancel).ConfigureAwait(false))).ProducesChange<BundleResource>();
+            Answer(await bundles.DeleteAsync(tenant ?? DevelopmentTenant, name, cancel).ConfigureAwait(false))).ProducesChange<BundleResource>().For(Scope.Tenant);
         app.MapDelete("/v1/bundles/{name}/move", (string name, string? tenant, CancellationToken cancel) => CancelMoveAsync(options.Control, tenant ?? DevelopmentTenant, name, cancel))
-            .ProducesChange<BundleResource>();
+            .ProducesChange<BundleResource>().For(Scope.Tenant);
     }
 
     private static async Task<IResult> DescribeAsync(BundleAdmin bundles, string tenant, string name, CancellationToken cancel) =>
         Answer(await bundles.ListAsync(tenant, name, cancel).ConfigureAwait(false) is [var bundle] ? new(FederationError.None, null, bundle) : BundleAdmin.NotFound(tenant, name));
 
-    private static async Task<IResult> CreateAsync(RegionHttpOptions options, string tenant, BundleWish body, CancellationToken cancel)
+    private static async Task<IResult> CreateAsync(RegionHttpOptions options, Caller caller, string tenant, BundleWish body, CancellationToken cancel)
     {
         if (!options.IsTenant(tenant))
         {
@@ -46,6 +54,7 @@ internal static class BundleEndpoints
         }
 
         var create = new FederationCommand.CreateBundle(tenant, body.Name ?? "", body.Prefix ?? "", body.Topics ?? [], body.Home ?? options.Region.Name, body.Mirrors ?? []) { Failover = mode };
+        new SelfService(options.Control, caller, tenant).CheckChange(topic: null, create.Mirrors.Append(create.Home));
         return Answer(await options.Control.Bundles.CreateAsync(create, topicsMustExist: true, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
     }
 

@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -21,25 +22,25 @@ internal static class ClusterEndpoints
 
         var mover = new ReplicaMover(cluster);
         app.MapMethods("/v1/cluster", Reads.Methods, async (CancellationToken cancel) =>
-            Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource)).Produces<ClusterResource>();
+            Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource)).Produces<ClusterResource>().For(Scope.Federation);
         app.MapMethods("/v1/topics/{name}/partitions", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
             await cluster.PartitionsAsync(NameOf(options, name, tenant)!, cancel).ConfigureAwait(false) is { } partitions
                 ? Results.Json(partitions, ClusterJson.Default.PartitionList)
                 : Problems.Result(StatusCodes.Status404NotFound, $"the cluster of {options.Region} has no topic {name} of tenant {tenant ?? DevelopmentTenant}"))
-            .Produces<PartitionList>();
+            .Produces<PartitionList>().For(Scope.Tenant);
         app.MapPost("/v1/cluster/moves", async (MoveReplicasBody body, int? atMost, CancellationToken cancel) =>
-            Answer(await mover.MoveAsync(body, NameOf(options, body.Topic, body.Tenant), cancel, atMost).ConfigureAwait(false))).Produces<ReplicaMoveList>();
+            Answer(await mover.MoveAsync(body, NameOf(options, body.Topic, body.Tenant), cancel, atMost).ConfigureAwait(false))).Produces<ReplicaMoveList>().For(Scope.Federation);
         app.MapDelete("/v1/cluster/moves", async (string? topic, string? tenant, CancellationToken cancel) =>
-            Answer(await mover.CancelAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false))).Produces<ReplicaMoveList>();
+            Answer(await mover.CancelAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false))).Produces<ReplicaMoveList>().For(Scope.Federation);
         app.MapPost("/v1/cluster/leaders", async (string? topic, string? tenant, CancellationToken cancel) =>
         {
             await mover.ElectAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false);
             return Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource);
-        }).Produces<ClusterResource>();
+        }).Produces<ClusterResource>().For(Scope.Federation);
         app.MapPost("/v1/cluster/min-insync-replicas", async (int value, CancellationToken cancel) =>
             await mover.RequireInSyncAsync(value, cancel).ConfigureAwait(false) is { } refusal
                 ? Answer(refusal)
-                : Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource)).Produces<ClusterResource>();
+                : Results.Json(await cluster.DescribeAsync(cancel).ConfigureAwait(false), ClusterJson.Default.ClusterResource)).Produces<ClusterResource>().For(Scope.Federation);
     }
 
     /// <summary>The topic's name on the region's cluster; null if no topic is named.</summary>

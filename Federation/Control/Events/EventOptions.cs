@@ -30,5 +30,8 @@ public sealed record EventOptions
 
     public required Clock Clock { get; init; }
 
+    /// <summary>Gets an entry for each command; null: commands are only in the log of the process.</summary>
+    public Audit.AuditLog? Audit { get; init; }
+
     public required ILogger Logger { get; init; }
 }

@@ -52,7 +52,11 @@ public sealed class EventRelay : IAsyncDisposable
         options,
         rabbitMq is null ? null : RabbitMqBus.Create(
             rabbitMq,
-            new OnboardCommands(options.Ledger, onboarder.BeginAsync, rabbitMq.Senders, options.Clock, audit) { ProblemOf = tenant => onboarder.Find(tenant)?.Problem },
+            new OnboardCommands(options.Ledger, onboarder.BeginAsync, rabbitMq.Senders, options.Clock, audit)
+            {
+                ProblemOf = tenant => onboarder.Find(tenant)?.Problem,
+                Store = entry => options.Audit?.Append([entry with { Region = options.Region.Name }], isOfFederation: entry.Tenant is not null),
+            },
             options.Clock));
 
     /// <summary>The finding about events that this node cannot publish.</summary>

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
@@ -8,6 +9,7 @@ using Federation.Control.Onboarding;
 using Federation.Core.Homes;
 using Hosting;
 using Microsoft.Extensions.Logging;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.Events;
 
@@ -26,6 +28,9 @@ internal sealed class OnboardCommands(
     /// <summary>Returns why the last attempt to set up a tenant has failed; null if it has not, or if this process does not know.</summary>
     public Func<string, string?> ProblemOf { get; init; } = static _ => null;
 
+    /// <summary>Stores an entry of the audit log. Only that of an accepted command has a tenant.</summary>
+    public Action<AuditEntry> Store { get; init; } = static _ => { };
+
     /// <summary>Returns the answer to any message. Throws <see cref="IOException"/> if the ledger cannot be changed now: then call it again.</summary>
     /// <param name="sender">The user who has sent the message, as the message broker has verified it; null if the message names none.</param>
     public async Task<CommandAnswer> HandleAsync(byte[] body, string? sender, CancellationToken cancel)
@@ -38,6 +43,8 @@ internal sealed class OnboardCommands(
             : await CarryOutAsync(body, cancel).ConfigureAwait(false);
         audit.LogInformation(
             "{At:u} RabbitMQ user {Sender}: onboard id={Id} tenant={Tenant} answered {Status}", clock.Provider.GetUtcNow(), Quote(sender), Quote(id), Quote(tenant), error ?? status);
+        var code = error switch { null => HttpStatusCode.Accepted, "forbidden" => HttpStatusCode.Forbidden, "conflict" => HttpStatusCode.Conflict, _ => HttpStatusCode.BadRequest };
+        Store(new(default, "", $"rabbitmq:{sender}", error is null ? tenant : null, "AMQP", "onboard", $"id={Quote(id)} name={Quote(tenant)}", (int)code));
         return new(id, tenant, status, error, message);
     }
 

@@ -6,13 +6,17 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Control.Groups;
 
-/// <summary>Lists consumer groups over all regions: where each has members, and its committed offsets in every region. Thread-safe; keeps no state.</summary>
+/// <summary>Lists consumer groups over all regions: where each has members, and its committed offsets in every region. Thread-safe.</summary>
 /// <param name="regions">Returns the present regions with their addresses.</param>
 /// <param name="peerOf">Returns a region to send requests to; null if no process of it is known.</param>
 public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
 {
     /// <summary>Longer than the limits of a region's own requests, which say more exactly what did not answer.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+
+    /// <summary>The groups of all tenants, for pages.</summary>
+    internal Http.RecentAnswer<GroupIndex> Recent =>
+        field ??= new(async cancel => new(await ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false)), static index => index.Groups.Count, clock);
 
     /// <summary>Queries all regions in parallel. If one does not answer in time, the result names it and has the groups of the others.</summary>
     /// <param name="tenant">The tenant whose groups to list; null for all tenants.</param>

@@ -12,11 +12,13 @@ internal static class FederationStatus
     /// <param name="control">The control quorum; null if a single control node keeps the ledger.</param>
     /// <param name="silentNode">The address of the single control node if it does not answer; else null.</param>
     /// <param name="nowMs">Milliseconds since the Unix epoch.</param>
+    /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
     public static StatusResource Describe(
-        string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs)
+        string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs,
+        Func<string, bool>? isShown = null)
     {
         var unreachable = regions.Where(static region => region.Report.SilentSinceMs is not null).Select(static region => region.Addresses.Region.Name).ToList();
-        var findings = FindingSummary.Of(
+        Finding[] all =
         [
             .. control is not null
                 ? ControlChecks.OfQuorum(control.Leader, [.. control.Nodes.Where(static node => node.Role != "observer").Select(static node => new VoterFacts(node.Name, node.SilentMs))], unreachable)
@@ -27,7 +29,8 @@ internal static class FederationStatus
             .. regions.SelectMany(region => RemovalChecks.Of(region.Addresses.Region, image, region.Report.SilentSinceMs is null ? region.Report.Findings : null)
                 .Select(finding => finding.In(region.Addresses.Region))),
             .. TopicChecks.Of(image, nowMs),
-        ]);
+        ];
+        var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown));
         return new(
             seenFrom,
             [.. regions.Select(region => Describe(region.Addresses, region.Report.SilentSinceMs, [.. findings.Where(finding => finding.Region == region.Addresses.Region.Name)]))],

@@ -1,8 +1,10 @@
+using Federation.Control.Access;
 using Federation.Control.DeadLetters;
 using Federation.Control.Groups;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Hosting;
+using Kernel;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
@@ -26,8 +28,20 @@ internal static class GroupEndpoints
             list with { Groups = [.. list.Groups.Select(group => lag == true ? group with { Limits = LimitsOf(group.Tenant, group.Name) } : GroupResources.WithoutLag(group))] },
             GroupJson.Default.GroupList);
 
-        app.MapMethods("/v1/groups", Reads.Methods, async (string? tenant, bool? lag, CancellationToken cancel) =>
-            Show(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false), lag)).Produces<GroupList>();
+        app.MapMethods("/v1/groups", Reads.Methods, async (
+            Caller caller, int? limit, int? offset, string? search, string? tenant, string? topic, string? sort, bool? lag, CancellationToken cancel) =>
+        {
+            var isByLag = (Choice.Find(sort ?? "name", "name", "lag") ?? throw RefusedException.Invalid("`sort` is name or lag")) == "lag";
+            var (index, age) = limit is null
+                ? (new GroupIndex(await groups.ListAsync(tenant, name: null, cancel).ConfigureAwait(false)), TimeSpan.Zero)
+                : await groups.Recent.GetAsync(cancel).ConfigureAwait(false);
+            var regional = ActiveActiveTopic.TopicsOf(regions.Image, tenant ?? "", topic ?? "").Select(static part => part.Name);
+            var found = (topic is null ? index.Groups : index.Reading(regional.Append(topic))).Where(group => caller.Lists(group.Tenant, tenant));
+            var (items, page) = new ListQuery(limit, offset, search).Take(
+                isByLag ? found.OrderByDescending(static group => GroupIndex.LagOf(group) is { } known ? (known.LagSeconds, known.LagRecords) : (-1, -1)) : found,
+                static group => $"{group.Tenant}.{group.Name}");
+            return Show(new(items, index.Troubles(name => caller.Lists(name, tenant))) { Page = page, AgeMs = page is null ? null : (long)age.TotalMilliseconds }, lag);
+        }).Produces<GroupList>().For(Scope.Filtered);
         app.MapMethods("/v1/groups/{name}", Reads.Methods, async (HttpContext http, string? tenant, bool? lag, CancellationToken cancel) =>
         {
             var whose = tenant ?? TenantId.Development.Name;
@@ -35,34 +49,34 @@ internal static class GroupEndpoints
             return found.Groups.Length > 0 ? Show(found, lag)
                 : found.Troubles.Length > 0 ? Problems.Result(StatusCodes.Status503ServiceUnavailable, string.Join("; ", found.Troubles))
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no consumer group {NameOf(http)} in any region");
-        }).Produces<GroupList>();
+        }).Produces<GroupList>().For(Scope.Tenant);
         app.MapMethods("/v1/groups/{name}/lag", Reads.Methods, async (HttpContext http, string? tenant, string? region, string? topic, CancellationToken cancel) =>
         {
             var group = await regions.FindGroupAsync(regions.TenantOf(tenant), NameOf(http), cancel, regions.RegionOf(region)).ConfigureAwait(false);
             return Results.Json(LagOf(group, topic, regions.Image), GroupJson.Default.LagResource);
-        }).Produces<LagResource>();
+        }).Produces<LagResource>().For(Scope.Tenant);
         app.MapMethods("/v1/groups/{name}/limits", Reads.Methods, (HttpContext http, string? tenant) =>
-            Results.Json(LimitsOf(regions.TenantOf(tenant), NameOf(http)), GroupJson.Default.GroupLimits)).Produces<GroupLimits>();
+            Results.Json(LimitsOf(regions.TenantOf(tenant), NameOf(http)), GroupJson.Default.GroupLimits)).Produces<GroupLimits>().For(Scope.Tenant);
         app.MapPost("/v1/groups/{name}/limits", async (HttpContext http, string? tenant, GroupLimits body, CancellationToken cancel) =>
         {
             await regions.ExecuteAsync(new FederationCommand.SetLagLimits(regions.TenantOf(tenant), NameOf(http), new(body.Records, body.Seconds)), cancel).ConfigureAwait(false);
             return Results.Json(body, GroupJson.Default.GroupLimits);
-        }).Produces<GroupLimits>();
+        }).Produces<GroupLimits>().For(Scope.Tenant);
         app.MapPost("/v1/groups/{name}/reset", async (HttpContext http, string? tenant, ResetGroupBody body, CancellationToken cancel) =>
         {
             var reset = await GroupResets.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, cancel).ConfigureAwait(false);
             return Results.Json(reset, GroupJson.Default.GroupReset, statusCode: StatusOf(reset.Troubles));
-        }).ProducesChange<GroupReset>();
+        }).ProducesChange<GroupReset>().For(Scope.Tenant);
         app.MapPost("/v1/groups/{name}/park", async (HttpContext http, string? tenant, ParkBody body, CancellationToken cancel) =>
         {
             var parked = await GroupParking.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, clock, cancel).ConfigureAwait(false);
             return Results.Json(parked, GroupJson.Default.ParkResult, statusCode: StatusOf(parked.Troubles));
-        }).ProducesChange<ParkResult>();
+        }).ProducesChange<ParkResult>().For(Scope.Tenant);
         app.MapDelete("/v1/groups/{name}", async (HttpContext http, string? tenant, bool? skipUnreachable, CancellationToken cancel) =>
         {
             var deletion = await GroupDeletions.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), skipUnreachable == true, cancel).ConfigureAwait(false);
             return Results.Json(deletion, GroupJson.Default.GroupDeletion, statusCode: StatusOf(deletion.Troubles));
-        }).ProducesChange<GroupDeletion>();
+        }).ProducesChange<GroupDeletion>().For(Scope.Tenant);
     }
 
     /// <summary>The lag where the group consumes. An unknown lag is an error: an autoscaler would take 0 as a reason to stop the consumers.</summary>

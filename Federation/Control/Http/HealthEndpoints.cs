@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -26,17 +27,24 @@ internal static class HealthEndpoints
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
         // A degraded region still answers 200: load balancers must not remove it because another region is unreachable.
-        app.MapMethods("/health", Reads.Methods, async (CancellationToken cancel) =>
-            Results.Json(await HealthAsync(options, cancel).ConfigureAwait(false), ControlJson.Default.HealthResource, statusCode: options.IsReady() ? 200 : 503))
-            .Produces<HealthResource>();
-        app.MapMethods(LivePath, Reads.Methods, LiveAsync);
-        app.MapMethods(ReadyPath, Reads.Methods, context => ReadyAsync(context, options));
-        app.MapMethods("/metrics", Reads.Methods, () =>
+        app.MapMethods("/health", Reads.Methods, async (Caller caller, CancellationToken cancel) =>
+            Results.Json(await HealthAsync(options, caller, cancel).ConfigureAwait(false), ControlJson.Default.HealthResource, statusCode: options.IsReady() ? 200 : 503))
+            .Produces<HealthResource>().For(Scope.Monitoring);
+        app.MapMethods(LivePath, Reads.Methods, LiveAsync).For(Scope.Everyone);
+        app.MapMethods(ReadyPath, Reads.Methods, context => ReadyAsync(context, options)).For(Scope.Everyone);
+        app.MapMethods("/metrics", Reads.Methods, (Caller caller) =>
         {
+            if (!caller.SeesAll)
+            {
+                return Problems.Result(
+                    StatusCodes.Status403Forbidden,
+                    "metrics name all tenants, and this federation has operators of tenants: send the token of an operator of the whole federation, or use the address in the setting `metrics`");
+            }
+
             var text = new StringWriter();
             options.WriteMetrics(text);
             return Results.Text(text.ToString(), PrometheusText);
-        });
+        }).For(Scope.Monitoring);
     }
 
     private static Task LiveAsync(HttpContext context) => WriteAsync(context.Response, StatusCodes.Status200OK, "live");
@@ -53,10 +61,10 @@ internal static class HealthEndpoints
         return response.WriteAsync(word);
     }
 
-    private static async Task<HealthResource> HealthAsync(RegionHttpOptions options, CancellationToken cancel)
+    private static async Task<HealthResource> HealthAsync(RegionHttpOptions options, Caller caller, CancellationToken cancel)
     {
         var troubles = await options.Control.TroublesAsync(options.Region, cancel).ConfigureAwait(false);
         var status = !options.IsReady() ? "starting" : troubles.Count > 0 ? "degraded" : "ready";
-        return new HealthResource(status, options.Region.Name, [.. troubles]);
+        return new HealthResource(status, options.Region.Name, caller.SeesAll ? [.. troubles] : []);
     }
 }

@@ -1,3 +1,5 @@
+using Federation.Control.Access;
+using Federation.Control.Groups;
 using Federation.Control.Moves;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
@@ -19,32 +21,53 @@ internal static class MoveEndpoints
         {
             var (problem, plan) = await control.Planner.PlanAsync(region, to, cancel).ConfigureAwait(false);
             return plan is null ? Problems.Result(Core.Homes.FederationError.Invalid, problem) : Results.Json(plan, MoveJson.Default.FailoverPlan);
-        }).Produces<FailoverPlan>();
-        app.MapMethods("/v1/moves", Reads.Methods, (string? tenant, bool? evidence) => Results.Json(
-            ListOf(moves.List(tenant), evidence) with { Forks = evidence == true ? forks.List(tenant) : null }, MoveJson.Default.MoveList)).Produces<MoveList>();
-        app.MapPost("/v1/moves", (MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) => MoveAsync(moves, body, evidence, staying, cancel))
-            .ProducesChange<MoveList>();
+        }).Produces<FailoverPlan>().For(Scope.Federation);
+        app.MapMethods("/v1/moves", Reads.Methods, (Caller caller, int? limit, int? offset, string? search, string? tenant, string? state, bool? evidence) =>
+        {
+            var (items, page) = new ListQuery(limit, offset, search).Take(
+                moves.List(tenant).Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)), static move => $"{move.Tenant}.{move.Topic}");
+            return Results.Json(
+                ListOf(items, evidence) with { Forks = evidence == true ? Array.FindAll(forks.List(tenant), fork => caller.Sees(fork.Tenant)) : null, Page = page }, MoveJson.Default.MoveList);
+        }).Produces<MoveList>().For(Scope.Filtered);
+        app.MapPost("/v1/moves", (Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) =>
+            MoveAsync(moves, Allowed(control, caller, body), evidence, staying, cancel))
+            .ProducesChange<MoveList>().For(Scope.Filtered);
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
-            CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>();
+            CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
-            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>();
-        app.MapPost("/v1/forks/{fork}/reconcile", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: false, cancel))
-            .ProducesChange<ForkResource>();
-        app.MapDelete("/v1/forks/{fork}", (string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, tenant, fork, discard: true, cancel))
-            .ProducesChange<ForkResource>();
+            CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
+        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, caller, tenant, fork, discard: false, cancel))
+            .ProducesChange<ForkResource>().For(Scope.Filtered);
+        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, caller, tenant, fork, discard: true, cancel))
+            .ProducesChange<ForkResource>().For(Scope.Filtered);
+    }
+
+    /// <summary>The request with the caller's tenant. An operator of a tenant moves its homes between its regions, but does not decide that a region is lost.</summary>
+    private static MoveBody Allowed(ControlNode control, Caller caller, MoveBody body)
+    {
+        var tenant = caller.Choose(body.Tenant);
+        if (caller.SeesAll)
+        {
+            return body;
+        }
+
+        new SelfService(control, caller, tenant!).CheckChange(topic: null, body.To);
+        return body.Failover || body.AcceptLoss ? throw RefusedException.Forbidden("a failover gives up a region; ask an operator of the whole federation")
+            : body is { To: null } or { Topics: null or [], Bundle: null } ? throw RefusedException.Invalid("name the topics or the bundle, and the new home with --to")
+            : body with { Tenant = tenant };
     }
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
-    private static async Task<IResult> SettleAsync(ForkDecisions forks, string? tenant, string fork, bool discard, CancellationToken cancel)
+    private static async Task<IResult> SettleAsync(ForkDecisions forks, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
     {
         // `fed moves` prints the forks of all tenants, so their names work without the tenant.
-        var owners = forks.List(tenant).Where(known => known.Fork == fork).Select(static known => known.Tenant).Distinct().ToList();
+        var owners = forks.List(tenant).Where(known => known.Fork == fork && caller.Sees(known.Tenant)).Select(static known => known.Tenant).Distinct().ToList();
         if (owners.Count > 1)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, $"the tenants {string.Join(", ", owners)} each have a fork {fork}; choose one with --tenant");
         }
 
-        var (error, message, result) = await forks.SettleAsync(owners.FirstOrDefault() ?? tenant ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
+        var (error, message, result) = await forks.SettleAsync(caller.Choose(owners.FirstOrDefault() ?? tenant) ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
         return error != Core.Homes.FederationError.None ? Problems.Result(error, message)
             : Results.Json(
                 result!, MoveJson.Default.ForkResource, statusCode: result!.State is "reconciling" or "discarding" ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);

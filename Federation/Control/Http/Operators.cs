@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Text;
+using Kernel.Ids;
 using Protocol.Transport;
 
 namespace Federation.Control.Http;
@@ -11,7 +12,7 @@ public enum OperatorRole
     /// <summary>Read.</summary>
     Viewer,
 
-    /// <summary>Read and change everything.</summary>
+    /// <summary>Read and change.</summary>
     Admin,
 }
 
@@ -24,7 +25,8 @@ public sealed record Operator(string Name, OperatorRole Role)
 
 /// <summary>
 /// The operators and the hashes of their tokens and certificates. The file has one line per operator: name, role, and the SHA-256 of the token or of the certificate in
-/// hexadecimal, as `fed operator` writes it. A changed file takes effect with the next request. A plain hash is enough, because tokens are random and cannot be guessed. Thread-safe.
+/// hexadecimal, as `fed operator` writes it. For an operator of tenants, their names follow, separated by commas. A changed file takes effect with the next request.
+/// A plain hash is enough, because tokens are random and cannot be guessed. Thread-safe.
 /// </summary>
 public sealed class Operators
 {
@@ -42,6 +44,9 @@ public sealed class Operators
         (_path, _adminHash) = (path, adminToken is null ? null : HashOf(adminToken.Trim()));
         _loaded = path is null ? ("", FrozenDictionary<string, Operator>.Empty) : (FileState.Of(path), Read(path));
     }
+
+    /// <summary>Whether some operator manages only named tenants.</summary>
+    public bool HasTenantOperators => Newest().Values.Any(static known => known.Tenants is not null);
 
     /// <summary>A token's hash, as the file has it.</summary>
     public static string HashOf(string token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
@@ -101,12 +106,16 @@ public sealed class Operators
                     continue;
                 }
 
-                if (parts is not [_, "viewer" or "admin", { Length: 64 }])
+                var tenants = parts.Length > 3 ? string.Join(',', parts[3..]).Split(',', StringSplitOptions.RemoveEmptyEntries) : null;
+                if (parts is not [_, "viewer" or "admin", { Length: 64 }, ..] || tenants is [] || tenants?.All(TenantId.IsLegal) == false)
                 {
-                    throw new InvalidDataException($"{path}:{number}: expected `name viewer|admin hash`, as `fed operator` writes it");
+                    throw new InvalidDataException($"{path}:{number}: expected `name viewer|admin hash`, and optionally `tenant,tenant`, as `fed operator` writes it");
                 }
 
-                operators[parts[2].ToLowerInvariant()] = new(parts[0], parts[1] == "admin" ? OperatorRole.Admin : OperatorRole.Viewer);
+                operators[parts[2].ToLowerInvariant()] = new(parts[0], parts[1] == "admin" ? OperatorRole.Admin : OperatorRole.Viewer)
+                {
+                    Tenants = tenants?.Distinct().Order(StringComparer.Ordinal).ToArray(),
+                };
             }
 
             return operators.ToFrozenDictionary(StringComparer.Ordinal);

@@ -51,6 +51,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, GroupJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, DeadLetterJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, AccessJson.Default);
 
             // A misspelt field in a body must be an error. The JSON contexts have this setting too, but only these options take effect.
             json.SerializerOptions.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
@@ -70,22 +71,12 @@ public sealed class RegionHttp : IAsyncDisposable
         });
         var app = builder.Build();
         app.Use((context, next) => HealthEndpoints.AnswerProbeAsync(context, next, options));
-        app.Use(static (context, next) => context.Request is var request && !Reads.Methods.Contains(request.Method)
-            && Kernel.WebOrigin.IsForeign(request.Headers["Sec-Fetch-Site"], request.Headers.Origin, request.Host.Value)
-                ? Problems.WriteAsync(context, StatusCodes.Status403Forbidden, "a web page of another origin cannot change the federation")
-                : next(context));
+        app.Use((context, next) => WhyNotFromThisPage(context.Request, options.TrustedHosts) is { } why ? Problems.WriteAsync(context, StatusCodes.Status403Forbidden, why) : next(context));
         app.UseRouting();
         app.Use(Problems.CatchAsync);
-        app.Use(static (context, next) =>
-        {
-            context.Features.Set(new Access.Caller(new("anonymous", OperatorRole.Admin), isSignedIn: false));
-            return next(context);
-        });
-        if (options.Operators is { } operators)
-        {
-            app.Use(new OperatorCheck(operators, options.Secret, options.Clock, options.Loggers.CreateLogger("audit")).HandleAsync);
-        }
-
+        app.Use(new Access.OperatorCheck(options).HandleAsync);
+        Access.AccessEndpoints.Map(app, options);
+        Audit.AuditEndpoint.Map(app, options);
         HealthEndpoints.Map(app, options);
         StatusEndpoint.Map(app, options);
         TopicEndpoints.Map(app, options);
@@ -95,7 +86,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);
         GroupEndpoints.Map(app, options.Control.Groups, options.Control.GroupRegions, options.Clock);
-        DeadLetters.DeadLetterEndpoints.Map(app, options.Control.GroupRegions);
+        DeadLetters.DeadLetterEndpoints.Map(app, options.Control);
         Quotas.QuotaEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
@@ -118,4 +109,10 @@ public sealed class RegionHttp : IAsyncDisposable
         await _app.StopAsync().ConfigureAwait(false);
         await _app.DisposeAsync().ConfigureAwait(false);
     }
+
+    /// <summary>Why a request that a web page has caused is refused; null for any other request.</summary>
+    private static string? WhyNotFromThisPage(HttpRequest request, Kernel.TrustedHosts? hosts) =>
+        !Reads.Methods.Contains(request.Method) && Kernel.WebOrigin.IsForeign(request.Headers["Sec-Fetch-Site"], request.Headers.Origin, request.Host.Value)
+            ? "a web page of another origin cannot change the federation"
+            : hosts?.WhyRefused(name => request.Headers[name]);
 }

@@ -49,7 +49,16 @@ public sealed record RegionHttpOptions
     /// <summary>The operators who may use the API; null: everyone who can connect.</summary>
     public Operators? Operators { get; init; }
 
-    /// <summary>The federation's secret, with which the HTTP front end passes on operators' certificates; empty: operators need tokens.</summary>
+    /// <summary>The host names that browsers may use; null: all.</summary>
+    public Kernel.TrustedHosts? TrustedHosts { get; init; }
+
+    /// <summary>The audit log of this process; null: changes are only in the log of the process.</summary>
+    public Audit.AuditLog? Audit { get; init; }
+
+    /// <summary>Reads the audit logs of the other control nodes; null if there are none.</summary>
+    public Audit.AuditPeers? AuditPeers { get; init; }
+
+    /// <summary>The federation's secret, for operators' certificates and passes; empty: operators need tokens, and no pass is valid.</summary>
     public ReadOnlyMemory<byte> Secret { get; init; }
 
     public Clock Clock { get; init; } = Clock.System;

@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Kernel;
@@ -15,12 +16,7 @@ internal static class TopicEndpoints
 
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
-        app.MapMethods("/v1/topics", Reads.Methods, async (string? tenant, bool? local, CancellationToken cancel) =>
-        {
-            var others = local == true ? options.Control.LocalTopics.ListAsync(tenant, cancel) : Task.FromResult(new TopicList([]));
-            var federated = await options.Control.TopicsAsync(tenant, cancel).ConfigureAwait(false);
-            return Results.Json(await others.ConfigureAwait(false) with { Topics = federated }, ControlJson.Default.TopicList);
-        }).Produces<TopicList>();
+        TopicListEndpoint.Map(app, options.Control);
         app.MapMethods("/v1/topics/{name}", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
         {
             var whose = tenant ?? DevelopmentTenant;
@@ -30,22 +26,24 @@ internal static class TopicEndpoints
             return topic is not null
                 ? Results.Json(await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false), ControlJson.Default.TopicResource)
                 : Problems.Result(StatusCodes.Status404NotFound, $"tenant {whose} has no federated topic {name}");
-        }).Produces<TopicResource>();
-        app.MapPost("/v1/topics", (CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, body, cancel)).ProducesChange<TopicResource>(isCreated: true);
-        app.MapPatch("/v1/topics/{name}", (string name, string? tenant, AlterTopicBody body, CancellationToken cancel) =>
-            AlterAsync(options, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<TopicResource>();
-        app.MapDelete("/v1/topics/{name}", (string name, string? tenant, CancellationToken cancel) => DeleteAsync(options, tenant ?? DevelopmentTenant, name, cancel))
-            .ProducesChange<TopicResource>();
+        }).Produces<TopicResource>().For(Scope.Tenant);
+        app.MapPost("/v1/topics", (Caller caller, CreateTopicBody body, CancellationToken cancel) => CreateAsync(options, caller, body, cancel))
+            .ProducesChange<TopicResource>(isCreated: true).For(Scope.Filtered);
+        app.MapPatch("/v1/topics/{name}", (Caller caller, string name, string? tenant, AlterTopicBody body, CancellationToken cancel) =>
+            AlterAsync(options, caller, tenant ?? DevelopmentTenant, name, body, cancel)).ProducesChange<TopicResource>().For(Scope.Tenant);
+        app.MapDelete("/v1/topics/{name}", (Caller caller, string name, string? tenant, CancellationToken cancel) =>
+            DeleteAsync(options, caller, tenant ?? DevelopmentTenant, name, cancel)).ProducesChange<TopicResource>().For(Scope.Tenant);
     }
 
-    private static async Task<IResult> CreateAsync(RegionHttpOptions options, CreateTopicBody body, CancellationToken cancel)
+    private static async Task<IResult> CreateAsync(RegionHttpOptions options, Caller caller, CreateTopicBody body, CancellationToken cancel)
     {
         if (body.Name is null)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, "a topic needs a name");
         }
 
-        var tenant = body.Tenant ?? DevelopmentTenant;
+        var tenant = caller.Choose(body.Tenant) ?? DevelopmentTenant;
+        caller.Note(tenant);
         if (!options.IsTenant(tenant))
         {
             return Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");
@@ -62,7 +60,11 @@ internal static class TopicEndpoints
             return Problems.Result(StatusCodes.Status400BadRequest, wrong);
         }
 
-        var settings = new SettingChanges(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value));
+        var rules = new SelfService(options.Control, caller, tenant);
+        rules.CheckChange(body.Name, [.. body.ActiveActive ?? [body.Home ?? options.Region.Name], .. body.Mirrors ?? []]);
+        var settings = rules.WithinPolicies(body.Name, new(configs.ToDictionary(static c => c.Key, static c => (string?)c.Value)), isNew: !body.Adopt);
+        await (body.Adopt ? Task.CompletedTask : rules.CheckQuotasAsync(body.Name, body.Partitions, body.ActiveActive ?? [], cancel)).ConfigureAwait(false);
+        configs = settings.Values.ToDictionary(static c => c.Key, static c => c.Value!);
         if (body.ActiveActive is { } regions)
         {
             if (body.Home is not null || body.Adopt || failover != FailoverMode.Manual)
@@ -130,7 +132,7 @@ internal static class TopicEndpoints
             : altered;
     }
 
-    private static async Task<IResult> AlterAsync(RegionHttpOptions options, string tenant, string name, AlterTopicBody body, CancellationToken cancel)
+    private static async Task<IResult> AlterAsync(RegionHttpOptions options, Caller caller, string tenant, string name, AlterTopicBody body, CancellationToken cancel)
     {
         if (!TryReadFailover(body.Failover, out var failover))
         {
@@ -143,8 +145,13 @@ internal static class TopicEndpoints
             return Problems.Result(StatusCodes.Status400BadRequest, wrong);
         }
 
-        // Settings are changed last, because rpo.max may need the new mirrors. An invalid one must not leave the other changes behind.
         string[] newRegions = [.. body.Mirrors ?? [], .. body.ActiveActive ?? []];
+        var rules = new SelfService(options.Control, caller, tenant);
+        rules.CheckChange(name, newRegions);
+        settings = rules.WithinPolicies(name, settings, isNew: false);
+        await rules.CheckQuotasAsync(name, body.Partitions, body.ActiveActive ?? [], cancel).ConfigureAwait(false);
+
+        // Settings are changed last, because rpo.max may need the new mirrors. An invalid one must not leave the other changes behind.
         if (settings.Values.Count > 0 && await options.Control.Settings.WhyRefusedAsync(tenant, name, settings, newRegions, cancel).ConfigureAwait(false) is { } invalid)
         {
             return Answer(invalid, StatusCodes.Status200OK);
@@ -197,10 +204,13 @@ internal static class TopicEndpoints
 
     internal static IResult WrongFailover(string? text) => Problems.Result(StatusCodes.Status400BadRequest, $"`failover` is manual or auto, not '{text}'");
 
-    private static async Task<IResult> DeleteAsync(RegionHttpOptions options, string tenant, string name, CancellationToken cancel) =>
-        Answer(
+    private static async Task<IResult> DeleteAsync(RegionHttpOptions options, Caller caller, string tenant, string name, CancellationToken cancel)
+    {
+        new SelfService(options.Control, caller, tenant).CheckChange(name);
+        return Answer(
             await options.Control.ActiveActive.DeleteAsync(tenant, name, cancel).ConfigureAwait(false)
             ?? await options.Control.DeleteTopicAsync(tenant, name, cancel).ConfigureAwait(false), StatusCodes.Status200OK);
+    }
 
     /// <summary>202 when the ledger has the change but some region has not applied it yet.</summary>
     private static IResult Answer(ControlOutcome outcome, int complete) =>

@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Control.Tenants;
 using Federation.Control.Tenants.Wishes;
@@ -27,8 +28,9 @@ internal static class OnboardingEndpoints
             return;
         }
 
-        app.MapPost("/v1/onboardings", async (OnboardTenantBody body, bool? steps, bool? registries, bool? records, CancellationToken cancel) =>
+        app.MapPost("/v1/onboardings", async (Caller caller, OnboardTenantBody body, bool? steps, bool? registries, bool? records, CancellationToken cancel) =>
         {
+            caller.Note(body.Name);
             var (start, why) = Read(body, options.Region.Name, [.. options.Control.Tenants.Ledger.Image.Regions.Keys]);
             if (start is null)
             {
@@ -45,20 +47,21 @@ internal static class OnboardingEndpoints
             result = registries == true ? await onboarder.WithRegistriesAsync(result, cancel).ConfigureAwait(false) : result;
             result = result with { Steps = steps == true ? result.Steps : null, WithoutRecord = records == true ? result.WithoutRecord : null };
             return Results.Json(result, OnboardingJson.Default.OnboardingResource, statusCode: result.IsComplete ? StatusCodes.Status201Created : StatusCodes.Status202Accepted);
-        }).ProducesChange<OnboardingResource>(isCreated: true);
+        }).ProducesChange<OnboardingResource>(isCreated: true).For(Scope.Federation);
 
         app.MapMethods("/v1/onboardings/{tenant}", Reads.Methods, (string tenant) => onboarder.Find(tenant) is { } state
             ? Results.Json(state, OnboardingJson.Default.OnboardingStateResource)
-            : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant} was not created by `fed tenant create` or `fed apply`")).Produces<OnboardingStateResource>();
+            : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant} was not created by `fed tenant create` or `fed apply`")).Produces<OnboardingStateResource>().For(Scope.Tenant);
 
         var tenants = options.Control.Tenants;
         var wishes = new TenantWishes(options.Region.Name, tenants.Ledger, options.Control, onboarder, tenants.Clock);
-        app.MapPost("/v1/apply", async (ApplyBody body, CancellationToken cancel) =>
+        app.MapPost("/v1/apply", async (Caller caller, ApplyBody body, CancellationToken cancel) =>
         {
             var result = await wishes.ApplyAsync(body, cancel).ConfigureAwait(false);
+            Array.ForEach(body.DryRun || result.Problems.Length > 0 ? [] : result.Changes, change => caller.Note(change.Tenant));
             return Results.Json(
                 result, ApplyJson.Default.ApplyResult, statusCode: result.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
-        }).ProducesChange<ApplyResult>();
+        }).ProducesChange<ApplyResult>().For(Scope.Federation);
     }
 
     /// <summary>The command for a body, or why the body is invalid.</summary>

@@ -27,6 +27,7 @@ internal sealed class PeerChannel : IDisposable
             (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout, handler.InitialHttp2StreamWindowSize) = (PingDelay, PingTimeout, StreamWindowBytes), MaxReplyBytes);
         Client = new ControlPeer.ControlPeerClient(_channel);
         Quorum = new ControlQuorum.ControlQuorumClient(_channel);
+        Audit = new AuditPeer.AuditPeerClient(_channel);
     }
 
     public Uri Address { get; }
@@ -35,6 +36,8 @@ internal sealed class PeerChannel : IDisposable
 
     /// <summary>For the replicas of the ledger.</summary>
     public ControlQuorum.ControlQuorumClient Quorum { get; }
+
+    public AuditPeer.AuditPeerClient Audit { get; }
 
     /// <inheritdoc cref="ServiceChannel.Explain"/>
     public string Explain(RpcException e) => ServiceChannel.Explain(e, "control node", Address);

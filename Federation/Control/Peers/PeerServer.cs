@@ -36,6 +36,7 @@ public sealed class PeerServer : IAsyncDisposable
         builder.Services.AddGrpc(static grpc => grpc.MaxReceiveMessageSize = 4 * 1024 * 1024);
         builder.Services.AddSingleton(new PeerService(options));
         builder.Services.AddSingleton(_ => new SchemaRelay(options.Http));
+        builder.Services.AddSingleton(_ => new Audit.AuditService(options.Audit!));
         if (options.Ledger is QuorumLedger quorum)
         {
             builder.Services.AddSingleton(new QuorumService(quorum));
@@ -71,6 +72,11 @@ public sealed class PeerServer : IAsyncDisposable
         else if (options.Ledger is ControlStore)
         {
             app.MapGrpcService<ObserverService>();
+        }
+
+        if (options.Audit is not null)
+        {
+            app.MapGrpcService<Audit.AuditService>();
         }
 
         if (secure is not null)

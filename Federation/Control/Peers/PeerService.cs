@@ -31,6 +31,9 @@ public sealed record PeerOptions
     /// <summary>The region's HTTP address, which gets the schema requests of other regions; null while it is not known. Must not block.</summary>
     public Func<Uri?> Http { get; init; } = static () => null;
 
+    /// <summary>The audit log of this process; null if it has none.</summary>
+    public Audit.AuditLog? Audit { get; init; }
+
     public required ILogger Logger { get; init; }
 
     public Clock Clock { get; init; } = Clock.System;

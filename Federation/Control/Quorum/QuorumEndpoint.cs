@@ -1,4 +1,5 @@
 using Consensus;
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Hosting.Ledgers;
 using Microsoft.AspNetCore.Builder;
@@ -13,7 +14,7 @@ internal static class QuorumEndpoint
     public static void Map(WebApplication app, QuorumLedger? ledger) => app.MapMethods("/v1/control", Reads.Methods, () =>
         Describe(ledger) is { } quorum
             ? Results.Json(quorum, QuorumJson.Default.QuorumResource)
-            : Problems.Result(404, "One node keeps the control ledger. Name three or more control-nodes in the configuration for a quorum.")).Produces<QuorumResource>();
+            : Problems.Result(404, "One node keeps the control ledger. Name three or more control-nodes in the configuration for a quorum.")).Produces<QuorumResource>().For(Scope.Federation);
 
     /// <summary>The quorum as this node sees it; null where one node keeps the ledger, or while the ledger opens.</summary>
     public static QuorumResource? Describe(QuorumLedger? ledger) => ledger?.Status is { } status ? Describe(ledger, status) : null;

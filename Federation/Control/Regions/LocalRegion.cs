@@ -199,7 +199,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         var (groups, unreadable) = await Groups.SampleAsync(tenant, name, cancel).ConfigureAwait(false);
         return new(
             [.. groups.Select(group => GroupResources.Describe(group, Region, _ledger.Image))],
-            [.. unreadable.Select(group => $"group {group.Key} cannot be read in {Region}: {group.Value}")]);
+            [.. unreadable.Select(group => $"{GroupIndex.AboutGroup}{group.Key} cannot be read in {Region}: {group.Value}")]);
     }
 
     public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => _groupSteps.RunAsync(call, cancel);

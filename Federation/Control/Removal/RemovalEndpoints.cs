@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -20,31 +21,34 @@ internal static class RemovalEndpoints
     {
         var (control, development) = (options.Control, TenantId.Development.Name);
         app.MapMethods(Mirror + Plan, Reads.Methods, (string name, string region, string? tenant, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>();
-        app.MapDelete(Mirror, (string name, string region, string? tenant, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: false, cancel)).ProducesChange<RemovalResource>();
+            RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Tenant);
+        app.MapDelete(Mirror, (Caller caller, string name, string region, string? tenant, CancellationToken cancel) =>
+        {
+            new SelfService(control, caller, tenant ?? development).CheckChange(name);
+            return RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: false, cancel);
+        }).ProducesChange<RemovalResource>().For(Scope.Tenant);
         app.MapMethods(Writer + Plan, Reads.Methods, (string name, string region, string? tenant, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveWriter(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>();
+            RemoveAsync(new FederationCommand.RemoveWriter(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Tenant);
         app.MapDelete(Writer, (string name, string region, string? tenant, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveWriter(tenant ?? development, name, region), isPlan: false, cancel)).ProducesChange<RemovalResource>();
+            RemoveAsync(new FederationCommand.RemoveWriter(tenant ?? development, name, region), isPlan: false, cancel)).ProducesChange<RemovalResource>().For(Scope.Tenant);
         app.MapMethods(TenantRegion + Plan, Reads.Methods, (string tenant, string region, bool? acceptLoss, CancellationToken cancel) =>
-            RemoveAsync(OfTenant(tenant, region, acceptLoss), isPlan: true, cancel)).Produces<RemovalResource>();
+            RemoveAsync(OfTenant(tenant, region, acceptLoss), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Federation);
         app.MapDelete(TenantRegion, (string tenant, string region, bool? acceptLoss, CancellationToken cancel) =>
-            RemoveAsync(OfTenant(tenant, region, acceptLoss), isPlan: false, cancel)).ProducesChange<RemovalResource>().AddEndpointFilter(control.Access);
+            RemoveAsync(OfTenant(tenant, region, acceptLoss), isPlan: false, cancel)).ProducesChange<RemovalResource>().AddEndpointFilter(control.Access).For(Scope.Federation);
         app.MapMethods(Region + Plan, Reads.Methods, (string region, bool? acceptLoss, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveRegion(region, null, acceptLoss == true), isPlan: true, cancel)).Produces<RemovalResource>();
+            RemoveAsync(new FederationCommand.RemoveRegion(region, null, acceptLoss == true), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Federation);
         app.MapDelete(Region, (string region, bool? acceptLoss, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveRegion(region, null, acceptLoss == true), isPlan: false, cancel)).ProducesChange<RemovalResource>();
+            RemoveAsync(new FederationCommand.RemoveRegion(region, null, acceptLoss == true), isPlan: false, cancel)).ProducesChange<RemovalResource>().For(Scope.Federation);
 
         app.MapPost(TenantRegion, async (string tenant, string region, CancellationToken cancel) =>
         {
             var outcome = await control.Tenants.ExecuteAsync(new FederationCommand.AddTenantRegion(tenant, region), cancel).ConfigureAwait(false);
             return outcome.Value is { } changed ? Results.Json(changed, TenantJson.Default.TenantResource) : Problems.Result(outcome.Error, outcome.Message);
-        }).Produces<TenantResource>();
+        }).Produces<TenantResource>().For(Scope.Federation);
         app.MapPost(Region, async (string region, CancellationToken cancel) =>
             await control.Tenants.Ledger.ExecuteAsync(new FederationCommand.AllowRegion(region), cancel).ConfigureAwait(false) is { Error: not FederationError.None } refused
                 ? Problems.Result(refused.Error, refused.Message)
-                : Results.Json(new RegionList(await control.RegionsAsync(cancel).ConfigureAwait(false)), ControlJson.Default.RegionList)).Produces<RegionList>();
+                : Results.Json(new RegionList(await control.RegionsAsync(cancel).ConfigureAwait(false)), ControlJson.Default.RegionList)).Produces<RegionList>().For(Scope.Federation);
 
         FederationCommand.RemoveTenantRegion OfTenant(string tenant, string region, bool? acceptLoss) =>
             new(tenant, region, null, acceptLoss == true) { KeepsSchemaLog = options.HasSchemasEverywhere(tenant) };

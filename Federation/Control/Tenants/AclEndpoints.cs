@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
@@ -15,18 +16,24 @@ internal static class AclEndpoints
 {
     public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
     {
-        app.MapMethods("/v1/tenants/{tenant}/acls", Reads.Methods, (string tenant) =>
-            ledger.Image.Tenants.Find(tenant) is { State: not TenantState.Deleted } account
-                ? Results.Json(ListOf(account), TenantJson.Default.AclList)
-                : Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}")).Produces<AclList>();
+        app.MapMethods("/v1/tenants/{tenant}/acls", Reads.Methods, (string tenant, int? limit, int? offset, string? search) =>
+        {
+            if (ledger.Image.Tenants.Find(tenant) is not { State: not TenantState.Deleted } account)
+            {
+                return Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");
+            }
+
+            var (items, page) = new ListQuery(limit, offset, search).Take(ListOf(account).Acls, static acl => $"{acl.Name} {acl.Principal}");
+            return Results.Json(new AclList(items) { Page = page }, TenantJson.Default.AclList);
+        }).Produces<AclList>().For(Scope.Tenant);
 
         // An ACL that allows takes access away too: a resource without ACLs is open to all principals.
         app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel))
             .Produces<AclList>()
-            .AddEndpointFilter(access);
+            .AddEndpointFilter(access).For(Scope.Tenant);
         app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel))
             .Produces<AclList>()
-            .AddEndpointFilter(access);
+            .AddEndpointFilter(access).For(Scope.Tenant);
     }
 
     private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)

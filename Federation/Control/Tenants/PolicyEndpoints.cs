@@ -1,3 +1,4 @@
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
@@ -13,9 +14,9 @@ internal static class PolicyEndpoints
 {
     public static void Map(WebApplication app, IControlLedger ledger, AccessChanges access)
     {
-        app.MapMethods("/v1/tenants/{tenant}/policies", Reads.Methods, (string tenant) => Show(ledger, tenant)).Produces<PolicyList>();
+        app.MapMethods("/v1/tenants/{tenant}/policies", Reads.Methods, (string tenant) => Show(ledger, tenant)).Produces<PolicyList>().For(Scope.Tenant);
         app.MapPost("/v1/tenants/{tenant}/policies", (string tenant, SetPolicyBody body, CancellationToken cancel) => SetAsync(ledger, tenant, body, cancel))
-            .Produces<PolicyList>().AddEndpointFilter(access);
+            .Produces<PolicyList>().AddEndpointFilter(access).For(Scope.Federation);
     }
 
     private static async Task<IResult> SetAsync(IControlLedger ledger, string tenant, SetPolicyBody body, CancellationToken cancel)

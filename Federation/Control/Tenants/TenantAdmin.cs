@@ -27,14 +27,15 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
     public TenantResource[] All()
     {
         var image = ledger.Image;
-        return [.. image.Tenants.Tenants.Values.Where(static t => t.State != TenantState.Deleted).Select(t => Describe(image, t))];
+        var topics = image.Topics.Values.CountBy(static topic => topic.Tenant).ToDictionary();
+        return [.. image.Tenants.Tenants.Values.Where(static t => t.State != TenantState.Deleted).Select(t => Describe(t, topics.GetValueOrDefault(t.Id)))];
     }
 
     /// <summary>One tenant, or null.</summary>
     public TenantResource? Find(string name)
     {
         var image = ledger.Image;
-        return image.Tenants.Find(name) is { State: not TenantState.Deleted } tenant ? Describe(image, tenant) : null;
+        return image.Tenants.Find(name) is { State: not TenantState.Deleted } tenant ? Describe(tenant, image.Topics.Values.Count(topic => topic.Tenant == tenant.Id)) : null;
     }
 
     /// <summary>Who used a tenant, and when.</summary>
@@ -110,13 +111,13 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
         };
     }
 
-    private TenantResource Describe(FederationImage image, TenantAccount tenant) => new()
+    private TenantResource Describe(TenantAccount tenant, int topics) => new()
     {
         Name = tenant.Id.Name,
         State = tenant.State == TenantState.ReadOnly ? "read-only" : tenant.State.ToString().ToLowerInvariant(),
         Regions = [.. tenant.Regions],
         Plan = tenant.Plan,
-        Topics = image.Topics.Values.Count(topic => topic.Tenant == tenant.Id),
+        Topics = topics,
         Credentials = [.. tenant.Credentials.Values.Select(credential => new CredentialResource
         {
             Name = credential.Name,

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization.Metadata;
+using Federation.Control.Access;
 using Federation.Control.Http;
 using Federation.Control.Tenants.Removal;
 using Federation.Core.Homes;
@@ -14,19 +15,23 @@ internal static class TenantEndpoints
     public static void Map(WebApplication app, ControlNode control)
     {
         var tenants = control.Tenants;
-        app.MapMethods("/v1/tenants", Reads.Methods, () => Results.Json(new TenantList(tenants.All()), TenantJson.Default.TenantList)).Produces<TenantList>();
+        app.MapMethods("/v1/tenants", Reads.Methods, (Caller caller, int? limit, int? offset, string? search) =>
+        {
+            var (items, page) = new ListQuery(limit, offset, search).Take(tenants.All().Where(tenant => caller.Sees(tenant.Name)), static tenant => tenant.Name);
+            return Results.Json(new TenantList(items) { Page = page }, TenantJson.Default.TenantList);
+        }).Produces<TenantList>().For(Scope.Filtered);
         app.MapMethods("/v1/tenants/{tenant}", Reads.Methods, async (string tenant, bool? uses, CancellationToken cancel) => tenants.Find(tenant) is { } found
             ? Results.Json(
                 found with { Stored = await control.StoredAsync(tenant, cancel).ConfigureAwait(false), Uses = uses == true ? tenants.UsesOf(tenant) : null },
                 TenantJson.Default.TenantResource)
-            : NoTenant(tenant)).Produces<TenantResource>();
+            : NoTenant(tenant)).Produces<TenantResource>().For(Scope.Tenant);
         app.MapMethods("/v1/tenants/{tenant}/clients", Reads.Methods, async (string tenant, CancellationToken cancel) => tenants.Find(tenant) is not null
             ? Results.Json(await control.ClientsAsync(tenant, cancel).ConfigureAwait(false), TenantJson.Default.TenantClientList)
-            : NoTenant(tenant)).Produces<TenantClientList>();
-        app.MapPost("/v1/tenants", async (CreateTenantBody body, CancellationToken cancel) => body.Name is null
+            : NoTenant(tenant)).Produces<TenantClientList>().For(Scope.Tenant);
+        app.MapPost("/v1/tenants", async (Caller caller, CreateTenantBody body, CancellationToken cancel) => caller.Choose(body.Name) is not { } name
             ? Problems.Result(StatusCodes.Status400BadRequest, "a tenant needs a name")
-            : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(body.Name, body.Regions ?? [], body.Plan), cancel).ConfigureAwait(false), StatusCodes.Status201Created))
-            .Produces<TenantResource>(StatusCodes.Status201Created);
+            : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(name, body.Regions ?? [], body.Plan), cancel).ConfigureAwait(false), StatusCodes.Status201Created))
+            .Produces<TenantResource>(StatusCodes.Status201Created).For(Scope.Federation);
         Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant)).AddEndpointFilter(control.Access);
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));
         Map("refuse-writes", static tenant => new FederationCommand.RefuseWrites(tenant)).AddEndpointFilter(control.Access);
@@ -34,20 +39,20 @@ internal static class TenantEndpoints
         {
             var outcome = await TenantRemoval.RunAsync(tenants.Ledger, tenant, topics == "delete", tenants.Clock, cancel).ConfigureAwait(false);
             return Answer(outcome, TenantJson.Default.TenantRemovalResource, outcome.Value?.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
-        }).ProducesChange<TenantRemovalResource>();
+        }).ProducesChange<TenantRemovalResource>().For(Scope.Federation);
 
         app.MapMethods("/v1/tenants/{tenant}/credentials", Reads.Methods, (string tenant) =>
-            tenants.Find(tenant) is { } found ? Results.Json(found.Credentials, TenantJson.Default.CredentialResourceArray) : NoTenant(tenant)).Produces<CredentialResource[]>();
+            tenants.Find(tenant) is { } found ? Results.Json(found.Credentials, TenantJson.Default.CredentialResourceArray) : NoTenant(tenant)).Produces<CredentialResource[]>().For(Scope.Tenant);
         app.MapPost("/v1/tenants/{tenant}/credentials", async (string tenant, CreateCredentialBody body, CancellationToken cancel) => body.Name is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name")
             : Answer(await tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false), StatusCodes.Status201Created))
-            .Produces<IssuedCredential>(StatusCodes.Status201Created);
+            .Produces<IssuedCredential>(StatusCodes.Status201Created).For(Scope.Tenant);
         app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (string tenant, string name, RotateCredentialBody body, CancellationToken cancel) =>
             Answer(await tenants.RotateCredentialAsync(tenant, name, body.OverlapSeconds, cancel).ConfigureAwait(false)))
-            .Produces<IssuedCredential>().AddEndpointFilter(control.Access);
+            .Produces<IssuedCredential>().AddEndpointFilter(control.Access).For(Scope.Tenant);
         app.MapDelete("/v1/tenants/{tenant}/credentials/{name}", async (string tenant, string name, CancellationToken cancel) =>
             Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false)))
-            .Produces<TenantResource>().AddEndpointFilter(control.Access);
+            .Produces<TenantResource>().AddEndpointFilter(control.Access).For(Scope.Tenant);
 
         app.MapMethods("/v1/export", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
         {
@@ -55,14 +60,14 @@ internal static class TenantEndpoints
                 topic => !topic.IsSchemaLog && topic.Tenant.Name == (tenant ?? topic.Tenant.Name), cancel).ConfigureAwait(false);
             var export = Wishes.TenantExport.Of(image, tenant);
             return tenant is null || export.Tenants.Length > 0 ? Results.Json(export with { Notes = [.. export.Notes, .. warnings] }, ApplyJson.Default.ExportResult) : NoTenant(tenant);
-        }).Produces<ExportResult>();
+        }).Produces<ExportResult>().For(Scope.Tenant);
 
         AclEndpoints.Map(app, tenants.Ledger, control.Access);
         PolicyEndpoints.Map(app, tenants.Ledger, control.Access);
 
         RouteHandlerBuilder Map(string verb, Func<string, FederationCommand.OfTenant> command) =>
             app.MapPost($"/v1/tenants/{{tenant}}/{verb}", async (string tenant, CancellationToken cancel) => Answer(await tenants.ExecuteAsync(command(tenant), cancel).ConfigureAwait(false)))
-                .Produces<TenantResource>();
+                .Produces<TenantResource>().For(Scope.Federation);
     }
 
     private static IResult NoTenant(string tenant) => Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");

@@ -6,9 +6,12 @@ using Protocol.Contracts.Control;
 
 namespace Federation.Control.Topics;
 
-/// <summary>Lists the tenants' topics that are not federated, because Kafka clients created them. Thread-safe; keeps no state.</summary>
+/// <summary>Lists the tenants' topics that are not federated, because Kafka clients created them. Thread-safe.</summary>
 internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
 {
+    /// <summary>The topics of all tenants, for pages. Clusters list their federated topics too, so these count for the length.</summary>
+    public Http.RecentAnswer<TopicList> Recent => field ??= new(cancel => ListAsync(tenant: null, cancel), list => list.Local!.Length + ledger.Image.Topics.Count, options.Clock);
+
     /// <summary>Queries all regions in parallel. The result has no federated topics, and names the regions that have not answered.</summary>
     /// <param name="tenant">The tenant whose topics to list; null for all tenants.</param>
     public async Task<TopicList> ListAsync(string? tenant, CancellationToken cancel)

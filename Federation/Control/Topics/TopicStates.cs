@@ -18,7 +18,16 @@ internal static class TopicStates
     /// <summary>The problem of a region that is in the ledger but not running. Only its topics wait for it.</summary>
     public static string NotHere(RegionId region) => $"region {region} is in the ledger but not among the regions that run here; start with it";
 
-    public static TopicResource Describe(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports) => Describe(topic, StateOf(topic, reports));
+    public static TopicResource Describe(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports) => Describe([topic], reports)[0];
+
+    /// <summary>Describes some topics, with one pass over the mirrors in the reports.</summary>
+    public static TopicResource[] Describe(IReadOnlyList<FederatedTopic> topics, IReadOnlyDictionary<RegionId, RegionReport> reports)
+    {
+        var names = topics.Select(static topic => topic.ClusterName).ToHashSet(StringComparer.Ordinal);
+        var mirrors = reports.SelectMany(report => report.Value.Mirrors.Where(mirror => names.Contains(mirror.Topic)).Select(mirror => (Region: report.Key, Mirror: mirror)))
+            .ToLookup(static found => (found.Region, found.Mirror.Topic), static found => found.Mirror);
+        return [.. topics.Select(topic => Describe(topic, StateOf(topic, reports, region => mirrors[(region, topic.ClusterName)])))];
+    }
 
     /// <summary>A deleted topic that no cluster has any more.</summary>
     public static TopicResource DescribeRemoved(FederatedTopic topic) => Describe(topic, ("deleted", null));
@@ -74,7 +83,8 @@ internal static class TopicStates
         };
     }
 
-    private static (string State, string? Reason) StateOf(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports)
+    private static (string State, string? Reason) StateOf(
+        FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports, Func<RegionId, IEnumerable<PartitionMirrorStatus>> mirrorsIn)
     {
         if (!reports.TryGetValue(topic.Home, out var home))
         {
@@ -95,7 +105,7 @@ internal static class TopicStates
         foreach (var region in topic.Mirrors)
         {
             var report = reports.GetValueOrDefault(region);
-            var mirrors = report?.Mirrors.Where(s => s.Topic == topic.ClusterName).ToList() ?? [];
+            var mirrors = mirrorsIn(region).ToList();
             if (mirrors.Find(m => m.State == MirrorState.Failed) is { } failed)
             {
                 return ("failed", $"{region}: {failed.Error}");

@@ -105,6 +105,19 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
         }
     }
 
+    /// <summary>Signs in a client of this process that has an operator's pass. Clients on the network cannot use one: only the bridge refuses the writes of viewers.</summary>
+    public SignInConnection WithPass(string? pass)
+    {
+        if (pass is not null)
+        {
+            _mechanism = "a pass";
+            Follow(services.SignInContext().AdmitPass(pass));
+            _ = HasRoomAsync();
+        }
+
+        return this;
+    }
+
     /// <summary>
     /// Whether the connection has to be closed: the client took too long to sign in, its credential is no longer valid, or there is no room for the connection. Any thread
     /// may call it.

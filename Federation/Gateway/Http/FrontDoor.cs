@@ -97,7 +97,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
             app.Use(new HealthProbes(whyNotReady).HandleAsync);
         }
 
-        app.Use(new Reception(options.Region, metrics).HandleAsync);
+        app.Use(new Reception(options.Region, metrics, options.TrustedHosts).HandleAsync);
         if (options.Quotas is { } quotas)
         {
             app.Use(quotas.HandleAsync);

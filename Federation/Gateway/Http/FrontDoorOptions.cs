@@ -43,6 +43,9 @@ public sealed record FrontDoorOptions
     /// <summary>The federation's secret, with which operators' certificates are passed on to the control API; empty: they are not.</summary>
     public ReadOnlyMemory<byte> Secret { get; init; }
 
+    /// <summary>The host names that browsers may use; null: all.</summary>
+    public Kernel.TrustedHosts? TrustedHosts { get; init; }
+
     /// <summary>Adds routes that this process serves itself; null: all requests are forwarded.</summary>
     public Action<IEndpointRouteBuilder>? MapOwn { get; init; }
 

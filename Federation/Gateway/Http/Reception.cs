@@ -11,13 +11,22 @@ namespace Federation.Gateway.Http;
 /// First and last to see a request: refuses what may not go further, and gives what the proxy could not get answered a body that says so, in
 /// the form that the service would have used. Counts every answer.
 /// </summary>
-internal sealed class Reception(RegionId region, FrontDoorMetrics metrics)
+internal sealed class Reception(RegionId region, FrontDoorMetrics metrics, TrustedHosts? hosts = null)
 {
     /// <summary>Names tenants where the registry is open to all, and is the operator's: it is asked for on the registry's own port.</summary>
     private const string RegistryMetrics = RegionRoutes.RegistryPrefix + "/metrics";
 
+    /// <summary>The routes below it check the host themselves, because they serve pages of any name that have a credential.</summary>
+    private const string Records = "/kafka";
+
     public async Task HandleAsync(HttpContext context, RequestDelegate next)
     {
+        if (!context.Request.Path.StartsWithSegments(Records) && hosts?.WhyRefused(name => context.Request.Headers[name]) is { } why)
+        {
+            await DoorErrors.WriteAsync(context, RegionRoutes.IsRegistry(context), StatusCodes.Status403Forbidden, why).ConfigureAwait(false);
+            return;
+        }
+
         if (RegionRoutes.IsOwn(context))
         {
             await next(context).ConfigureAwait(false);

@@ -24,6 +24,7 @@ internal sealed class BridgePart : IRegionPart
             HttpsTakesCertificates = TrustsTenants(role.Https),
             Grpc = role.Grpc is { } grpc ? new(grpc.Bind) { Advertised = grpc.Url, Encrypt = grpc.Secure(logger), TakesCertificates = TrustsTenants(grpc) } : null,
             Origins = role.Origins,
+            Urls = [role.Listener.Url.AbsoluteUri, (role.Https ?? role.Listener).Url.AbsoluteUri],
             Secret = context.Federation.Secret,
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,

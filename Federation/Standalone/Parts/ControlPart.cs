@@ -1,3 +1,4 @@
+using Federation.Control.Audit;
 using Federation.Control.Clusters;
 using Federation.Control.Events;
 using Federation.Control.Http;
@@ -9,6 +10,7 @@ using Federation.Control.Quotas;
 using Federation.Control.Regions;
 using Federation.Control.Topics;
 using Federation.Core.Health;
+using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Standalone.Regions;
 using Hosting;
@@ -25,6 +27,7 @@ internal sealed class ControlPart : IRegionPart
     private TenantOnboarder? _onboarder;
     private readonly RegionContext _context;
     private EventRelay? _events;
+    private AuditPeers? _auditPeers;
     private RegionHttp? _http;
 
     private ControlPart(LocalRegion region, RegionContext context) => (_region, _context) = (region, context);
@@ -68,10 +71,14 @@ internal sealed class ControlPart : IRegionPart
                 Examine = token => context.Federation.Control.FindingsAsync(context.Region, token),
                 Answers = part.Answers,
                 Clock = context.Clock,
+                Audit = context.Federation.Audit,
                 Logger = context.Logger("events"),
             };
             part._events = EventRelay.Start(events, role.Events, part._onboarder, context.Federation.Loggers.CreateLogger("audit"));
-            part._http = await RegionHttp.StartAsync(OptionsOf(context, role, host) with { Onboarder = part._onboarder }, cancel).ConfigureAwait(false);
+            part._auditPeers = context.Federation.Node is { } node
+                ? new(context.Ledger, RegionNode.KeyOf(context.Region.Name, node), context.Federation.SecureConnections, context.Clock)
+                : null;
+            part._http = await RegionHttp.StartAsync(OptionsOf(context, role, host) with { Onboarder = part._onboarder, AuditPeers = part._auditPeers }, cancel).ConfigureAwait(false);
             return part;
         }
         catch
@@ -112,6 +119,7 @@ internal sealed class ControlPart : IRegionPart
             await http.DisposeAsync().ConfigureAwait(false);
         }
 
+        _auditPeers?.Dispose();
         if (_events is { } events)
         {
             await events.DisposeAsync().ConfigureAwait(false);
@@ -153,6 +161,8 @@ internal sealed class ControlPart : IRegionPart
         Secure = role.Api.Secure(context.Logger("control")),
         Quorum = context.Ledger as QuorumLedger,
         Operators = context.Federation.Operators,
+        TrustedHosts = context.Federation.TrustedHosts,
+        Audit = context.Federation.Audit,
         Secret = context.Federation.Secret,
         Clock = context.Clock,
         Control = context.Federation.Control,

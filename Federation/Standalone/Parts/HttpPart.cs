@@ -45,6 +45,7 @@ internal sealed class HttpPart : IRegionPart
             NotReadyReason = context.Options.Control is null ? whyNotReady : null,
             SecureConnections = context.Federation.SecureConnections,
             Secret = context.Federation.Secret,
+            TrustedHosts = context.Federation.TrustedHosts,
             Quotas = hasRegistry && (gateway ?? own) is { } quotas ? new HttpQuota(quotas, TenantOf) : null,
             MapOwn = mapOwn,
             Buffers = new LargeBlocks(),

@@ -219,6 +219,7 @@ internal sealed class RegistryPart : IRegionPart
         Secure = role.Listener.Secure(_context.Logger("registry")),
         SecureConnections = _context.Federation.SecureConnections,
         Directory = (_context.Federation.Tenants as RegistryTenants)?.In(_context.Region) ?? _context.Federation.Tenants,
+        TrustedHosts = _context.Federation.TrustedHosts,
         OpenLog = OpenLog,
         DataFolder = role.DataFolder,
         HomeOf = HomeOf,

@@ -1,4 +1,5 @@
 using Federation.Control;
+using Federation.Control.Audit;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
@@ -46,6 +47,12 @@ public sealed record FederationContext
 
     /// <summary>Who may use the control API; null: everybody who can connect.</summary>
     public Operators? Operators { get; init; }
+
+    /// <summary>The host names that browsers may use at the HTTP listeners; null: all.</summary>
+    public Kernel.TrustedHosts? TrustedHosts { get; init; }
+
+    /// <summary>The audit log of this process; null if it keeps none.</summary>
+    public AuditLog? Audit { get; init; }
 
     /// <summary>The schema registry's tenants.</summary>
     public required ITenantDirectory Tenants { get; init; }

@@ -20,6 +20,9 @@ internal sealed class RegistryHttp(ITenantDirectory directory, ITenantRegistries
     /// <summary>The one encoding of requests' bodies that is read, as by Confluent's registry.</summary>
     public const string BodyEncoding = "gzip";
 
+    /// <summary>Answers with the status 403.</summary>
+    public static Task ForbidAsync(HttpResponse response, string why) => WriteAsync(response, Answer.Of(new RegistryError(StatusCodes.Status403Forbidden, why)), MediaTypes.Default);
+
     public async Task HandleAsync(HttpContext http)
     {
         Answer answer;

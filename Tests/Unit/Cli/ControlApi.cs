@@ -19,20 +19,20 @@ internal sealed class ControlApi : IAsyncDisposable
     private RegionHttp _http = null!;
     private TenantOnboarder _onboarder = null!;
 
-    private ControlApi()
-    {
-    }
+    private ControlApi(FederationImage image) => Ledger = new(Clock.System, image);
 
-    public MemoryLedger Ledger { get; } = new(Clock.System);
+    public MemoryLedger Ledger { get; }
 
     /// <summary>The regions by name. A test may replace them.</summary>
     public Dictionary<string, IRegionPeer> Regions { get; } = new() { ["eu"] = new FakeRegion("eu"), ["us"] = new FakeRegion("us") };
 
     public Uri Url => _http.Url;
 
-    public static async Task<ControlApi> StartAsync()
+    /// <param name="image">What the ledger has before the regions join; null for nothing.</param>
+    /// <param name="operators">Null if requests need no token.</param>
+    public static async Task<ControlApi> StartAsync(FederationImage? image = null, Operators? operators = null)
     {
-        var api = new ControlApi();
+        var api = new ControlApi(image ?? FederationImage.Empty);
         RegionAddresses[] regions = [.. api.Regions.Keys.Select(static name => new RegionAddresses(new(name)) { SignIn = new($"{name}:9093", "SASL_PLAINTEXT") })];
         Array.ForEach(regions, region => api.Ledger.Execute(new FederationCommand.JoinRegion(region.Region)));
         api.Ledger.Execute(new FederationCommand.CreateTenant("acme", [], null));
@@ -58,6 +58,7 @@ internal sealed class ControlApi : IAsyncDisposable
             Bind = new IPEndPoint(IPAddress.Loopback, 0),
             Control = control,
             Onboarder = api._onboarder,
+            Operators = operators,
             IsTenant = name => api.Ledger.Image.Tenants.Find(name) is not null,
             WriteMetrics = static _ => { },
             IsReady = static () => true,

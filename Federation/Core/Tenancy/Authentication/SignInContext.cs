@@ -26,6 +26,9 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
     /// <summary>The error message for an unknown user and for a wrong password alike.</summary>
     public const string WrongCredentials = "Authentication failed: invalid user name or password";
 
+    /// <summary>The error message for a <see cref="RecordPass"/> that is not valid.</summary>
+    public const string WrongPass = "the pass has expired, or it is not one of this federation; POST /v1/tenants/TENANT/passes returns a new one";
+
     /// <summary>The user's SCRAM keys, and the previous ones while they are still valid after a rotation. For an unknown user, generated keys.</summary>
     internal (ScramKeys Keys, ScramKeys? Previous) ScramKeysOf(Credential? credential, string userName, HashAlgorithmName hash)
     {
@@ -59,6 +62,12 @@ public sealed record SignInContext(TenantDirectory Directory, RegionId Region, l
         : Directory.Find(credential.Tenant.Name)?.WhyRefused(Region) is { } refusal ? SaslStep.Failed(refusal)
         : Directory.Find(credential.Tenant.Name)?.WhyOutdated(validFromMs) is { } outdated ? SaslStep.Failed($"the certificate is too old: {outdated}")
         : SaslStep.Done(IdentityOf(credential, ClientIdentity.NoPassword, validUntilMs));
+
+    /// <summary>Checks whether an operator with a <see cref="RecordPass"/> may connect in this region.</summary>
+    public SaslStep AdmitPass(string header) =>
+        RecordPass.Read(Secret.Span, header, WallMs) is not { } pass || pass.AccountIn(Directory) is not { } account ? SaslStep.Failed(WrongPass)
+        : account.WhyRefused(Region) is { } refusal ? SaslStep.Failed(refusal)
+        : SaslStep.Done(new(account.Id, pass.Principal, Credential: null, ClientIdentity.NoPassword, pass.ExpiresMs) { Incarnation = pass.Incarnation });
 
     private ClientIdentity IdentityOf(Credential credential, long generation, long expiresAtMs) =>
         new(credential.Tenant, credential.Principal, credential.Name, generation, expiresAtMs) { Incarnation = Directory.Find(credential.Tenant.Name)?.Incarnation ?? 0 };

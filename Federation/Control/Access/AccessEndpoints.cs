@@ -1,0 +1,48 @@
+using Federation.Control.Groups;
+using Federation.Control.Http;
+using Federation.Core.Tenancy.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Access;
+
+/// <summary>`/v1/whoami`: the caller's rights. `/v1/tenants/{tenant}/passes`: an operator's access to a tenant's records and schemas.</summary>
+internal static class AccessEndpoints
+{
+    private const int MaxReasonChars = 200;
+
+    /// <summary>A pass cannot be revoked, so an operator who is removed keeps it for at most this long.</summary>
+    private static readonly TimeSpan PassLifetime = TimeSpan.FromMinutes(15);
+
+    public static void Map(WebApplication app, RegionHttpOptions options)
+    {
+        app.MapMethods("/v1/whoami", Reads.Methods, static (Caller caller) => Results.Json(Describe(caller), AccessJson.Default.OperatorResource))
+            .Produces<OperatorResource>().For(Scope.Filtered);
+        app.MapPost("/v1/tenants/{tenant}/passes", (Caller caller, string tenant, RecordPassBody? body) =>
+        {
+            var reason = string.IsNullOrWhiteSpace(body?.Reason) ? null : body.Reason.Trim();
+            caller.Reason = reason is { Length: > MaxReasonChars } ? throw RefusedException.Invalid($"a reason has at most {MaxReasonChars} characters") : reason;
+            var account = options.Control.Tenants.Ledger.Image.Tenants.Tenants[options.Control.GroupRegions.TenantOf(tenant)];
+            if (reason is null && NeedsReason(caller))
+            {
+                throw RefusedException.Invalid($"an operator of the whole federation needs a `reason` to use the records of tenant {tenant}. Its operators see it in the audit log");
+            }
+
+            var expires = DateTimeOffset.FromUnixTimeMilliseconds(options.Clock.WallMs) + PassLifetime;
+            var pass = new RecordPass(tenant, account.Incarnation, caller.Principal, caller.Operator.Role == OperatorRole.Admin, expires.ToUnixTimeMilliseconds());
+            return Results.Json(
+                new RecordPassResource(tenant, pass.Principal, pass.MayWrite, expires, pass.ToHeader(options.Secret.Span)), AccessJson.Default.RecordPassResource,
+                statusCode: StatusCodes.Status201Created);
+        }).Produces<RecordPassResource>(StatusCodes.Status201Created).For(Scope.Tenant, onlyReads: true);
+    }
+
+    private static bool NeedsReason(Caller caller) => caller is { SeesAll: true, IsSignedIn: true };
+
+    private static OperatorResource Describe(Caller caller)
+    {
+        var (who, isAdmin) = (caller.Operator, caller.Operator.Role == OperatorRole.Admin);
+        var records = NeedsReason(caller) ? (isAdmin ? "with-reason" : "none") : isAdmin ? "write" : "read";
+        return new(who.Name, isAdmin ? "admin" : "viewer", who.Tenants?.ToArray(), caller.IsSignedIn, records, caller.Principal);
+    }
+}

@@ -1,0 +1,59 @@
+using System.Text.Json;
+using Federation.Control.Ledger;
+using Federation.Control.Peers;
+using Federation.Core.Homes;
+using Federation.Core.Regions;
+using Google.Protobuf;
+using Grpc.Core;
+using Hosting;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Audit;
+
+/// <summary>Reads the audit logs of the federation's other control nodes, including standbys. Its owner disposes it. Thread-safe.</summary>
+/// <param name="own">The <see cref="RegionNode.Key"/> of this process.</param>
+/// <param name="secure">Sets up TLS; null for connections without it.</param>
+public sealed class AuditPeers(IFederationView ledger, string own, Action<SocketsHttpHandler>? secure, Clock clock) : IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<Uri, PeerChannel> _channels = [];
+
+    /// <summary>The answer of each node. One that does not answer has no entries, and a message.</summary>
+    public Task<AuditList[]> ReadAsync(AuditQuery query, CancellationToken cancel) => Task.WhenAll(ledger.Image.Nodes.Values
+        .Select(static node => (node.Key, Address: Uri.TryCreate(node.Addresses.GetValueOrDefault("peers"), UriKind.Absolute, out var address) ? address : null))
+        .Where(node => node.Key != own && node.Address is not null).Select(node => ReadAsync(node.Key, node.Address!, query, cancel)));
+
+    public void Dispose()
+    {
+        lock (_channels)
+        {
+            _channels.Values.ToList().ForEach(static channel => channel.Dispose());
+            _channels.Clear();
+        }
+    }
+
+    private async Task<AuditList> ReadAsync(string node, Uri address, AuditQuery query, CancellationToken cancel)
+    {
+        PeerChannel channel;
+        lock (_channels)
+        {
+            channel = _channels.GetValueOrDefault(address) ?? (_channels[address] = new(address, secure));
+        }
+
+        try
+        {
+            var (json, deadline) = (JsonSerializer.SerializeToUtf8Bytes(query, LedgerJson.Options), clock.Provider.GetUtcNow().UtcDateTime + Timeout);
+            var reply = await channel.Audit.ReadAsync(new() { Query = ByteString.CopyFrom(json) }, deadline: deadline, cancellationToken: cancel).ConfigureAwait(false);
+
+            // A node with an older version would ignore a filter that it does not know.
+            return new([.. reply.Entries.Select(static entry => AuditFiles.Parse(entry.Span)).OfType<AuditEntry>().Where(query.Matches)], Next: null, []);
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            var why = e.StatusCode == StatusCode.Unimplemented ? "it has an older version, which writes them only to its log" : channel.Explain(e);
+            return new([], Next: null, [$"the entries of {node} are missing: {why}"]);
+        }
+    }
+}

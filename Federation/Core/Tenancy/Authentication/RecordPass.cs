@@ -1,0 +1,50 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Federation.Core.Tenancy.Accounts;
+using Kernel;
+
+namespace Federation.Core.Tenancy.Authentication;
+
+/// <summary>
+/// A credential with which an operator acts as a principal of a tenant for a short time. The control API issues it, and signs it with the federation's secret. So gateways and
+/// registries check it without knowing the operators, and without a quorum. Immutable.
+/// </summary>
+/// <param name="Incarnation">See <see cref="TenantAccount.Incarnation"/>.</param>
+/// <param name="Principal">Without "User:".</param>
+/// <param name="ExpiresMs">In milliseconds since the Unix epoch.</param>
+public sealed record RecordPass(string Tenant, int Incarnation, string Principal, bool MayWrite, long ExpiresMs)
+{
+    /// <summary>The beginning of the header Authorization.</summary>
+    public const string Scheme = "Pass ";
+
+    /// <summary>Whether a header is meant as a pass.</summary>
+    public static bool IsIn(string? header) => header?.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) == true;
+
+    /// <summary>The pass in a header; null unless the federation has issued it, and it has not expired.</summary>
+    public static RecordPass? Read(ReadOnlySpan<byte> secret, string header, long wallMs)
+    {
+        if (secret.IsEmpty || header.Length > Limits.MaxRecordPassChars || !IsIn(header) || header[Scheme.Length..].Split('.') is not [var content, var proof]
+            || !CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(proof), Encoding.UTF8.GetBytes(ProofOf(secret, content))))
+        {
+            return null;
+        }
+
+        var parts = Encoding.UTF8.GetString(Base64Url.DecodeFromChars(content)).Split(' ');
+        var pass = new RecordPass(parts[0], int.Parse(parts[1], CultureInfo.InvariantCulture), parts[2], parts[3] == "write", long.Parse(parts[4], CultureInfo.InvariantCulture));
+        return wallMs < pass.ExpiresMs ? pass : null;
+    }
+
+    /// <summary>The value of the header Authorization. Names have no spaces.</summary>
+    public string ToHeader(ReadOnlySpan<byte> secret)
+    {
+        var content = Base64Url.EncodeToString(Encoding.UTF8.GetBytes($"{Tenant} {Incarnation} {Principal} {(MayWrite ? "write" : "read")} {ExpiresMs}"));
+        return $"{Scheme}{content}.{ProofOf(secret, content)}";
+    }
+
+    /// <summary>The pass's tenant; null if another tenant has got its name.</summary>
+    public TenantAccount? AccountIn(TenantDirectory tenants) => tenants.Find(Tenant) is { } account && account.Incarnation == Incarnation ? account : null;
+
+    private static string ProofOf(ReadOnlySpan<byte> secret, string content) => Convert.ToHexStringLower(HMACSHA256.HashData(secret, Encoding.UTF8.GetBytes($"record-pass/{content}")));
+}

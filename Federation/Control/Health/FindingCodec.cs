@@ -13,7 +13,7 @@ internal static class FindingCodec
             findings.Select(static finding => new FindingMessage
             {
                 Code = finding.Code, Severity = (int)finding.Severity, SubjectKind = finding.Subject.Kind, SubjectName = finding.Subject.Name,
-                Evidence = finding.Evidence, Remedy = finding.Remedy, Partitions = finding.Partitions, More = finding.More,
+                Evidence = finding.Evidence, Remedy = finding.Remedy, Partitions = finding.Partitions, More = finding.More, IsLikely = finding.IsLikely,
             }),
         },
     };
@@ -22,7 +22,7 @@ internal static class FindingCodec
     public static IReadOnlyList<Finding> Read(FindingList list) => FindingSummary.Of(list.Findings.Select(static message =>
         new Finding(
             message.Code, Enum.IsDefined((Severity)message.Severity) ? (Severity)message.Severity : Severity.Critical, new(message.SubjectKind, message.SubjectName),
-            message.Evidence, message.Remedy) { Partitions = message.Partitions, More = message.More }));
+            message.Evidence, message.Remedy) { Partitions = message.Partitions, More = message.More, IsLikely = message.IsLikely }));
 
     /// <summary>The findings of a region's report. Older versions send only sentences, one for each partition of a mirror.</summary>
     public static IReadOnlyList<Finding> Read(ReportReply reply) => reply.Findings is { } findings

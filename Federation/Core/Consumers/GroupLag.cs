@@ -53,6 +53,9 @@ public sealed record PartitionLag(TopicPartition Partition, SampledOffset Commit
 public sealed record GroupLag(
     string Name, GroupType Type, string State, int Members, IReadOnlyList<PartitionLag> Partitions, IReadOnlyList<string> Topics, IReadOnlyList<CrashLoop> CrashLoops)
 {
+    /// <summary>The members that have no partition although the group is stable.</summary>
+    public int IdleMembers { get; init; }
+
     /// <summary>The lag in all partitions whose ends are known. A group in a crash loop is stalled, also between two restarts, and also if it has never committed.</summary>
     public Lag Total { get; } = Lag.Of(Partitions.Select(static partition => partition.Lag).OfType<Lag>()) is var lag && CrashLoops.Count > 0
         ? lag with { Status = LagStatus.Stalled }

@@ -91,7 +91,10 @@ public sealed class GroupWatch
                     .Select(partition => new PartitionLag(partition.Key, partition.Value.Committed, partition.Value.Log?.End ?? -1, partition.Value.Judge(limits, now))),
             ],
             [.. partitions.Keys.Select(static partition => partition.Topic).Distinct().Order(StringComparer.Ordinal)],
-            [.. crashes.Judge(partitions).OrderBy(static loop => loop.Partition.Topic, StringComparer.Ordinal).ThenBy(static loop => loop.Partition.Partition)]);
+            [.. crashes.Judge(partitions).OrderBy(static loop => loop.Partition.Topic, StringComparer.Ordinal).ThenBy(static loop => loop.Partition.Partition)])
+        {
+            IdleMembers = sample.Members.Count(static member => member.Assigned is []),
+        };
     }
 
     private ArrivalTimes ArrivalsOf(TopicPartition partition) => _arrivals.TryGetValue(partition, out var known) ? known : _arrivals[partition] = new();

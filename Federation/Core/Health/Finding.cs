@@ -41,6 +41,14 @@ public sealed record FindingSubject(string Kind, string Name)
     public static FindingSubject Process(string node) => new("process", node);
 
     public static FindingSubject Certificate(string file) => new("certificate", file);
+
+    /// <summary>The tenant that the subject belongs to, or null, and the tenant's name for the subject.</summary>
+    public (string? Tenant, string Name) Split() => Kind switch
+    {
+        "tenant" => (Name, Name),
+        "topic" or "group" when Consumers.GroupRules.Split(Name) is ({ Length: > 0 } tenant, var name) => (tenant, name),
+        _ => (null, Name),
+    };
 }
 
 /// <summary>Something that is stuck, damaged or at risk, with the step that repairs it. Create one with <see cref="FindingKind.About"/>. Immutable.</summary>
@@ -51,6 +59,9 @@ public sealed record Finding(string Code, Severity Severity, FindingSubject Subj
 {
     /// <summary>The region that has the problem; null if it concerns the whole federation.</summary>
     public string? Region { get; init; }
+
+    /// <summary>Whether the problem is inferred from its evidence, which can also have a harmless cause. Otherwise it is measured.</summary>
+    public bool IsLikely { get; init; }
 
     /// <summary>The number of affected partitions; 0 if the finding is not about partitions.</summary>
     public int Partitions { get; init; }

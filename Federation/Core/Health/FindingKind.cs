@@ -107,7 +107,33 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "storage-not-measured", Severity.Warning, "Let Federation's user send DescribeLogDirs to the region's brokers. If the cluster cannot allow that, remove the quotas for storage.");
 
     // Consumer groups. A tenant's application must not make its region degraded, so these are notices.
-    public static readonly FindingKind GroupCrashLoop = new("group-crash-loop", Severity.Notice, "Find the record in the consumer's log, and park it with `fed group park`.");
+    public static readonly FindingKind GroupCrashLoop = new("group-crash-loop", Severity.Notice, "Find the record in the consumer's log, and park it with `fed group park`.")
+    {
+        IsLikely = true,
+    };
+
+    // The doctor's findings about usage. `fed status` does not have them.
+    public static readonly FindingKind ProducerNotIdempotent = new("producer-not-idempotent", Severity.Warning, "Turn on idempotence in the producer.");
+    public static readonly FindingKind ProducerWeakAcks = ProducerNotIdempotent with { Code = "producer-weak-acks" };
+    public static readonly FindingKind HotPartition = new(
+        "hot-partition", Severity.Warning, "Check whether producers choose this partition themselves, or have a partitioner of their own. Otherwise use keys with more different values.");
+    public static readonly FindingKind HotKey = new(
+        "hot-key", Severity.Warning, "More partitions do not help. Use a finer key, or add a suffix to this one if its records need no order.") { IsLikely = true };
+    public static readonly FindingKind TooFewPartitions = new("too-few-partitions", Severity.Notice, "Run fewer members, or add partitions.");
+    public static readonly FindingKind GroupNeedsPartitions = new("group-needs-partitions", Severity.Warning, "Add partitions and members.") { IsLikely = true };
+    public static readonly FindingKind GroupFallingBehind = new("group-falling-behind", Severity.Warning, "Make the consumers faster, or run more of them.");
+    public static readonly FindingKind GroupStalled = new("group-stalled", Severity.Warning, "See the consumers' logs.");
+    public static readonly FindingKind GroupStopped = new("group-stopped", Severity.Warning, "Start its consumers, or delete the group.") { IsLikely = true };
+    public static readonly FindingKind RecordsDeletedUnread = new("records-deleted-unread", Severity.Critical, "Raise the topic's retention.");
+    public static readonly FindingKind TopicOneReplica = new("topic-one-replica", Severity.Warning, "Add replicas with `fed topic reassign`.");
+    public static readonly FindingKind ClusterOneBroker = new(
+        "cluster-one-broker", Severity.Notice, "For production, add two brokers, and run `fed cluster balance --replicas 3 --min-insync-replicas 2` with this region's --url.");
+    public static readonly FindingKind TopicWithoutMirror = new("topic-without-mirror", Severity.Notice, "Add a mirror with `fed topic alter --mirror`.");
+    public static readonly FindingKind BrokerManyPartitions = new("broker-many-partitions", Severity.Warning, "Run `fed cluster balance` with this region's --url.");
+    public static readonly FindingKind LeadersUnbalanced = BrokerManyPartitions with { Code = "leaders-unbalanced", Severity = Severity.Notice };
+    public static readonly FindingKind DiskNearlyFull = new(
+        "disk-nearly-full", Severity.Warning, "Enlarge the disk, lower the retention of large topics, which `fed traffic` shows, or add a broker. Delete no files in the data folder.");
+    public static readonly FindingKind DiskFilling = DiskNearlyFull with { Code = "disk-filling", IsLikely = true };
 
     // Traces and events.
     public static readonly FindingKind TracesNotExported = new(
@@ -115,7 +141,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind EventsNotPublished = new(
         "events-not-published", Severity.Warning, "Start RabbitMQ or repair the network to it, or correct the settings under `events`. The events that wait are then published.");
 
+    /// <inheritdoc cref="Finding.IsLikely"/>
+    public bool IsLikely { get; init; }
+
     /// <summary>A finding of this kind.</summary>
     /// <param name="remedy">Replaces the usual remedy.</param>
-    public Finding About(FindingSubject subject, string evidence, string? remedy = null) => new(Code, Severity, subject, evidence, remedy ?? Remedy);
+    public Finding About(FindingSubject subject, string evidence, string? remedy = null) => new(Code, Severity, subject, evidence, remedy ?? Remedy) { IsLikely = IsLikely };
 }

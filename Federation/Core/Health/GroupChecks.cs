@@ -1,6 +1,6 @@
-using System.Globalization;
 using Federation.Core.Consumers;
 using Kernel.Ids;
+using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
 
@@ -8,7 +8,6 @@ namespace Federation.Core.Health;
 public static class GroupChecks
 {
     private const int MaxNamedPartitions = 5;
-    private const int MaxNameChars = 100;
 
     /// <summary>The finding about a group's crash loops; null if it has none.</summary>
     public static Finding? Of(GroupLag group)
@@ -27,18 +26,10 @@ public static class GroupChecks
                 ? "Other partitions of the group have advanced meanwhile."
                 : "No other partition of the group has advanced meanwhile, so a bad release or a failed dependency is as likely as a bad record.")
             + (first.HasCommitted ? "" : " The group has no offset there: consumers that start at the end, or store their offsets elsewhere, look the same when they restart.");
-        var arguments = $"{AsArgument(name)} {PlaceOf(first)}:OFFSET{(tenant == TenantId.Development.Name ? "" : $" --tenant {tenant}")}";
+        var arguments = $"{AsArgument(name, "GROUP")} {PlaceOf(first)}:OFFSET{(tenant == TenantId.Development.Name ? "" : $" --tenant {tenant}")}";
         var remedy = $"Find the record in the consumer's log: it is often not the first suspect one. `fed group park {arguments}` stores it as a dead letter, and moves the group past it.";
         return FindingKind.GroupCrashLoop.About(FindingSubject.Group(Shown(group.Name)), evidence, remedy) with { Partitions = loops.Count };
     }
 
     private static string PlaceOf(CrashLoop loop) => $"{GroupRules.Split(loop.Partition.Topic).Name}:{loop.Partition.Partition}";
-
-    /// <summary>Operators copy the command into a shell, and clients choose the name.</summary>
-    private static string AsArgument(string name) =>
-        name is [not '-', ..] && name.Length <= MaxNameChars && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-') ? name : "GROUP";
-
-    /// <summary>A text that a client has chosen, without characters that a terminal would interpret.</summary>
-    private static string Shown(string text) => string.Concat(MeasuredGroups.LabelOf(text).Select(
-        static c => char.GetUnicodeCategory(c) is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator ? '?' : c));
 }

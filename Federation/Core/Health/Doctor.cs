@@ -1,0 +1,61 @@
+using Federation.Core.Consumers;
+using Federation.Core.Homes;
+using Federation.Core.Measurements;
+using Kernel.Ids;
+
+namespace Federation.Core.Health;
+
+/// <summary>What a region has measured about the way in which it is used. Immutable.</summary>
+public sealed record DoctorFacts(RegionId Region, FederationImage Image, ClusterSample Cluster)
+{
+    public IReadOnlyList<DiskForecast> Disks { get; init; } = [];
+
+    public IReadOnlyList<HotPartition> Hot { get; init; } = [];
+
+    public IReadOnlyList<WatchedProducer> Producers { get; init; } = [];
+
+    public IReadOnlyList<GroupLag> Groups { get; init; } = [];
+
+    /// <summary>Whether clients write to the topic on this region's cluster: it is the home, or the topic is not federated.</summary>
+    public bool IsHomeOf(string clusterName) => Image.Topics.GetValueOrDefault(clusterName) is not { } topic || topic.Home == Region;
+}
+
+/// <summary>Finds the usual mistakes in how a region is used. `fed doctor` shows them with the findings of the health checks. They do not make a region degraded. Pure.</summary>
+public static class Doctor
+{
+    /// <summary>The findings that an audience may see. The others are left out before the summary, which would count them.</summary>
+    public static IReadOnlyList<Finding> Examine(DoctorFacts facts, Audience audience)
+    {
+        bool Sees(FindingSubject subject) => audience.Sees(subject, facts.Image);
+        bool IsShown(string topic) => IsApplications(topic, facts.Image) && Sees(FindingSubject.Topic(topic));
+        var groups = facts.Groups.Where(group => Sees(FindingSubject.Group(group.Name))).ToList();
+        return FindingSummary.Of(
+        [
+            .. facts.Producers.Where(producer => IsShown(producer.Topic)).SelectMany(ProducerChecks.Of),
+            .. facts.Hot.Where(hot => IsShown(hot.Partition.Topic)).Select(ProducerChecks.Of),
+            .. groups.SelectMany(group => ConsumerChecks.Of(group, facts)),
+            .. RedundancyChecks.Of([.. facts.Cluster.Topics.Values.Where(topic => IsShown(topic.Name) && facts.IsHomeOf(topic.Name))], facts),
+
+            // The health checks have the crash loops of all tenants, but only a summary of them.
+            .. audience.Tenants is null ? CapacityChecks.Of(facts.Cluster.Brokers, facts.Disks) : groups.Select(GroupChecks.Of).OfType<Finding>(),
+        ]);
+    }
+
+    /// <summary>
+    /// What an audience may see of the findings of the health checks. Their words are for operators, and may quote brokers and name other topics. So a tenant's client only learns
+    /// that its topic has a problem.
+    /// </summary>
+    public static IEnumerable<Finding> OfHealth(IEnumerable<Finding> findings, Audience audience, FederationImage image) => audience.Tenants is null ? findings : findings
+        .Where(finding => finding.Code != FindingKind.GroupCrashLoop.Code && audience.Sees(finding.Subject, image))
+        .Select(finding => audience.Principal is null ? finding with { More = 0 } : finding with
+        {
+            Evidence = $"the health checks report this problem for {Phrases.Named(finding.Subject)}",
+            Remedy = "Tell the federation's operators. `fed status` shows them the cause.",
+            More = 0,
+        });
+
+    /// <summary>Whether an application has chosen the topic and its settings. The cluster and the federation create the others.</summary>
+    public static bool IsApplications(string clusterName, FederationImage image) => GroupRules.Split(clusterName) is var (tenant, name)
+        && name != FederatedTopic.SchemaLogName && !Tenancy.TenantNames.IsInternalTopic(name) && !TopicFork.IsNameOfFork(name)
+        && !image.Leaving.ContainsKey(clusterName) && image.Tenants.Find(tenant) is { State: not Tenancy.Accounts.TenantState.Deleted };
+}

@@ -1,0 +1,47 @@
+using Federation.Core.Bundles;
+using Federation.Core.Consumers;
+using Federation.Core.Measurements;
+using static Federation.Core.Health.Phrases;
+
+namespace Federation.Core.Health;
+
+/// <summary>Finds the topics that would not survive the loss of a broker, or of their region.</summary>
+public static class RedundancyChecks
+{
+    private const int UsualReplicas = 3;
+
+    /// <param name="topics">Topics that clients write to in this region.</param>
+    public static IEnumerable<Finding> Of(IReadOnlyList<TopicSample> topics, DoctorFacts facts) =>
+        OfReplicas([.. topics.Where(static topic => topic.Partitions.Any(static partition => partition.Replicas.Count == 1))], facts.Cluster.Brokers.Count)
+            .Concat(topics.Select(topic => OfMirrors(topic.Name, facts)).OfType<Finding>());
+
+    /// <summary>With one broker, all topics have the same cause and the same remedy. So a tenant gets one finding.</summary>
+    private static IEnumerable<Finding> OfReplicas(List<TopicSample> single, int brokers) => brokers > 1
+        ? single.Select(topic => FindingKind.TopicOneReplica.About(
+            FindingSubject.Topic(topic.Name),
+            $"{Named(FindingSubject.Topic(topic.Name))} has only one replica, so it is unavailable while its broker is down, and lost with that broker's disk",
+            $"Run `fed topic reassign {ArgumentsOf(topic.Name, "TOPIC")} --replicas {Math.Min(brokers, UsualReplicas)}` with this region's --url.")
+            with { Partitions = topic.Partitions.Count(static partition => partition.Replicas.Count == 1) })
+        : single.CountBy(static topic => topic.Tenant).Select(static tenant => FindingKind.ClusterOneBroker.About(
+            FindingSubject.Tenant(tenant.Key),
+            $"{Count(tenant.Value, "topic")} of {tenant.Key} {(tenant.Value == 1 ? "has" : "have")} only one replica, because the cluster has one broker"));
+
+    private static Finding? OfMirrors(string clusterName, DoctorFacts facts)
+    {
+        var (image, (tenant, name)) = (facts.Image, GroupRules.Split(clusterName));
+        var federated = image.Topics.GetValueOrDefault(clusterName);
+        if (federated is { Mirrors.IsEmpty: false }
+            || image.Regions.Keys.FirstOrDefault(region => region != facts.Region.Name && image.Tenants.Find(tenant)?.Regions is { } own && (own.IsEmpty || own.Contains(region)))
+                is not { } other)
+        {
+            return null;
+        }
+
+        var (subject, arguments) = (FindingSubject.Topic(clusterName), ArgumentsOf(clusterName, "TOPIC"));
+        var command = image.BundleOfTopic(tenant, name) is { } bundle ? $"fed bundle alter {bundle.Arguments} --mirror {other}"
+            : federated is not null ? $"fed topic alter {arguments} --mirror {other}"
+            : $"fed topic create {arguments} --home {facts.Region} --mirror {other} --adopt";
+        return FindingKind.TopicWithoutMirror.About(
+            subject, $"{Named(subject)} has no mirror, so it cannot fail over if {facts.Region} is lost", $"If it has to survive that, run `{command}`.");
+    }
+}

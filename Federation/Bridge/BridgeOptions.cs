@@ -1,8 +1,10 @@
 using System.Net;
+using Federation.Core.Health;
 using Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Contracts.Control;
 using Protocol.Transport;
 
 namespace Federation.Bridge;
@@ -59,6 +61,9 @@ public sealed record BridgeOptions
 
     /// <summary>Returns whether this region mirrors a tenant's topic. A cursor may then be ahead of it.</summary>
     public Func<string, string, bool> IsMirror { get; init; } = static (_, _) => false;
+
+    /// <summary>Returns the doctor's findings that a tenant's client may see; null: the route is not served.</summary>
+    public Func<Audience, CancellationToken, Task<DoctorReport>>? Examine { get; init; }
 
     /// <summary>Returns whether the gateway reaches its cluster, for gRPC's health checks.</summary>
     public Func<bool> IsReady { get; init; } = static () => true;

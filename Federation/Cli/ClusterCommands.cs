@@ -37,7 +37,7 @@ internal static class ClusterCommands
 
             return code;
         });
-        return new Command("cluster", "The broker cluster of a region") { status, ReplicaCommands.BuildBalance() };
+        return new Command("cluster", "The broker cluster of a region") { status, TrafficCommands.BuildDisks(), ReplicaCommands.BuildBalance() };
     }
 
     private static void SayCount(string what, PartitionNames partitions)

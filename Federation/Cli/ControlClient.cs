@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -21,9 +22,11 @@ internal sealed class CliException(string message, int exitCode) : Exception(mes
 internal readonly record struct ControlAnswer<T>(T Value, int ExitCode);
 
 /// <summary>The control API over HTTP. Network and API errors become <see cref="CliException"/>s with a readable message.</summary>
-internal sealed class ControlClient(Uri address) : IDisposable
+/// <param name="credential">A tenant's credential, for the routes that take one; null: the operator's token.</param>
+/// <param name="authority">The credential's CA certificates as PEM, used unless FED_AUTHORITY names others.</param>
+internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? credential = null, string? authority = null) : IDisposable
 {
-    private readonly HttpClient _http = OperatorToken.Add(new(OperatorToken.NewHandler()) { BaseAddress = address, Timeout = TimeSpan.FromSeconds(60) });
+    private readonly HttpClient _http = Open(address, credential, authority);
 
     /// <summary>The regions that have not confirmed the last change of access; null if all have.</summary>
     public string? Unconfirmed { get; private set; }
@@ -73,6 +76,14 @@ internal sealed class ControlClient(Uri address) : IDisposable
         tenant is null ? path : $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}tenant={Uri.EscapeDataString(tenant)}";
 
     public void Dispose() => _http.Dispose();
+
+    private static HttpClient Open(Uri address, AuthenticationHeaderValue? credential, string? authority)
+    {
+        var handler = OperatorToken.NewHandler();
+        Tenants.CredentialClients.Trust(handler, authority);
+        var http = new HttpClient(handler) { BaseAddress = address, Timeout = TimeSpan.FromSeconds(60), DefaultRequestHeaders = { Authorization = credential } };
+        return credential is null ? OperatorToken.Add(http) : http;
+    }
 
     private async Task<ControlAnswer<T>> SendAsync<T>(HttpRequestMessage request, JsonTypeInfo<T> type, CancellationToken cancel)
     {

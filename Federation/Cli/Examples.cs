@@ -108,6 +108,13 @@ internal static class Examples
         "fed audit --operator alice --search DELETE",
         "fed status --ready",
         "fed status --check",
+        "fed doctor",
+        "fed doctor --tenant acme --check",
+        "fed doctor --credential app.json",
+        "fed traffic --tenant acme",
+        "fed traffic flights",
+        "fed usage --month 2026-12 --total",
+        "fed usage --month 2026-12 --regions --csv > usage.csv",
         "fed completion bash > ~/.local/share/bash-completion/completions/fed",
     ];
 

@@ -125,7 +125,7 @@ internal static class GroupCommands
     private static string SecondsOf(LagResource? lag) => lag is null ? "?" : $"{lag.LagSeconds:0}";
 
     /// <summary>A forecast in its two largest units; a dash if there is none.</summary>
-    private static string Roughly(double? seconds) => seconds switch
+    public static string Roughly(double? seconds) => seconds switch
     {
         null => "-",
         >= 1000 * 86_400 => ">999d",

@@ -12,6 +12,9 @@ namespace Federation.Cli;
 /// </summary>
 internal static class OperatorToken
 {
+    /// <summary>Whether the environment has a token or a certificate.</summary>
+    public static bool IsSet => Read() is { Length: > 0 } || Environment.GetEnvironmentVariable("FED_CERTIFICATE") is { Length: > 0 };
+
     /// <summary>Adds the token, if there is one, to a client's requests. Throws <see cref="InvalidDataException"/> if the file cannot be read, or has more than a token.</summary>
     public static HttpClient Add(HttpClient client)
     {

@@ -66,13 +66,16 @@ internal static class StatusCommand
             return code;
         });
 
+    /// <summary>The colour of a finding in a terminal; null for none.</summary>
+    public static string? ColourOf(string severity) => severity switch { "critical" => "red", "warning" => "yellow", _ => null };
+
     /// <summary>Findings that follow each other and have the same remedy share one line for it.</summary>
     private static void Print(IReadOnlyList<FindingResource> findings)
     {
         foreach (var (at, finding) in findings.Index())
         {
             var (region, more) = (finding.Region is null ? "" : $"{finding.Region}: ", finding.More == 0 ? "" : $" (and {finding.More} more of this kind)");
-            Output.Line(Console.Out, $"{finding.Severity} [{finding.Code}] {region}{finding.Evidence}{more}", finding.Severity switch { "critical" => "red", "warning" => "yellow", _ => null });
+            Output.Line(Console.Out, $"{finding.Severity} [{finding.Code}] {region}{finding.Evidence}{more}", ColourOf(finding.Severity));
             if (findings.ElementAtOrDefault(at + 1)?.Remedy != finding.Remedy)
             {
                 Console.Out.WriteLine($"  What to do: {finding.Remedy}");

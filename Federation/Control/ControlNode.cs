@@ -74,6 +74,15 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Compares mirrors with their homes.</summary>
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 
+    /// <summary>Traffic, sizes and disks in all regions.</summary>
+    internal Measurements.TrafficAdmin Traffic { get; } = new(ledger, options);
+
+    /// <summary>What tenants have used on each day.</summary>
+    internal Usage.UsageReports Usage { get; } = new(options);
+
+    /// <summary>Finds the usual mistakes.</summary>
+    public FederationDoctor Doctor => field ??= new(ledger, options, FindingsAsync);
+
     /// <summary>Moves of topics' homes between regions.</summary>
     public HomeMoves Moves => field ??= new(ledger, new PeerMirrors(options.PeerOf), options.Clock) { BundleTopics = BundleTopics };
 

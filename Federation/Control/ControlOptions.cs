@@ -19,5 +19,8 @@ public sealed record ControlOptions
     /// <summary>How long a request that creates or removes a topic waits for all regions. After that, the answer is 202 with the reason.</summary>
     public TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(20);
 
+    /// <summary>The usage sheets of this process; null if it keeps none.</summary>
+    public Usage.UsageFolder? Usage { get; init; }
+
     public required Clock Clock { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
+using Federation.Core.Measurements;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Upstream;
 using Microsoft.Extensions.Logging;
@@ -64,6 +65,9 @@ public sealed class GatewayNode : IAsyncDisposable
 
     /// <summary>What homes in other regions have acknowledged to this gateway. Topics whose home is not in another region any more are left out.</summary>
     public IReadOnlyList<AcknowledgedEnd> Acknowledged() => _services.Homes.Acknowledged();
+
+    /// <summary>Returns what clients have written and read since the last call. It also works after the gateway has stopped.</summary>
+    public TrafficReport TakeTraffic() => _services.Traffic.Take();
 
     /// <summary>Returns when the gateway accepts clients. That may be before it can reach the cluster. Throws <see cref="GatewayStartException"/>.</summary>
     public static async Task<GatewayNode> StartAsync(GatewayOptions options, CancellationToken cancel = default)

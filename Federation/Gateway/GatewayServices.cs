@@ -29,6 +29,9 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
 
     public GatewayMetrics Metrics => metrics;
 
+    /// <summary>Counts the records of each partition.</summary>
+    public TrafficMeter Traffic { get; } = new();
+
     /// <summary>The cluster behind the gateway, which all tenants share.</summary>
     public UpstreamCluster Cluster => cluster;
 

@@ -94,7 +94,10 @@ public sealed class MirrorNode : IAsyncDisposable
 
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     /// <param name="labels">Put into every metric, as `node="eu"`; empty for none.</param>
-    public void WriteMetrics(TextWriter writer, string labels = "")
+    public void WriteMetrics(TextWriter writer, string labels = "") => MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes());
+
+    /// <summary>The bytes that were stored in mirrors since the start, and how often the link was lost, by source region.</summary>
+    public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored()
     {
         var mirrored = new Dictionary<RegionId, (long Bytes, long Reconnects)>();
         lock (_gate)
@@ -111,7 +114,7 @@ public sealed class MirrorNode : IAsyncDisposable
             mirrored[loop.Source] = (bytes + loop.MirroredBytes, reconnects + loop.Reconnects);
         }
 
-        MirrorMetrics.Write(writer, labels, _options.Region, Status(), mirrored, _service.PushedBytes());
+        return mirrored;
     }
 
     /// <summary>

@@ -7,6 +7,7 @@ using Federation.Control.Moves;
 using Federation.Control.Peers;
 using Federation.Control.Quorum;
 using Federation.Control.Regions;
+using Federation.Control.Usage;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Gateway;
@@ -152,13 +153,17 @@ public sealed class FederationHost : IAsyncDisposable
             IsActive = region => _options.Node is not { } own || ActiveRoles.IsActive(ledger.Ledger.Image, region.Name, ActiveRoles.Control, own),
         };
         Own(peers);
+
+        // `fed up` has a folder for each region here, and no region's name has an underscore.
+        var usage = new UsageFolder(Path.Combine(_options.DataFolder, "tenant_usage"));
         var context = new FederationContext
         {
             Ledger = ledger.Ledger,
             Secret = ledger.Secret,
             Regions = () => addresses.Regions,
             Peers = peers,
-            Control = new ControlNode(new ControlOptions { Regions = () => addresses.Regions, PeerOf = peers.Find, Clock = clock }, ledger.Ledger),
+            Control = new ControlNode(new ControlOptions { Regions = () => addresses.Regions, PeerOf = peers.Find, Usage = usage, Clock = clock }, ledger.Ledger),
+            Usage = usage,
             Directory = directory,
             Node = _options.Node,
             Tls = tls,

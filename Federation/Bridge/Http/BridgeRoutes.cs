@@ -81,6 +81,10 @@ internal static class BridgeRoutes
         V2(HttpMethods.Get, Topic + "/partitions", "Lists a topic's partitions", typeof(IReadOnlyList<PartitionAnswer>), MetadataRoutes.PartitionsAsync),
         V2(HttpMethods.Get, Partition, "Describes a partition", typeof(PartitionAnswer), MetadataRoutes.PartitionAsync),
         V2(HttpMethods.Get, Partition + "/offsets", "Returns where a partition begins and ends", typeof(OffsetsAnswer), MetadataRoutes.OffsetsAsync),
+        new(HttpMethods.Get, Prefix + "/doctor", "Finds the usual mistakes of the tenant's producers, groups and topics", typeof(Protocol.Contracts.Control.DoctorReport))
+        {
+            Serve = MetadataRoutes.DoctorAsync,
+        },
         new(HttpMethods.Get, Prefix + "/endpoints", "Returns the address for gRPC", typeof(EndpointsAnswer)) { IsPublic = true, Serve = MetadataRoutes.EndpointsAsync },
         new(HttpMethods.Get, Prefix + "/v3/clusters", "Lists the tenant's cluster", typeof(V3ClusterList)) { Serve = MetadataRoutes.ClustersAsync },
         new(HttpMethods.Get, Cluster, "Describes the tenant's cluster", typeof(V3Cluster)) { Serve = MetadataRoutes.ClusterAsync },

@@ -1,5 +1,6 @@
 using Federation.Bridge.Sessions;
 using Federation.Core.Tenancy;
+using Federation.Core.Tenancy.Acls;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Topic = Protocol.Wire.Messages.MetadataResponse.MetadataResponseTopic;
@@ -51,6 +52,16 @@ internal static class MetadataRoutes
 
         async Task<long> AtAsync(long timestampMs) => (await call.Session.AskAsync(
             connection => connection.OffsetsAsync(call.Topic, [call.Partition!.Value], timestampMs, isCommitted: false, call.Aborted), call.Aborted).ConfigureAwait(false)).Values.Single().Offset;
+    }
+
+    public static async Task DoctorAsync(HttpCall call)
+    {
+        var (examine, session) = (call.Services.Options.Examine ?? throw ProblemKind.NotImplemented.Error("this process has no doctor"), call.Session);
+
+        // A session outlives its credential until it next uses the gateway. This request also counts for the tenant's quota.
+        await MetadataAsync(call, []).ConfigureAwait(false);
+        var report = await examine(new([session.Tenant]) { Principal = Acl.UserPrefix + session.Principal, Host = session.Caller.Address.ToString() }, call.Aborted).ConfigureAwait(false);
+        await call.AnswerAsync(report, Protocol.Contracts.Control.TrafficJson.Default.DoctorReport).ConfigureAwait(false);
     }
 
     public static async Task ClustersAsync(HttpCall call)

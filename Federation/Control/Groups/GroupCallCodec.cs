@@ -42,7 +42,7 @@ internal static class GroupCallCodec
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {
-            throw new IOException($"a message about groups cannot be read; was it sent by a newer version? {e.Message}", e);
+            throw new IOException($"a message of another process cannot be read; was it sent by a newer version? {e.Message}", e);
         }
     }
 }

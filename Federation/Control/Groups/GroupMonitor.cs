@@ -32,6 +32,9 @@ public sealed class GroupMonitor : IAsyncDisposable
         _loop.Start(RunAsync);
     }
 
+    /// <summary>All groups of the last sample; null if there is no recent one.</summary>
+    public IReadOnlyList<GroupLag>? All => _last is var last && IsRecent(last) ? last.All : null;
+
     /// <summary>The groups that are in crash loops.</summary>
     public IReadOnlyList<Finding> Findings() => _last is var last && IsRecent(last) ? last.Findings : [];
 
@@ -88,7 +91,7 @@ public sealed class GroupMonitor : IAsyncDisposable
             var groups = all.FindAll(group => GroupRules.Split(group.Name) is var (tenant, name)
                 && image.Tenants.Find(tenant) is not null && MeasuredGroups.IsCurrentIn(image, _region.Region, tenant, name));
             var measured = MeasuredGroups.Choose(groups, image);
-            _last = new(_clock.Monotonic, measured, groups.Count - measured.Count + unreadable.Count, FindingSummary.Of(groups.Select(GroupChecks.Of).OfType<Finding>()));
+            _last = new(_clock.Monotonic, measured, groups.Count - measured.Count + unreadable.Count, FindingSummary.Of(groups.Select(GroupChecks.Of).OfType<Finding>())) { All = groups };
         }
         catch (IOException)
         {
@@ -100,5 +103,8 @@ public sealed class GroupMonitor : IAsyncDisposable
         return pause < MaxPause ? pause : MaxPause;
     }
 
-    private sealed record Sampled(Instant At, IReadOnlyList<GroupLag> Groups, int Omitted, IReadOnlyList<Finding> Findings);
+    private sealed record Sampled(Instant At, IReadOnlyList<GroupLag> Groups, int Omitted, IReadOnlyList<Finding> Findings)
+    {
+        public IReadOnlyList<GroupLag>? All { get; init; }
+    }
 }

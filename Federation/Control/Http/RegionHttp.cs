@@ -88,6 +88,7 @@ public sealed class RegionHttp : IAsyncDisposable
         GroupEndpoints.Map(app, options.Control.Groups, options.Control.GroupRegions, options.Clock);
         DeadLetters.DeadLetterEndpoints.Map(app, options.Control);
         Quotas.QuotaEndpoints.Map(app, options);
+        Measurements.MeasurementEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);

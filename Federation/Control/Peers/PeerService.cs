@@ -325,6 +325,20 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         }
     }
 
+    public override async Task Measure(IAsyncStreamReader<GroupsPart> requestStream, IServerStreamWriter<GroupsPart> responseStream, ServerCallContext context)
+    {
+        try
+        {
+            var (call, region) = await GroupCallCodec.ReadAsync<Measurements.MeasureCall>(requestStream, context.CancellationToken).ConfigureAwait(false);
+            var answer = await RegionOf(region).MeasureAsync(call, context.CancellationToken).ConfigureAwait(false);
+            await GroupCallCodec.WriteAsync(responseStream, answer, region: "", context.CancellationToken).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            throw new RpcException(new(StatusCode.Unavailable, e.Message));
+        }
+    }
+
     public override async Task<ClientsNoted> NoteClients(ClientsNote request, ServerCallContext context)
     {
         var (region, acknowledged) = (RegionOf(request.Region), request.Forwarded is { } forwarded ? PeerCodec.Read(forwarded).Ends : null);

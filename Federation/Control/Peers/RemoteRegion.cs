@@ -1,5 +1,6 @@
 using Federation.Control.Groups;
 using Federation.Control.Health;
+using Federation.Control.Measurements;
 using Federation.Control.Regions;
 using Federation.Control.Verification;
 using Federation.Core.Connections;
@@ -51,6 +52,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     private Instant? _latestAt;
     private long? _silentSinceMs;
     private Task<RegionReport>? _asking;
+    private bool _hasMeasureFailed;
 
     public RegionId Region => region;
 
@@ -328,6 +330,31 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
+            throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
+        }
+    }
+
+    public async Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel)
+    {
+        // These calls are frequent, and a report can be large. So only after a failure do they ask for one first.
+        if (Volatile.Read(ref _hasMeasureFailed))
+        {
+            await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
+        }
+
+        try
+        {
+            using var stream = channel.Client.Measure(deadline: Deadline(TryLimit), cancellationToken: cancel);
+            await GroupCallCodec.WriteAsync(stream.RequestStream, call, region.Name, cancel).ConfigureAwait(false);
+            await stream.RequestStream.CompleteAsync().ConfigureAwait(false);
+            var (answer, _) = await GroupCallCodec.ReadAsync<MeasureAnswer>(stream.ResponseStream, cancel).ConfigureAwait(false);
+            Volatile.Write(ref _hasMeasureFailed, false);
+            return answer;
+        }
+        catch (RpcException e)
+        {
+            cancel.ThrowIfCancellationRequested();
+            Volatile.Write(ref _hasMeasureFailed, true);
             throw new IOException(e.StatusCode == StatusCode.Unimplemented ? "it has an older version" : channel.Explain(e), e);
         }
     }

@@ -156,6 +156,10 @@ public interface IRegionPeer
     /// <summary>Carries out a step of a command about groups or dead letters on the region's cluster. Throws <see cref="IOException"/> when the region does not answer.</summary>
     Task<Groups.GroupAnswer> CallGroupsAsync(Groups.GroupCall call, CancellationToken cancel) => Task.FromException<Groups.GroupAnswer>(new IOException("it does not change groups"));
 
+    /// <summary>Reads the region's measurements or stored usage, or adds to them. Throws <see cref="IOException"/> when the region does not answer.</summary>
+    Task<Measurements.MeasureAnswer> MeasureAsync(Measurements.MeasureCall call, CancellationToken cancel) =>
+        Task.FromException<Measurements.MeasureAnswer>(new IOException("it has no measurements"));
+
     /// <summary>Tells the region what the gateways of another of its processes know. Throws <see cref="IOException"/> when the region does not answer.</summary>
     /// <param name="node">The name of the process in the ledger.</param>
     /// <param name="clients">The clients that are connected to these gateways.</param>

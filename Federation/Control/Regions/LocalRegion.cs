@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
+using Federation.Control.Measurements;
 using Federation.Control.Moves;
 using Federation.Control.Quotas;
 using Federation.Control.Topics;
+using Federation.Control.Usage;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -29,6 +31,9 @@ public interface IRegionLink
 
     /// <summary>The region's mirrors of other regions' topics.</summary>
     IReadOnlyList<PartitionMirrorStatus> Mirrors();
+
+    /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
+    IReadOnlyDictionary<RegionId, long> MirroredBytes() => ImmutableDictionary<RegionId, long>.Empty;
 
     /// <summary>Returns when the region's mirror of the topic is open. Throws <see cref="MirrorFailedException"/> when that needs an operator.</summary>
     Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel);
@@ -97,6 +102,14 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     /// <summary>Measures the groups of the region's cluster.</summary>
     internal GroupSampler Groups { get; }
+
+    /// <summary>The usage sheets of this process; null if it keeps none.</summary>
+    public UsageFolder? Usage { get; init; }
+
+    /// <summary>Has the region's measurements while this process is its active control node.</summary>
+    internal RegionMonitor? Monitor { get; set; }
+
+    internal IRegionLink Link => _link;
 
     public RegionReport Latest => Report();
 
@@ -203,6 +216,10 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     }
 
     public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => _groupSteps.RunAsync(call, cancel);
+
+    public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
+        Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets)
+        : Monitor?.AnswerAsync(call, cancel) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
     {

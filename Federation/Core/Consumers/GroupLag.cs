@@ -56,6 +56,9 @@ public sealed record GroupLag(
     /// <summary>The members that have no partition although the group is stable.</summary>
     public int IdleMembers { get; init; }
 
+    /// <summary>The topics of which members have partitions; null if it has no members, or their assignments are unknown.</summary>
+    public IReadOnlySet<string>? AssignedTopics { get; init; }
+
     /// <summary>The lag in all partitions whose ends are known. A group in a crash loop is stalled, also between two restarts, and also if it has never committed.</summary>
     public Lag Total { get; } = Lag.Of(Partitions.Select(static partition => partition.Lag).OfType<Lag>()) is var lag && CrashLoops.Count > 0
         ? lag with { Status = LagStatus.Stalled }

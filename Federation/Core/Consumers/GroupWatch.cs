@@ -94,6 +94,9 @@ public sealed class GroupWatch
             [.. crashes.Judge(partitions).OrderBy(static loop => loop.Partition.Topic, StringComparer.Ordinal).ThenBy(static loop => loop.Partition.Partition)])
         {
             IdleMembers = sample.Members.Count(static member => member.Assigned is []),
+            AssignedTopics = sample.Members.Count > 0 && sample.Members.All(static member => member.Assigned is not null)
+                ? sample.Members.SelectMany(static member => member.Assigned!).Select(static partition => partition.Topic).ToHashSet()
+                : null,
         };
     }
 

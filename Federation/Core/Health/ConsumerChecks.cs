@@ -12,7 +12,8 @@ public static class ConsumerChecks
     public static IEnumerable<Finding> Of(GroupLag group, DoctorFacts facts)
     {
         // Regions copy the offsets of groups to each other. So a group without members here is judged only in the homes of its topics.
-        var partitions = group.Partitions.Where(at => at.Lag is not null && (group.Members > 0 || facts.IsHomeOf(at.Partition.Topic))).ToList();
+        var partitions = group.Partitions
+            .Where(at => at.Lag is not null && (group.Members > 0 ? IsRead(group, at.Partition.Topic) : facts.IsHomeOf(at.Partition.Topic))).ToList();
         return new[] { OfIdleMembers(group, facts), OfLag(group, partitions, facts), OfDeleted(group, partitions) }.OfType<Finding>();
     }
 
@@ -88,9 +89,13 @@ public static class ConsumerChecks
 
     private static FindingSubject SubjectOf(GroupLag group) => FindingSubject.Group(Shown(group.Name));
 
+    /// <summary>A group keeps its offsets for some time in a topic that its members no longer subscribe to.</summary>
+    private static bool IsRead(GroupLag group, string topic) => group.AssignedTopics?.Contains(topic) != false;
+
     /// <summary>The members of a share group share partitions, so their number does not limit it.</summary>
     private static (string Name, int Partitions)? LargestTopicOf(GroupLag group, DoctorFacts facts) =>
-        group.Type != GroupType.Share && group.Topics.Select(facts.Cluster.Topics.GetValueOrDefault).MaxBy(static topic => topic?.Partitions.Count) is { } largest
+        group.Type != GroupType.Share
+        && group.Topics.Where(topic => IsRead(group, topic)).Select(topic => facts.Cluster.Topics.GetValueOrDefault(topic)).MaxBy(static topic => topic?.Partitions.Count) is { } largest
             ? (largest.Name, largest.Partitions.Count)
             : null;
 

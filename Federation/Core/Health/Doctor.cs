@@ -54,6 +54,18 @@ public static class Doctor
             More = 0,
         });
 
+    /// <summary>
+    /// The findings of all regions without repetitions. The offsets of a group are in all regions that have its topics, but its members are in one. So the others take a group
+    /// that lags for one that has stopped.
+    /// </summary>
+    public static IEnumerable<Finding> Join(IEnumerable<Finding> findings)
+    {
+        FindingKind[] withMembers = [FindingKind.GroupStalled, FindingKind.GroupFallingBehind, FindingKind.GroupNeedsPartitions, FindingKind.GroupCrashLoop];
+        var all = findings.DistinctBy(static finding => finding.Code == FindingKind.RecordsDeletedUnread.Code ? finding with { Region = null } : finding).ToList();
+        var consumed = all.Where(finding => withMembers.Any(kind => kind.Code == finding.Code)).Select(static finding => finding.Subject).ToHashSet();
+        return all.Where(finding => finding.Code != FindingKind.GroupStopped.Code || finding.More > 0 || !consumed.Contains(finding.Subject));
+    }
+
     /// <summary>Whether an application has chosen the topic and its settings. The cluster and the federation create the others.</summary>
     public static bool IsApplications(string clusterName, FederationImage image) => GroupRules.Split(clusterName) is var (tenant, name)
         && name != FederatedTopic.SchemaLogName && !Tenancy.TenantNames.IsInternalTopic(name) && !TopicFork.IsNameOfFork(name)

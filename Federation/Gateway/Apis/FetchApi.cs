@@ -105,7 +105,17 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         }
     }
 
-    protected override void Clean(GatewayRequest r, FetchResponse response) => AnswerFilter.Endpoints(response);
+    protected override void Clean(GatewayRequest r, FetchResponse response)
+    {
+        AnswerFilter.Endpoints(response);
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.Partitions)
+            {
+                r.Connection.Traffic.CountRead(r, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
+            }
+        }
+    }
 
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
     {

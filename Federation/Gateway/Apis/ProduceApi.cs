@@ -120,15 +120,20 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
 
     protected override bool Sends(GatewayRequest r, UpstreamBroker? broker, ProduceRequest part)
     {
+        bool sends;
         lock (r.Connection.Writes)
         {
-            return r.Connection.Writes.Forward(r.Written!, part, broker is null ? null : new ProduceTarget(broker.Region, broker.NodeId));
+            sends = r.Connection.Writes.Forward(r.Written!, part, broker is null ? null : new ProduceTarget(broker.Region, broker.NodeId));
         }
+
+        TrafficMeter.NoteSent(r, part);
+        return sends;
     }
 
     protected override void Clean(GatewayRequest r, ProduceResponse response)
     {
         AnswerFilter.Endpoints(response);
+        r.Connection.Traffic.CountWritten(r, response);
         foreach (var topic in response.Responses)
         {
             var forwarded = r.ForwardedTo?.Find(topic.Name, topic.TopicId);
@@ -242,6 +247,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             parts.AddRange(r.Cluster.Routes.IsSingle ? [(r.Connection.AnyBroker(), request)] : Split(r, request));
         }
 
+        parts.ForEach(part => TrafficMeter.NoteSent(r, part.Request));
         var told = parts.ConvertAll(part => part.Broker is null ? Task.FromResult(false) : r.TellAsync(part.Broker, part.Request).AsTask());
         var isTaken = false;
         try
@@ -251,7 +257,11 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         }
         finally
         {
-            if (!isTaken)
+            if (isTaken)
+            {
+                r.Connection.Traffic.CountWritten(r, response: null);
+            }
+            else
             {
                 // A broker closes the connection also when it does not lead the partition.
                 parts.SelectMany(static part => part.Request.TopicData).ToList().ForEach(topic => r.Cluster.Forget(topic.Name, topic.TopicId));

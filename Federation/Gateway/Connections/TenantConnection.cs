@@ -85,6 +85,8 @@ internal sealed class TenantConnection(
 
     public GatewayMetrics Metrics => services.Metrics;
 
+    public TrafficMeter Traffic => services.Traffic;
+
     /// <summary>The tenant's part of the metrics.</summary>
     public TenantMetrics TenantMetrics { get; } = services.Metrics.Of(tenant.Names.Tenant.Name);
 

@@ -44,6 +44,7 @@ internal sealed class ControlPart : IRegionPart
         var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Options.Cluster, context.Clock), host)
         {
             SecureConnections = context.Federation.SecureConnections,
+            Usage = context.Federation.Usage,
         };
         context.Federation.Peers.Add(region);
         var part = new ControlPart(region, context);

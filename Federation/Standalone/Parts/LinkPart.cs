@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Mirror;
 using Federation.Standalone.Regions;
+using Kernel.Ids;
 
 namespace Federation.Standalone.Parts;
 
@@ -42,6 +43,9 @@ internal sealed class LinkPart : IRegionPart
 
     /// <summary>The region's mirrors of other regions' topics.</summary>
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => [.. _mirror.Status().Where(status => status.Region == _region)];
+
+    /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
+    public Dictionary<RegionId, long> MirroredBytes() => _mirror.Mirrored().ToDictionary(static source => source.Key, static source => source.Value.Bytes);
 
     /// <summary>Returns when the region has opened its mirror of the topic.</summary>
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) => _mirror.WaitUntilMirroredAsync(clusterName, cancel);

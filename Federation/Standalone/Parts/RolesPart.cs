@@ -61,7 +61,7 @@ internal sealed class RolesPart : IRegionPart
             var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
             region.Activate(topics);
             part._quotas?.RestartAllocator();
-            part._active = [new HomesPart(context), new VerificationPart(part._context), new GroupsPart(part._context, region)];
+            part._active = [new HomesPart(context), new VerificationPart(part._context), new MonitorsPart(part._context, region)];
             _running =
             [
                 cluster,

@@ -4,6 +4,7 @@ using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Control.Regions;
+using Federation.Control.Usage;
 using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
@@ -53,6 +54,9 @@ public sealed record FederationContext
 
     /// <summary>The audit log of this process; null if it keeps none.</summary>
     public AuditLog? Audit { get; init; }
+
+    /// <summary>The usage sheets of this process; null if it keeps none.</summary>
+    public UsageFolder? Usage { get; init; }
 
     /// <summary>The schema registry's tenants.</summary>
     public required ITenantDirectory Tenants { get; init; }

@@ -4,6 +4,7 @@ using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Federation.Core.Measurements;
 using Federation.Core.Mirroring;
 using Federation.Standalone.Parts;
 using Kernel.Ids;
@@ -59,6 +60,11 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             if (quotas is not null)
             {
                 host.Add(quotas);
+            }
+
+            if (context.Federation.Usage is { } usage && (options.Gateways.Count > 0 || options.Control is not null))
+            {
+                host.Add(new UsagePart(context, usage, () => TrafficReport.Join([.. host.Parts.OfType<GatewayPart>().Select(static gateway => gateway.Node.TakeTraffic())])));
             }
 
             foreach (var role in options.Gateways)
@@ -146,6 +152,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     public Task ProbeAsync(CancellationToken cancel) => _http?.ProbeAsync(cancel) ?? Task.CompletedTask;
 
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => Find<LinkPart>()?.Mirrors() ?? [];
+
+    public IReadOnlyDictionary<RegionId, long> MirroredBytes() => Find<LinkPart>()?.MirroredBytes() ?? [];
 
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) =>
         Find<LinkPart>()?.WaitUntilMirroredAsync(clusterName, cancel) ?? Task.Delay(Timeout.Infinite, cancel);

@@ -1,0 +1,79 @@
+using System.CommandLine;
+using System.Net.Http.Headers;
+using System.Text;
+using Federation.Cli.Records;
+using Federation.Cli.Tenants;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli;
+
+/// <summary>`fed doctor`: the findings of the health checks, and the usual mistakes in how the federation is used.</summary>
+internal static class DoctorCommand
+{
+    private static readonly Option<string?> Tenant = new("--tenant") { Description = "Only what concerns this tenant" };
+    private static readonly Option<bool> Check = new("--check") { Description = "End with 9 if there is a warning or a critical finding, for monitoring and scripts" };
+
+    private static readonly Option<FileInfo?> Credential = new("--credential")
+    {
+        Description = "For tenants: a file with a credential, as `fed credential create -o json` prints it (or FED_CREDENTIAL, without an operator's token)",
+    };
+
+    public static Command Build() =>
+        new Command("doctor", "Finds what is damaged or at risk, and the usual mistakes of producers, consumers and topics, with their remedies") { Tenant, Credential, Check }
+            .Runs(async (parsed, cancel) =>
+            {
+                var report = await ExamineAsync(parsed, cancel).ConfigureAwait(false);
+                var output = parsed.InvocationConfiguration.Output;
+                if (CommandTree.FormatOf(parsed) == Output.Json)
+                {
+                    Output.PrintJson(report, TrafficJson.Default.DoctorReport, output);
+                }
+                else
+                {
+                    Print(report, output);
+                }
+
+                var code = TrafficCommands.SayUnknown(parsed, report.Unknown);
+                return parsed.GetValue(Check) && report.Findings.Any(static finding => finding.Severity != "notice") ? ExitCode.Unhealthy : code;
+            });
+
+    private static async Task<DoctorReport> ExamineAsync(ParseResult parsed, CancellationToken cancel)
+    {
+        var (address, tenant, type) = (HttpAddress.Parse(CommandTree.UrlOf(parsed)), parsed.GetValue(Tenant), TrafficJson.Default.DoctorReport);
+        var file = parsed.GetValue(Credential) ?? (!OperatorToken.IsSet && Environment.GetEnvironmentVariable("FED_CREDENTIAL") is { Length: > 0 } named ? new FileInfo(named) : null);
+        if (file is null)
+        {
+            using var control = new ControlClient(address);
+            return (await control.GetAsync(ControlClient.OfTenant("/v1/doctor", tenant), type, cancel).ConfigureAwait(false)).Value;
+        }
+
+        var credential = CredentialFile.Parse(await CredentialFile.ReadTextAsync(file, cancel).ConfigureAwait(false));
+        if (tenant is not null && tenant != credential.Tenant)
+        {
+            throw new CliException($"the credential in {file.Name} is one of tenant {credential.Tenant}, not of {tenant}", ExitCode.Usage);
+        }
+
+        var password = new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credential.Username}:{credential.Password}")));
+        using var client = new ControlClient(address, password, credential.Ca);
+        return (await client.GetAsync("/kafka/doctor", type, cancel).ConfigureAwait(false)).Value;
+    }
+
+    /// <summary>Findings that follow each other and have the same remedy share one line for it.</summary>
+    private static void Print(DoctorReport report, TextWriter output)
+    {
+        foreach (var (at, finding) in report.Findings.Index())
+        {
+            var (region, more) = (finding.Region is null ? "" : $"{finding.Region}: ", finding.More == 0 ? "" : $" (and {finding.More} more of this kind)");
+            Output.Line(output, TerminalText.Of($"{finding.Severity}, {finding.Certainty} [{finding.Code}] {region}{finding.Evidence}{more}"), StatusCommand.ColourOf(finding.Severity));
+            if (report.Findings.ElementAtOrDefault(at + 1)?.Remedy != finding.Remedy)
+            {
+                output.WriteLine($"  What to do: {TerminalText.Of(finding.Remedy)}");
+            }
+        }
+
+        if (report is { Findings: [], Unknown: [] })
+        {
+            output.WriteLine("The doctor has found nothing.");
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.Globalization;
+using Federation.Cli.Records;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli;
+
+/// <summary>`fed traffic`, `fed usage` and `fed cluster disks`: what the regions measure.</summary>
+internal static class TrafficCommands
+{
+    private static readonly string[] RateColumns = ["IN/S", "RECORDS/S", "OUT/S", "SIZE", "REMOTE"];
+
+    public static Command BuildTraffic()
+    {
+        var topic = new Argument<string?>("topic") { Description = "Show this topic's partitions in each region", Arity = ArgumentArity.ZeroOrOne };
+        var tenant = new Option<string?>("--tenant") { Description = "The tenant (default: all tenants; for one topic, demo)" };
+        var limit = new Option<int?>("--limit") { Description = "How many topics to show (default: 20)" };
+        return new Command("traffic", "The busiest and the largest topics, with their rates in the last 30 seconds") { topic, tenant, limit }.Does(async (client, parsed, format, cancel) =>
+        {
+            if (parsed.GetValue(topic) is { } name)
+            {
+                return await ShowTopicAsync(client, parsed, name, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
+            }
+
+            var path = ControlClient.OfTenant($"/v1/traffic/topics{(parsed.GetValue(limit) is { } most ? $"?limit={most}" : "")}", parsed.GetValue(tenant));
+            var (list, _) = await client.GetAsync(path, TrafficJson.Default.TopicTrafficList, cancel).ConfigureAwait(false);
+            Output.Print(
+                list, TrafficJson.Default.TopicTrafficList, format, ["TENANT", "TOPIC", .. RateColumns],
+                list.Topics.Select(static string[] (one) => [one.Tenant, one.Name, .. Cells(one.Rate, one.SizeBytes, one.RemoteBytes)]), parsed.InvocationConfiguration.Output);
+            Output.SayIfEmpty(parsed, list.Topics, "No topic has been measured. A new one appears after a few seconds.");
+            return SayUnknown(parsed, list.Unknown);
+        });
+    }
+
+    public static Command BuildDisks() => new Command("disks", "The disks of the brokers of all regions, and when they will be full").Does(async (client, parsed, format, cancel) =>
+    {
+        var (list, _) = await client.GetAsync("/v1/brokers", TrafficJson.Default.BrokerList, cancel).ConfigureAwait(false);
+        Output.Print(
+            list, TrafficJson.Default.BrokerList, format, ["REGION", "BROKER", "STATE", "USED", "FREE", "PARTITIONS", "FULL-IN", "DIRECTORY"],
+            list.Brokers.SelectMany(static broker => broker.Disks.Select(static string[] (disk) =>
+                [$"{100 * (disk.TotalBytes - disk.FreeBytes) / disk.TotalBytes}%", Bytes(disk.FreeBytes), Bytes(disk.LogBytes), GroupCommands.Roughly(disk.FullInSeconds), TerminalText.Of(disk.Directory)])
+                .DefaultIfEmpty(["?", "?", "?", "?", "?"]).Select(string[] (cells) => [broker.Region, $"{broker.Id}", broker.State, .. cells])),
+            parsed.InvocationConfiguration.Output);
+        return SayUnknown(parsed, list.Unknown);
+    });
+
+    public static Command BuildUsage()
+    {
+        var month = new Option<string?>("--month") { Description = "The month in UTC, as 2026-12 (default: the present one)" };
+        var tenant = new Option<string?>("--tenant") { Description = "Only this tenant (default: all tenants)" };
+        var total = new Option<bool>("--total") { Description = "One row for the whole month, instead of one for each day" };
+        var regions = new Option<bool>("--regions") { Description = "One row for each region, instead of their sum" };
+        var csv = new Option<bool>("--csv") { Description = "Print CSV with exact numbers, for spreadsheets" };
+        return new Command("usage", "What each tenant has written, read and stored on each day of a month") { month, tenant, total, regions, csv }.Does(async (client, parsed, format, cancel) =>
+        {
+            if (parsed.GetValue(csv) && format == Output.Json)
+            {
+                throw new CliException("--csv and -o json both name the format: use one of them", ExitCode.Usage);
+            }
+
+            var path = $"/v1/usage?total={parsed.GetValue(total)}&regions={parsed.GetValue(regions)}{(parsed.GetValue(month) is { } text ? $"&month={Uri.EscapeDataString(text)}" : "")}";
+            var (report, _) = await client.GetAsync(ControlClient.OfTenant(path, parsed.GetValue(tenant)), TrafficJson.Default.UsageReport, cancel).ConfigureAwait(false);
+            if (parsed.GetValue(csv))
+            {
+                Output.PrintUtf8(report.ToCsv(), parsed.InvocationConfiguration.Output);
+            }
+            else
+            {
+                // Other tables leave out a column TENANT that has one value. Here it is what the row is about.
+                Output.Print(
+                    report, TrafficJson.Default.UsageReport, format, ["NAME", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE"],
+                    report.Rows.Select(static string[] (row) =>
+                        [row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut), Bytes(row.StoredBytes), Bytes(row.RemoteBytes)]),
+                    parsed.InvocationConfiguration.Output);
+            }
+
+            Output.SayIfEmpty(parsed, report.Rows, $"No usage was counted in {report.Month}. New traffic appears after a few seconds, and usage is kept for 400 days.");
+            return SayUnknown(parsed, report.Unknown);
+        });
+    }
+
+    /// <summary>Says what an answer lacks, and returns the exit code.</summary>
+    public static int SayUnknown(ParseResult parsed, UnknownRegion[] unknown)
+    {
+        foreach (var region in unknown)
+        {
+            parsed.InvocationConfiguration.Error.WriteLine(TerminalText.Of($"fed: the answer may be incomplete for {region.Region}: {region.Reason}"));
+        }
+
+        return unknown.Length == 0 ? ExitCode.Ok : ExitCode.Partial;
+    }
+
+    private static async Task<int> ShowTopicAsync(ControlClient client, ParseResult parsed, string name, string? tenant, CancellationToken cancel)
+    {
+        var path = name is "" or "." or ".." ? throw new CliException($"'{name}' is not the name of a topic", ExitCode.Usage) : $"/v1/traffic/topics/{Uri.EscapeDataString(name)}";
+        var (topic, _) = await client.GetAsync(ControlClient.OfTenant(path, tenant), TrafficJson.Default.TopicTrafficDetails, cancel).ConfigureAwait(false);
+        if (topic is { Regions: [], Unknown: [] })
+        {
+            throw new CliException($"no region has measured a topic {name} of tenant {topic.Tenant}. A new one appears after a few seconds", ExitCode.NotFound);
+        }
+
+        Output.Print(
+            topic, TrafficJson.Default.TopicTrafficDetails, CommandTree.FormatOf(parsed), ["REGION", "PARTITION", .. RateColumns, "START", "END"],
+            topic.Regions.SelectMany(static region => region.Partitions.Select(string[] (at) =>
+                [region.Region, $"{at.Partition}", .. Cells(at.Rate, at.SizeBytes, at.RemoteBytes), MirrorTable.Known(at.StartOffset ?? -1), MirrorTable.Known(at.EndOffset ?? -1)])),
+            parsed.InvocationConfiguration.Output);
+        return SayUnknown(parsed, topic.Unknown);
+    }
+
+    private static string[] Cells(TrafficRate rate, long? size, long remote) =>
+        [Bytes(rate.BytesIn), string.Create(CultureInfo.InvariantCulture, $"{rate.RecordsIn:0.#}"), Bytes(rate.BytesOut), size is { } known ? Bytes(known) : "?", Bytes(remote)];
+
+    private static string Bytes(double bytes)
+    {
+        var (unit, size) = bytes switch { >= 1e12 => ("TB", 1e12), >= 1e9 => ("GB", 1e9), >= 1e6 => ("MB", 1e6), >= 1e3 => ("kB", 1e3), _ => ("B", 1) };
+        return string.Create(CultureInfo.InvariantCulture, $"{bytes / size:0.#}{unit}");
+    }
+}

@@ -1,0 +1,89 @@
+using System.Text.Json.Serialization;
+using Federation.Core.Health;
+using Federation.Core.Measurements;
+using Federation.Core.Usage;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Measurements;
+
+/// <summary>
+/// A request to a region's active control node about its measurements or its stored usage. A closed hierarchy. It is sent to other processes as JSON, so kinds and members are
+/// added, never changed.
+/// </summary>
+[JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
+[JsonDerivedType(typeof(NoteTraffic), "noteTraffic")]
+[JsonDerivedType(typeof(ReadRegion), "readRegion")]
+[JsonDerivedType(typeof(ReadTenants), "readTenants")]
+[JsonDerivedType(typeof(ReadBusiest), "readBusiest")]
+[JsonDerivedType(typeof(ReadTopics), "readTopics")]
+[JsonDerivedType(typeof(ReadTopic), "readTopic")]
+[JsonDerivedType(typeof(ReadBrokers), "readBrokers")]
+[JsonDerivedType(typeof(Examine), "examine")]
+[JsonDerivedType(typeof(ListSheets), "listSheets")]
+[JsonDerivedType(typeof(ReadSheets), "readSheets")]
+[JsonDerivedType(typeof(WriteSheets), "writeSheets")]
+public abstract record MeasureCall
+{
+    private MeasureCall()
+    {
+    }
+
+    /// <summary>Adds what the gateways of a process have counted.</summary>
+    public sealed record NoteTraffic(TrafficReport Report) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Region"/> and <see cref="MeasureAnswer.Links"/>.</summary>
+    public sealed record ReadRegion(Audience Audience, bool WithSamples) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Tenants"/>.</summary>
+    public sealed record ReadTenants(Audience Audience) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Topics"/>: the busiest, and then the largest.</summary>
+    public sealed record ReadBusiest(Audience Audience, int Limit) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Topics"/>: those of some topics that the region knows.</summary>
+    public sealed record ReadTopics(IReadOnlyList<string> ClusterNames) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Topic"/>. The plain name of an active-active topic means the region's own part.</summary>
+    public sealed record ReadTopic(string Tenant, string Name) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Brokers"/>.</summary>
+    public sealed record ReadBrokers : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Findings"/>.</summary>
+    public sealed record Examine(Audience Audience) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Versions"/>: the sheets of these days, including both.</summary>
+    public sealed record ListSheets(DateOnly From, DateOnly To) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Sheets"/>: those that can be read.</summary>
+    public sealed record ReadSheets(IReadOnlyList<SheetId> Ids) : MeasureCall;
+
+    /// <summary>Stores the sheets that are newer than the node's own.</summary>
+    public sealed record WriteSheets(IReadOnlyList<UsageSheet> Sheets) : MeasureCall;
+}
+
+/// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>
+public sealed record MeasureAnswer
+{
+    /// <summary>Why the answer is incomplete; null if it is complete.</summary>
+    public string? Problem { get; init; }
+
+    public RegionTraffic? Region { get; init; }
+
+    public IReadOnlyList<LinkTraffic> Links { get; init; } = [];
+
+    public IReadOnlyList<TenantTraffic> Tenants { get; init; } = [];
+
+    public IReadOnlyList<TopicTraffic> Topics { get; init; } = [];
+
+    /// <summary>Null if the region does not know the topic.</summary>
+    public TopicInRegion? Topic { get; init; }
+
+    public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
+
+    public IReadOnlyList<Finding> Findings { get; init; } = [];
+
+    public IReadOnlyList<SheetVersion> Versions { get; init; } = [];
+
+    public IReadOnlyList<UsageSheet> Sheets { get; init; } = [];
+}

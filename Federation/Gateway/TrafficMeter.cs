@@ -1,0 +1,103 @@
+using Federation.Core.Measurements;
+using Federation.Gateway.Connections;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+
+namespace Federation.Gateway;
+
+/// <summary>A record batch that was sent to a broker. The client's frame is released before the answer comes, so this has what is counted then.</summary>
+internal readonly record struct SentBatch(string Topic, Guid TopicId, int Partition, int Bytes, int Records, bool IsIdempotent);
+
+/// <summary>Counts what clients write and read through a gateway, by partition. It reads only the headers of batches. The gateway owns it. Thread-safe.</summary>
+internal sealed class TrafficMeter
+{
+    // Event loops mostly count in different ones, so they do not wait for each other.
+    private readonly TrafficCounts[] _counts = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(static _ => new TrafficCounts())];
+
+    private TrafficCounts Counts => _counts[Environment.CurrentManagedThreadId % _counts.Length];
+
+    /// <summary>Notes the batches of a part of a request, which has the cluster's names.</summary>
+    public static void NoteSent(GatewayRequest r, ProduceRequest part)
+    {
+        foreach (var topic in part.TopicData)
+        {
+            foreach (var partition in topic.PartitionData)
+            {
+                var batch = partition.Records.Memory.Span;
+                if (batch.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(batch) is { Magic: RecordBatchHeader.CurrentMagic, RecordCount: >= 0 } header)
+                {
+                    (r.SentBatches ??= new(topic.PartitionData.Count)).Add(new(topic.Name, topic.TopicId, partition.Index, batch.Length, header.RecordCount, header.HasProducerId));
+                }
+            }
+        }
+    }
+
+    /// <summary>Counts the batches that brokers have accepted. The client sends the others again.</summary>
+    /// <param name="response">With the cluster's names; null for acks=0.</param>
+    public void CountWritten(GatewayRequest r, ProduceResponse? response)
+    {
+        if (r.SentBatches is not { } batches)
+        {
+            return;
+        }
+
+        var (refused, tenant, counts) = (response is null ? null : RefusedIn(response), r.Tenant.Names.Tenant.Name, Counts);
+        lock (counts)
+        {
+            foreach (var batch in batches)
+            {
+                if (refused?.Contains((batch.Topic, batch.TopicId, batch.Partition)) == true)
+                {
+                    continue;
+                }
+
+                var topic = new RequestedTopic(tenant, batch.Topic, batch.TopicId);
+                counts.Add(topic, batch.Partition, new(batch.Bytes, batch.Records, 0));
+                if (!batch.IsIdempotent)
+                {
+                    counts.AddProducer(topic, r.Connection.AclPrincipal, r.Connection.Software, r.Header.ClientId ?? "", ((ProduceRequest)r.Message!).Acks, batch.Records);
+                }
+            }
+        }
+    }
+
+    /// <summary>Counts the records in an answer.</summary>
+    /// <param name="topic">The cluster's name; empty if the answer has the id.</param>
+    public void CountRead(GatewayRequest r, string topic, Guid topicId, int partition, int bytes)
+    {
+        if (bytes > 0)
+        {
+            var counts = Counts;
+            lock (counts)
+            {
+                counts.Add(new(r.Tenant.Names.Tenant.Name, topic, topicId), partition, new(0, 0, bytes));
+            }
+        }
+    }
+
+    /// <summary>Returns what was counted since the last call.</summary>
+    public TrafficReport Take() => TrafficReport.Join(Array.ConvertAll(_counts, static counts =>
+    {
+        lock (counts)
+        {
+            return counts.Take();
+        }
+    }));
+
+    private static HashSet<(string Topic, Guid TopicId, int Partition)>? RefusedIn(ProduceResponse response)
+    {
+        HashSet<(string, Guid, int)>? refused = null;
+        foreach (var topic in response.Responses)
+        {
+            foreach (var partition in topic.PartitionResponses)
+            {
+                if (partition.ErrorCode != 0)
+                {
+                    (refused ??= []).Add((topic.Name, topic.TopicId, partition.Index));
+                }
+            }
+        }
+
+        return refused;
+    }
+}

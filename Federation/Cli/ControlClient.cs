@@ -134,7 +134,22 @@ internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? cred
         (JsonTypeInfo<T>)new JsonSerializerOptions(type.Options) { UnmappedMemberHandling = JsonUnmappedMemberHandling.Skip }.GetTypeInfo(typeof(T));
 
     private static async Task<string> WhyAsync(HttpResponseMessage answer, CancellationToken cancel) =>
-        await HttpFailure.ReadAsync(answer, cancel).ConfigureAwait(false)
+        await HttpFailure.ReadAsync(answer, cancel).ConfigureAwait(false) ?? await MessageInAsync(answer, cancel).ConfigureAwait(false)
             ?? $"{answer.RequestMessage?.RequestUri} answered {(int)answer.StatusCode} {answer.ReasonPhrase}. Is it the HTTP address of a region? "
             + "Another address: --url or FED_URL.";
+
+    /// <summary>The reason in an error of the routes below /kafka; null for any other answer.</summary>
+    private static async Task<string?> MessageInAsync(HttpResponseMessage answer, CancellationToken cancel)
+    {
+        try
+        {
+            return answer.RequestMessage?.RequestUri?.AbsolutePath.StartsWith("/kafka/", StringComparison.Ordinal) == true
+                && JsonElement.Parse(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) is { ValueKind: JsonValueKind.Object } error
+                && error.TryGetProperty("message", out var message) ? Records.TerminalText.Of(message.ToString()) : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
 }

@@ -1,4 +1,5 @@
 using Federation.Control.Groups;
+using Federation.Control.Measurements;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
@@ -40,7 +41,12 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>The ids of its cluster's topics; null if the cluster cannot tell.</summary>
     public Guid[]? Ids { get; init; }
 
+    /// <summary>Answers requests about measurements and usage. By default, it does not answer.</summary>
+    public Func<MeasureCall, MeasureAnswer> Measure { get; init; } = static _ => throw new IOException("no answer");
+
     public RegionId Region => new(name);
+
+    public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) => Task.FromResult(Measure(call));
 
     public RegionReport Latest => new(
         Failure is null ? Mirrors : [new("demo.t", 0, "eu", name, MirrorState.Failed, -1, -1, -1, Failure)], new Dictionary<string, string?>(),

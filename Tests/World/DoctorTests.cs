@@ -176,12 +176,12 @@ public sealed class DoctorTests : IAsyncDisposable
         request.Headers.Authorization = new("Basic", Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes($"{tenant.Credential.Username}:{tenant.Credential.Password}")));
         using var answer = await _http.SendAsync(request);
         var report = await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(TrafficJson.Default.DoctorReport);
-        Assert.All(report!.Findings, finding => Assert.Equal(tenant.Name, finding.Tenant));
+        Assert.DoesNotContain(report!.Findings, finding => finding.Tenant is not null && finding.Tenant != tenant.Name);
 
         // On an overloaded machine, the health checks may report a replica or a mirror that lags.
         return
         [
-            .. report.Findings.Where(static finding => !finding.Evidence.StartsWith("the health checks", StringComparison.Ordinal))
+            .. report.Findings.Where(static finding => finding.Tenant is not null && !finding.Evidence.StartsWith("the health checks", StringComparison.Ordinal))
                 .Select(static finding => $"{finding.Code} {finding.Subject.Name}").Order(StringComparer.Ordinal),
         ];
     }

@@ -45,14 +45,15 @@ public static class Doctor
     /// What an audience may see of the findings of the health checks. Their words are for operators, and may quote brokers and name other topics. So a tenant's client only learns
     /// that its topic has a problem.
     /// </summary>
-    public static IEnumerable<Finding> OfHealth(IEnumerable<Finding> findings, Audience audience, FederationImage image) => audience.Tenants is null ? findings : findings
-        .Where(finding => finding.Code != FindingKind.GroupCrashLoop.Code && audience.Sees(finding.Subject, image))
-        .Select(finding => audience.Principal is null ? finding with { More = 0 } : finding with
-        {
-            Evidence = $"the health checks report this problem for {Phrases.Named(finding.Subject)}",
-            Remedy = "Tell the federation's operators. `fed status` shows them the cause.",
-            More = 0,
-        });
+    public static IEnumerable<Finding> OfHealth(IEnumerable<Finding> findings, Audience audience, FederationImage image) => audience.Tenants is null ? findings
+        : TenantFindings.For(findings.Where(static finding => finding.Code != FindingKind.GroupCrashLoop.Code), audience.Sees)
+            .Select(finding => audience.Principal is null || finding.Subject.Split().Tenant is null ? finding
+                : !audience.Sees(finding.Subject, image) ? null
+                : finding with
+                {
+                    Evidence = $"the health checks report this problem for {Phrases.Named(finding.Subject)}",
+                    Remedy = "Tell the federation's operators. `fed status` shows them the cause.",
+                }).OfType<Finding>();
 
     /// <summary>
     /// The findings of all regions without repetitions. The offsets of a group are in all regions that have its topics, but its members are in one. So the others take a group

@@ -1,5 +1,3 @@
-using Federation.Core.Consumers;
-
 namespace Federation.Core.Health;
 
 /// <summary>Decides which findings an operator of tenants sees. All others can name or count the topics of other tenants. Pure.</summary>
@@ -10,17 +8,10 @@ public static class TenantFindings
     /// <summary>The findings about some tenants and their topics and groups. Of those that affect all tenants, only the fact remains.</summary>
     /// <param name="isShown">Whether a tenant is one of them.</param>
     public static IEnumerable<Finding> For(IEnumerable<Finding> findings, Func<string, bool> isShown) => findings.Select(finding =>
-        TenantOf(finding.Subject) is { } tenant ? (isShown(tenant) ? finding with { More = 0 } : null)
+        finding.Subject.Split().Tenant is { } tenant ? (isShown(tenant) ? finding with { More = 0 } : null)
         : finding.Code == FindingKind.RegionUnreachable.Code ? InGeneral(finding, $"{finding.Region} does not answer")
         : finding.Code == FindingKind.ControlUnavailable.Code ? InGeneral(finding, "topics and tenants cannot be changed, because control nodes do not answer")
         : null).OfType<Finding>();
-
-    private static string? TenantOf(FindingSubject subject) => subject.Kind switch
-    {
-        "tenant" => subject.Name,
-        "topic" or "group" => GroupRules.Split(subject.Name).Tenant,
-        _ => null,
-    };
 
     private static Finding InGeneral(Finding finding, string evidence) => finding with { Evidence = evidence, Remedy = Remedy, Partitions = 0, More = 0 };
 }

@@ -56,7 +56,7 @@ public sealed class DoctorTests : IAsyncDisposable
         await Wait.UntilAsync(
             async () => (found = await FindingsAsync(careless)).SequenceEqual(Mistakes),
             () => $"found: {string.Join(", ", found)}\n{_clients.Find(static client => client.IsFaulted)?.Exception}");
-        TestContext.Current.TestOutputHelper!.WriteLine((await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--url", _federation.Url("us")])).Output);
+        TestContext.Current.TestOutputHelper!.WriteLine((await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--url", _federation.Url("us")], Run.Limit)).Output);
         Assert.Empty(await FindingsAsync(careful));
         Assert.Equal(["broker-many-partitions us", "certificate-expiring us", "leaders-unbalanced eu"], await OfRegionsAsync());
         var traffic = await _http.GetFromJsonAsync($"{_federation.Url("us")}/v1/traffic?samples=true", TrafficJson.Default.TrafficOverview, TestContext.Current.CancellationToken);
@@ -221,13 +221,13 @@ public sealed class DoctorTests : IAsyncDisposable
         Assert.Equal((counted, "eu"), (usage.Rows[0].RecordsIn, Assert.Single(usage.Unknown).Region));
         var credential = Path.Combine(_folder, "credential.json");
         await File.WriteAllTextAsync(credential, JsonSerializer.Serialize(tenant.Credential, TenantJson.Default.IssuedCredential));
-        var own = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--credential", credential, "--url", _federation.Url("us")]);
+        var own = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--credential", credential, "--url", _federation.Url("us")], Run.Limit);
         Assert.Equal((8, "fed: the answer may be incomplete for eu: its measurements are not available at the moment\n"), (own.ExitCode, own.Errors));
-        var all = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--url", _federation.Url("us")]);
+        var all = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--url", _federation.Url("us")], Run.Limit);
         Assert.All(["[region-unreachable] eu", "[broker-many-partitions] us"], text => Assert.Contains(text, all.Output, StringComparison.Ordinal));
 
         await File.WriteAllTextAsync(credential, JsonSerializer.Serialize(tenant.Credential with { Password = "wrong" }, TenantJson.Default.IssuedCredential));
-        var refused = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--credential", credential, "--url", _federation.Url("us")]);
+        var refused = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--credential", credential, "--url", _federation.Url("us")], Run.Limit);
         Assert.Equal((4, false), (refused.ExitCode, refused.Errors.Contains("Is it the HTTP address", StringComparison.Ordinal)));
     }
 }

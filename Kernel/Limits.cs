@@ -654,6 +654,18 @@ public static class Limits
     /// <summary>A line, a JSON value or a row of CSV in the input of `fed produce`. JSON can need six times the size of its record.</summary>
     public const int MaxInputRecordBytes = 64 * 1024 * 1024;
 
+    /// <summary>An object of tiered storage that is read whole, such as a manifest or an index.</summary>
+    public const int MaxStoredObjectBytes = 256 * 1024 * 1024;
+
+    /// <summary>Keys in one list of an object store.</summary>
+    public const int MaxListedObjects = 5_000_000;
+
+    /// <summary>The prefix of an object store, its access key, or its secret key.</summary>
+    public const int MaxStoreKeyChars = 512;
+
+    /// <summary>Topics that one `fed restore` names.</summary>
+    public const int MaxRestoreNames = 1000;
+
     /// <summary>Columns of CSV in the input of `fed produce`. Spreadsheets have as many.</summary>
     public const int MaxCsvColumns = 16_384;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
+using Broker.Stores;
 using Protocol.Transport;
 
 namespace Broker.Node;
@@ -25,6 +26,10 @@ internal sealed class BrokerCommandLine
           --federation-secret FILE  accept mirrors only from machines that know this secret: the file `secret` beside the
                                    federation's control ledger
           --flush batch|os         when a record counts as written: on disk (default), or handed to the system
+          --tiering NAME=VALUE     a setting of the store for tiered storage; may be repeated. Either folder=DIR, or bucket=NAME
+                                   with prefix, region, endpoint, path-style, authority, access-key-file and secret-key-file.
+                                   AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY can replace the files
+          --tiering-cache MIB      memory for records from the store, in MiB (default 256)
           --metrics HOST:PORT      serve metrics in Prometheus' text format over HTTP
           --set NAME=VALUE         a broker property by Kafka's name; may be repeated
           --verbose                log debug lines too
@@ -36,6 +41,7 @@ internal sealed class BrokerCommandLine
 
     private readonly List<Listener> _listeners = [];
     private readonly Dictionary<string, string> _properties = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _tiering = new(StringComparer.Ordinal);
     private string? _listen;
     private string? _advertise;
 
@@ -52,7 +58,13 @@ internal sealed class BrokerCommandLine
     /// <summary>Where metrics are served; null: nowhere.</summary>
     public IPEndPoint? Metrics { get; private set; }
 
-    /// <summary>The broker's options, without logger.</summary>
+    /// <summary>The store of tiered storage; null: there is none.</summary>
+    public StoreLocation? Store { get; private set; }
+
+    /// <summary>The memory for records from the store; null: the default.</summary>
+    public long? CacheBytes { get; private set; }
+
+    /// <summary>The broker's options, without logger and store.</summary>
     public BrokerOptions Options { get; private set; } = new() { DataDirectory = "", Listeners = [] };
 
     /// <summary>Reads the arguments. If they are invalid, returns false and a readable message.</summary>
@@ -130,6 +142,11 @@ internal sealed class BrokerCommandLine
                     "os" => With(Options with { Flush = FlushMode.Os }),
                     _ => $"--flush is batch or os, not '{value}'.",
                 };
+            case "--tiering":
+                return TryTiering(value);
+            case "--tiering-cache":
+                CacheBytes = TryNumber(name, value, out var mebibytes) is null ? (long)mebibytes << 20 : 0;
+                return CacheBytes >= StoreSettings.MinCacheBytes ? null : $"{name} needs a number from {StoreSettings.MinCacheBytes >> 20}, not '{value}'.";
             case "--metrics":
                 var problem = TryEndPoint(value, out var endPoint);
                 Metrics = endPoint;
@@ -178,8 +195,16 @@ internal sealed class BrokerCommandLine
         }
 
         Options = Options with { Listeners = _listeners, Properties = _properties };
-        return null;
+        string? first = null;
+        Store = new StoreSettings(_tiering, (name, why) => first ??= $"--tiering {name} {why}.", Environment.GetEnvironmentVariable).Read();
+        return first ?? (CacheBytes is not null && Store is null ? "--tiering-cache has no effect without --tiering." : null);
     }
+
+    /// <summary>Messages do not repeat the text, which may be a key.</summary>
+    private string? TryTiering(string text) => text.Split('=', 2) is not [var name, { Length: > 0 } value] || !StoreSettings.Names.Contains(name)
+        ? "--tiering needs NAME=VALUE, such as folder=DIR or bucket=NAME."
+        : name == "secret-key" ? "--tiering secret-key would be visible to all users of this machine. Use secret-key-file, or the variable AWS_SECRET_ACCESS_KEY."
+        : _tiering.TryAdd(name, value) ? null : $"--tiering {name} is given twice.";
 
     private string? With(BrokerOptions options)
     {

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Broker.Node;
+using Broker.Node.Tiering;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
 
@@ -49,7 +50,9 @@ try
     using var metrics = line.Metrics is { } endPoint
         ? MetricsEndpoint.Start(endPoint, () => started is null ? null : MetricsOf(started), () => started is null ? "starting" : started.NotReadyReason)
         : null;
-    await using var node = started = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker") });
+    using var store = line.Store?.Open(line.Options.Clock);
+    var tiering = store is null ? null : new TieringOptions(store) { CacheBytes = line.CacheBytes ?? TieringOptions.DefaultCacheBytes };
+    await using var node = started = await BrokerNode.StartAsync(line.Options with { Logger = logs.CreateLogger("broker"), Tiering = tiering });
     Console.Out.WriteLine($"READY {node.EndPoints[0]} {node.ClusterId}");
     await Task.WhenAny(stop.Task, node.StoppedItself);
     await node.StopAsync();

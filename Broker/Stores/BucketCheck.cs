@@ -33,7 +33,7 @@ public static class BucketCheck
         {
             throw new IOException(
                 $"the bucket belongs to cluster {owner}, and this is cluster {clusterId}. Give each cluster its own bucket or prefix. "
-                + "If this cluster replaces the other one, `fed restore` takes the bucket over");
+                + "If this cluster replaces the other one, `fed restore --take-over` takes the bucket over");
         }
     }
 

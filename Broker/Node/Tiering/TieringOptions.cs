@@ -11,8 +11,11 @@ public delegate Task<ReadOnlyMemory<byte>> OtherRegionReader(Guid topicId, strin
 /// <param name="Store">The caller disposes it after the broker has stopped.</param>
 public sealed record TieringOptions(IObjectStore Store)
 {
+    /// <summary>The default of <see cref="CacheBytes"/>.</summary>
+    public const long DefaultCacheBytes = 256 * 1024 * 1024;
+
     /// <summary>The memory for records and indexes from the store.</summary>
-    public long CacheBytes { get; init; } = 256 * 1024 * 1024;
+    public long CacheBytes { get; init; } = DefaultCacheBytes;
 
     /// <summary>Gets the records of a damaged object; null: only the local log can repair one.</summary>
     public OtherRegionReader? ReadElsewhere { get; init; }

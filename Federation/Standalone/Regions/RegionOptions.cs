@@ -1,5 +1,7 @@
 using System.Net;
 using Broker.Node;
+using Broker.Node.Tiering;
+using Broker.Stores;
 using Federation.Control.Events;
 using Federation.Control.Peers;
 using Federation.Core.Regions;
@@ -126,6 +128,19 @@ public sealed record BrokerRole
 
     /// <summary>Kafka's broker properties.</summary>
     public IReadOnlyDictionary<string, string> Properties { get; init; } = new Dictionary<string, string>();
+
+    /// <summary>Null: the broker has no tiered storage.</summary>
+    public TieringRole? Tiering { get; init; }
+}
+
+/// <summary>The store of a cluster's tiered storage.</summary>
+public sealed record TieringRole(StoreLocation Store)
+{
+    /// <summary>Each broker's memory for records from the store.</summary>
+    public long CacheBytes { get; init; } = TieringOptions.DefaultCacheBytes;
+
+    /// <summary>The store is a folder that only this region can have. So it is created if it is missing, and a new cluster of the region takes it over.</summary>
+    public bool IsOwnFolder { get; init; }
 }
 
 /// <summary>How a process signs in at brokers that run elsewhere and ask for TLS or a credential.</summary>

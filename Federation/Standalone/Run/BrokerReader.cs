@@ -22,6 +22,14 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
             CheckControllers(id, own, controllers, isOnlyController: !isBroker);
         }
 
+        var section = broker.Section("properties");
+        var properties = BrokerProperties.Read(section, isUsed: isBroker || isController, isAlone: controllers.Count == 0);
+        var (tiering, hasStore) = TieringReader.Read(broker.Section("tiering"), isBroker);
+        if (isBroker && Kernel.Choice.Find(properties.GetValueOrDefault(TieringReader.SystemProperty), "true", "false") is { } word && (word == "true") != hasStore)
+        {
+            section.Mistake(TieringReader.SystemProperty, $"is {word}, but a broker has tiered storage if `broker.tiering` names a store; remove this line", preventsStart: false);
+        }
+
         return new BrokerRole
         {
             NodeId = id,
@@ -31,7 +39,8 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
             IsOnlyController = !isBroker,
             Rack = broker.Text("rack"),
             Flush = broker.Choice("flush", FlushMode.Batch, ("batch", FlushMode.Batch), ("os", FlushMode.Os)),
-            Properties = BrokerProperties.Read(broker.Section("properties"), isUsed: isBroker || isController, isAlone: controllers.Count == 0),
+            Properties = hasStore && !isBroker ? new Dictionary<string, string>(properties, StringComparer.Ordinal) { [TieringReader.SystemProperty] = "true" } : properties,
+            Tiering = tiering,
             Listeners = own,
         };
     }

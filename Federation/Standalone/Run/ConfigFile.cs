@@ -41,6 +41,7 @@ internal sealed partial class ConfigFile
     {
         _name = name;
         IsPublic = isPublic;
+        Environment = environment;
 
         // A variable that was filled from a file, as from a Kubernetes Secret, usually ends with a line break.
         _variables = environment.Keys.Cast<string>().Where(static key => key.StartsWith(Prefix, StringComparison.Ordinal))
@@ -52,6 +53,9 @@ internal sealed partial class ConfigFile
 
     /// <summary>The folder that has the file; null for a text from elsewhere.</summary>
     public string? Folder { get; private set; }
+
+    /// <summary>All environment variables.</summary>
+    public IDictionary Environment { get; }
 
     /// <summary>Whether all users of the machine can read the file.</summary>
     public bool IsPublic { get; }

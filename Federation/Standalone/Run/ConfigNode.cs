@@ -67,6 +67,9 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
         return text;
     }
 
+    /// <summary>An environment variable that belongs to no setting, such as one of a library; null if it is not set.</summary>
+    public string? OtherVariable(string name) => file.Environment[name] as string is { Length: > 0 } value ? value : null;
+
     /// <summary>Whether the file has a text or a list for a setting, and no section.</summary>
     public bool HasValue(string name) => Find(name) is YamlScalarNode { Value.Length: > 0 } or YamlSequenceNode;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Broker.Stores;
 using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Up;
@@ -32,7 +33,7 @@ internal static class UpRegions
         {
             Region = region,
             Cluster = [.. Enumerable.Range(0, options.Brokers).Select(n => new DnsEndPoint("127.0.0.1", ports.Broker + n))],
-            Brokers = Brokers(options, ports, folder),
+            Brokers = Brokers(options, ports, folder, TieringOf(options, region.Name)),
             Gateways = [new GatewayRole { Listeners = [ListenerOptions.Loopback("clients", ports.Kafka), signIn] }],
             Link = new(ListenerOptions.Loopback("link", ports.Link)),
             Control = new(ListenerOptions.Loopback("control", ports.Control)),
@@ -42,9 +43,16 @@ internal static class UpRegions
         };
     }
 
+    /// <summary>The folder is outside the region's own, so that it survives when that is deleted. No region can have the name of the folder above it.</summary>
+    private static TieringRole TieringOf(UpOptions options, string region) =>
+        new(new FolderLocation(Path.Combine(options.DataFolder, "tiered_storage", region))) { IsOwnFolder = true };
+
     /// <summary>The first broker has the same folder and port as a single broker, so that a single broker can become a cluster and keep its data.</summary>
-    private static IReadOnlyList<BrokerRole> Brokers(UpOptions options, Ports ports, string folder)
+    private static IReadOnlyList<BrokerRole> Brokers(UpOptions options, Ports ports, string folder, TieringRole tiering)
     {
+        // Kafka's 30 s between two rounds of uploads are too long for trying things out.
+        var properties = new Dictionary<string, string>(options.Properties, StringComparer.Ordinal);
+        properties.TryAdd("remote.log.manager.task.interval.ms", "1000");
         IReadOnlyList<(int, DnsEndPoint)> controllers = options.Brokers == 1
             ? []
             : [.. Enumerable.Range(0, options.Brokers).Select(n => (n + 1, new DnsEndPoint("127.0.0.1", ports.Broker + n)))];
@@ -55,7 +63,8 @@ internal static class UpRegions
             Listeners = [ListenerOptions.Loopback("PLAINTEXT", ports.Broker + n)],
             Controllers = controllers,
             Flush = options.Flush,
-            Properties = options.Properties,
+            Properties = properties,
+            Tiering = tiering,
         })];
     }
 }

@@ -18,6 +18,7 @@ COPY --chmod=755 deploy/fed /usr/local/bin/fed
 # A volume that is mounted here takes over the owner.
 COPY --from=build --chown=10001:10001 /data /data
 COPY --from=build --chown=10001:10001 /data /certs
+COPY --from=build --chown=10001:10001 /data /bucket
 USER 10001:10001
 ENV FED_DATA=/data DOTNET_EnableDiagnostics=0
 VOLUME /data

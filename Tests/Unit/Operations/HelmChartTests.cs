@@ -34,6 +34,14 @@ public sealed class HelmChartTests : IDisposable
     }
 
     [Fact]
+    public async Task The_example_of_tiered_storage_names_a_bucket_and_its_credential()
+    {
+        var release = await HelmRelease.RenderAsync(await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, "eu-west", "tiering.yaml")));
+        var bucket = Assert.IsType<Broker.Stores.BucketLocation>((await release.CheckAsync(1, _folder)).Regions[0].Brokers[0].Tiering!.Store);
+        Assert.Equal(("records-eu-west", "dummy"), (bucket.Bucket, bucket.Credential!().SecretKey));
+    }
+
+    [Fact]
     public async Task The_example_witness_is_one_of_seven_voters()
     {
         var release = await HelmRelease.RenderAsync(await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, "witness", "values.yaml")));
@@ -120,6 +128,8 @@ public sealed class HelmChartTests : IDisposable
     [InlineData("witness: true", "must name the witness eu")]
     [InlineData("redis: {enabled: false}", "name the Redis")]
     [InlineData("{redis: {enabled: false}, config: {quota: {store: 'redis://a:b@redis.example'}}}", "has a password")]
+    [InlineData("config: {broker: {tiering: {bucket: records, secret-key: hunter2}}}", "FED_BROKER_TIERING_SECRET_KEY")]
+    [InlineData("config: {broker: {tiering: {folder: /data}}}", "use a bucket")]
     [InlineData("config: {events: {rabbitmq: 'amqps://a:b@rabbitmq.example'}}", "FED_EVENTS_RABBITMQ")]
     [InlineData("external: {type: LoadBalancer, domain: kafka.example, proxyProtocol: true, proxyNetworks: [10.0.0.0/8, 10.1.2.3/8]}", "has 10.1.2.3/8")]
     [InlineData("external: {type: LoadBalancer, domain: 192.0.2.1}", "only for the type NodePort")]

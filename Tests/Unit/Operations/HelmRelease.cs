@@ -57,6 +57,8 @@ internal sealed class HelmRelease(IReadOnlyList<YamlNode> resources, string note
                 File.Copy(Path.Combine(folder, name, file), Path.Combine(secret, key), overwrite: true);
             }
 
+            await File.WriteAllTextAsync(Path.Combine(secret, "access-key"), "dummy\n");
+            await File.WriteAllTextAsync(Path.Combine(secret, "secret-key"), "dummy\n");
             await File.WriteAllTextAsync(Path.Combine(secret, "operators"), $"alice admin {new string('a', 64)}\n");
         }
 

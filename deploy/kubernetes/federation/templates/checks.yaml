@@ -48,6 +48,12 @@
 {{- if regexMatch "(?i)password=|@" (toString (dig "quota" "store" "" .Values.config)) }}
 {{- fail "config.quota.store has a password, which would be in a ConfigMap: use secretVariables.FED_QUOTA_STORE" }}
 {{- end }}
+{{- if dig "broker" "tiering" "secret-key" "" .Values.config }}
+{{- fail "config.broker.tiering.secret-key would be in a ConfigMap: use secretVariables.FED_BROKER_TIERING_SECRET_KEY, or secret-key-file with secretFiles" }}
+{{- end }}
+{{- if dig "broker" "tiering" "folder" "" .Values.config }}
+{{- fail "config.broker.tiering.folder needs a volume that all pods share, and the chart has none: use a bucket" }}
+{{- end }}
 {{- if dig "events" "rabbitmq" "" .Values.config }}
 {{- fail "config.events.rabbitmq is a secret, which would be in a ConfigMap: use secretVariables.FED_EVENTS_RABBITMQ" }}
 {{- end }}

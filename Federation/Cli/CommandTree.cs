@@ -60,6 +60,7 @@ internal static class CommandTree
             ClientConfigCommand.Build(),
             MoveCommands.BuildFailover(),
             MoveCommands.BuildList(),
+            RestoreCommand.Build(),
             GroupCommands.Build(),
             DeadLetterCommands.Build(),
             QuotaCommands.Build(),

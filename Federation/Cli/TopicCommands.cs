@@ -205,6 +205,7 @@ internal static class TopicCommands
             if (format == Output.Table)
             {
                 PrintSettings(topic);
+                await PrintTiersAsync(client, topic, cancel).ConfigureAwait(false);
             }
 
             if (partitions is not null && format == Output.Table)
@@ -223,6 +224,26 @@ internal static class TopicCommands
 
             return code;
         });
+    }
+
+    /// <summary>Like the settings, this goes to standard error in a pipe. A home without a store has only the settings of the local retention.</summary>
+    private static async Task PrintTiersAsync(ControlClient client, TopicResource topic, CancellationToken cancel)
+    {
+        var to = Output.IsTerminal(Console.Out) ? Console.Out : Console.Error;
+        foreach (var part in (topic.RegionalTopics ?? [topic]).Where(static part => part.Configs.Any(
+            static setting => setting is { Key: "remote.storage.enable", Value: "true" } || setting.Key.StartsWith("local.retention.", StringComparison.Ordinal))))
+        {
+            var path = ControlClient.OfTenant($"/v1/traffic/topics/{Uri.EscapeDataString(part.Name)}", part.Tenant);
+            var measured = await client.TryGetAsync(path, TrafficJson.Default.TopicTrafficDetails, cancel).ConfigureAwait(false);
+            await to.WriteLineAsync($"Storage{(topic.RegionalTopics is null ? "" : $" of {part.Name}")}:").ConfigureAwait(false);
+            foreach (var region in part.Mirrors.Prepend(part.Home))
+            {
+                var sizes = measured?.Regions.FirstOrDefault(one => one.Region == region)?.Partitions;
+                await to.WriteLineAsync(sizes?.Any(static at => at.SizeBytes is not null) != true ? $"  {region}: not measured"
+                    : $"  {region}: {TrafficCommands.Bytes(sizes.Sum(static at => at.SizeBytes ?? 0))} local, {TrafficCommands.Bytes(sizes.Sum(static at => at.RemoteBytes))} remote")
+                    .ConfigureAwait(false);
+            }
+        }
     }
 
     /// <summary>The topic's partitions in the region's cluster; null if it has none, or does not answer.</summary>

@@ -110,7 +110,8 @@ internal static class TrafficCommands
     private static string[] Cells(TrafficRate rate, long? size, long remote) =>
         [Bytes(rate.BytesIn), string.Create(CultureInfo.InvariantCulture, $"{rate.RecordsIn:0.#}"), Bytes(rate.BytesOut), size is { } known ? Bytes(known) : "?", Bytes(remote)];
 
-    private static string Bytes(double bytes)
+    /// <summary>"1.2MB".</summary>
+    public static string Bytes(double bytes)
     {
         var (unit, size) = bytes switch { >= 1e12 => ("TB", 1e12), >= 1e9 => ("GB", 1e9), >= 1e6 => ("MB", 1e6), >= 1e3 => ("kB", 1e3), _ => ("B", 1) };
         return string.Create(CultureInfo.InvariantCulture, $"{bytes / size:0.#}{unit}");

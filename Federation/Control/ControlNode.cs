@@ -56,6 +56,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Changes settings of topics.</summary>
     internal TopicSettings Settings => field ??= new(this, ledger, options);
 
+    /// <summary>Finds the regions without tiered storage.</summary>
+    internal RegionStores Stores { get; } = new(ledger, options);
+
     /// <summary>Reads settings of topics from their homes.</summary>
     internal CurrentSettings CurrentSettings { get; } = new(ledger, options);
 

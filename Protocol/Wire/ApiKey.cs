@@ -137,4 +137,10 @@ public enum ApiKey : short
 
     /// <summary>Private: reads and writes the state of share groups. See <see cref="Messages.ShareStateRequest"/>.</summary>
     ShareState = 20030,
+
+    /// <summary>Private: what the cluster's bucket has. See <see cref="Messages.DescribeBucketRequest"/>.</summary>
+    DescribeBucket = 20040,
+
+    /// <summary>Private: lets empty logs continue after the records in the bucket. See <see cref="Messages.RestoreLogsRequest"/>.</summary>
+    RestoreLogs = 20041,
 }

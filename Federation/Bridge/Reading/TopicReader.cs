@@ -42,6 +42,9 @@ internal sealed class TopicReader
     /// <summary>How long a partition is left out after an answer that would be the same at once.</summary>
     private static readonly TimeSpan PartitionPause = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>How much longer than asked a read waits for records from tiered storage.</summary>
+    private static readonly TimeSpan DownloadLimit = TimeSpan.FromSeconds(20);
+
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
 
     private readonly Session _session;
@@ -51,6 +54,9 @@ internal sealed class TopicReader
     // The partitions whose last answer was an error that may pass.
     private readonly Dictionary<int, Problem> _unavailable = [];
     private Topic _topic;
+
+    // A position whose records the broker was still downloading from tiered storage at the last fetch; null if there is none.
+    private Position? _downloading;
     private Instant? _refreshed;
 
     private TopicReader(Session session, ReadOptions options, Topic topic, Cursor cursor) =>
@@ -72,12 +78,13 @@ internal sealed class TopicReader
     public async Task<Page> ReadAsync(int maxRecords, TimeSpan wait, CancellationToken cancel)
     {
         var end = _session.Clock.Monotonic + wait;
+        var lastChance = end + DownloadLimit;
         for (Attempts? attempts = null; !Cursor.IsDone;)
         {
             try
             {
                 var before = Cursor;
-                var page = await FetchAsync(maxRecords, end, cancel).ConfigureAwait(false);
+                var page = await FetchAsync(maxRecords, _downloading is null ? end : lastChance, cancel).ConfigureAwait(false);
                 if (page is not null)
                 {
                     _session.Services.Metrics.Read(page.Records.Count);
@@ -91,7 +98,7 @@ internal sealed class TopicReader
                 }
 
                 attempts = null;
-                if (Cursor == before && _session.Clock.Monotonic > end)
+                if (Cursor == before && _session.Clock.Monotonic > (_downloading is null ? end : lastChance))
                 {
                     break;
                 }
@@ -102,7 +109,8 @@ internal sealed class TopicReader
             }
         }
 
-        return new(Cursor, []);
+        return _downloading is not { } at || Cursor.IsDone ? new(Cursor, [])
+            : throw ProblemKind.Unavailable.Error($"offset {at.Offset} of partition {at.Partition} is only in tiered storage, and has not arrived from there in time");
     }
 
     /// <summary>One fetch. Returns null if it has no records. <see cref="Cursor"/> is replaced if it has moved.</summary>
@@ -116,6 +124,7 @@ internal sealed class TopicReader
         }
 
         var now = _session.Clock.Monotonic;
+        _downloading = null;
         if (_refreshed is not { } refreshed || now - refreshed > RefreshInterval)
         {
             (_topic, _refreshed) = (await new CursorStart(_session, _options, connection, cancel).RefreshAsync(Cursor).ConfigureAwait(false), now);
@@ -156,7 +165,23 @@ internal sealed class TopicReader
             }
         }
 
+        if (copier.Records.Count == 0)
+        {
+            _downloading = await FindDownloadAsync(connection, positions.FindAll(at => IsWithheld(at, fetched.GetValueOrDefault(at.Partition))), cancel).ConfigureAwait(false);
+        }
+
         return Finish(copier, next);
+    }
+
+    private bool IsWithheld(Position at, Fetched? data) =>
+        data is { ErrorCode: 0, Records.LengthBytes: 0, DivergingEpoch.EndOffset: < 0 } && at.Offset < (_options.IsCommitted ? data.LastStableOffset : data.HighWatermark);
+
+    /// <summary>One of the positions that are only in tiered storage; null if all are in gaps of the local logs.</summary>
+    private async Task<Position?> FindDownloadAsync(GatewayConnection connection, List<Position> withheld, CancellationToken cancel)
+    {
+        var starts = withheld.Count == 0 ? []
+            : await connection.OffsetsAsync(_topic.Name!, withheld.Select(static at => at.Partition), TopicCalls.EarliestLocal, isCommitted: false, cancel).ConfigureAwait(false);
+        return withheld.FindIndex(at => at.Offset < starts[at.Partition].Offset) is >= 0 and var found ? withheld[found] : null;
     }
 
     private Page? Finish(RecordCopier copier, Cursor next)

@@ -11,9 +11,12 @@ internal static class TopicCalls
     /// <summary>The timestamps with which ListOffsets asks for the ends of a partition.</summary>
     public const long Latest = -1, Earliest = -2;
 
+    /// <summary>The timestamp that means the first offset which is not only in tiered storage.</summary>
+    public const long EarliestLocal = -4;
+
     private const short MetadataVersion = 12;
     private const short MinListOffsetsVersion = 4;
-    private const short MaxListOffsetsVersion = 7;
+    private const short MaxListOffsetsVersion = 8;
 
     public static string Describe(string topic) => $"topic {Problem.Quote(topic)}";
 

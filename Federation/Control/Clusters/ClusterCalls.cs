@@ -35,6 +35,9 @@ internal sealed class ClusterCalls(DnsEndPoint bootstrap, Clock clock, TimeSpan?
     /// <summary>The broker that receives metadata requests.</summary>
     public DnsEndPoint Bootstrap => bootstrap;
 
+    /// <summary>The clock that times the calls.</summary>
+    public Clock Clock => clock;
+
     /// <summary>Reads the cluster's brokers, and the leaders of some topics.</summary>
     public async Task<ClusterLayout> LayoutAsync(IEnumerable<string> topics, CancellationToken cancel)
     {

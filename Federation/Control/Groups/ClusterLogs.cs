@@ -33,10 +33,9 @@ internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
     /// <summary>The timestamps that mean the start and the end of a log.</summary>
     public const long Earliest = -2, Latest = -1;
 
-    // The highest versions that this class understands. Later ones of Fetch and Produce have topic ids instead of names.
+    // The highest versions that this class understands. Later ones of Produce have topic ids instead of names.
     private const short ListOffsetsVersion = 7;
     private const short DescribeConfigsVersion = 4;
-    private const short FetchVersion = 12;
     private const short ProduceVersion = 9;
 
     private const sbyte TopicResource = 2;
@@ -117,7 +116,8 @@ internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
 
     /// <summary>Reads records with one request, without transaction markers. Also throws <see cref="IOException"/> when the partition cannot be read there.</summary>
     /// <param name="maxBytes">The first record is returned even if it is longer.</param>
-    public async Task<RecordPage> ReadAsync(GroupCall.ReadRecords range, int maxBytes, CancellationToken cancel)
+    /// <param name="downloadLimit">How long to wait for records from tiered storage; null: as long as a command can.</param>
+    public async Task<RecordPage> ReadAsync(GroupCall.ReadRecords range, int maxBytes, CancellationToken cancel, TimeSpan? downloadLimit = null)
     {
         var (topic, partition) = range.Partition;
         var fetch = new FetchRequest
@@ -127,7 +127,7 @@ internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
             Topics = [new() { Topic = topic, Partitions = [new() { Partition = partition, FetchOffset = range.From, PartitionMaxBytes = maxBytes }] }],
         };
         var leader = layout.Leaders.GetValueOrDefault((topic, partition)) ?? throw new IOException($"partition {partition} of {GroupRules.Split(topic).Name} has no leader");
-        using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
+        using var reply = await calls.FetchAsync(leader, fetch, cancel, downloadLimit).ConfigureAwait(false);
         var fetched = reply.Message.Responses is [{ Partitions: [var one] }] ? one : null;
         var page = fetched is { ErrorCode: 0 } ? PageOf(fetched.Records.Memory.Span, new(fetched.AbortedTransactions), range, maxBytes) : null;
         return page ?? throw new IOException($"partition {partition} of {GroupRules.Split(topic).Name} cannot be read from offset {range.From} on: "

@@ -21,6 +21,9 @@ internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederati
     private const int RecordReadBytes = 16 * 1024;
     private static readonly TimeSpan RecordReadTime = TimeSpan.FromSeconds(2);
 
+    // The broker continues a slower download from tiered storage, so a later sample gets the record.
+    private static readonly TimeSpan DownloadTime = TimeSpan.FromMilliseconds(400);
+
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly GroupWatch _watch = new();
     private ClusterCalls? _calls;
@@ -122,7 +125,7 @@ internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederati
     {
         try
         {
-            var page = await cluster.ReadAsync(new(partition, offset, long.MaxValue, MaxRecords: 1), RecordReadBytes, cancel).ConfigureAwait(false);
+            var page = await cluster.ReadAsync(new(partition, offset, long.MaxValue, MaxRecords: 1), RecordReadBytes, cancel, DownloadTime).ConfigureAwait(false);
             return page.Records is [var first] ? new(first.Offset, first.TimestampMs, first.StoredBytes) : new(page.Next, null, 0);
         }
         catch (IOException)

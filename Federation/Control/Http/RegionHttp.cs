@@ -49,6 +49,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, RestoreJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, GroupJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, DeadLetterJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, AccessJson.Default);
@@ -90,6 +91,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Quotas.QuotaEndpoints.Map(app, options);
         Measurements.MeasurementEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
+        Restoring.RestoreEndpoint.Map(app, options.Restore);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);
         try

@@ -40,6 +40,9 @@ public sealed record RegionHttpOptions
     /// <summary>The tenants' quotas; null: this process has none.</summary>
     public Quotas.QuotaControl? Quotas { get; init; }
 
+    /// <summary>Rebuilds the region's topics from its bucket; null if this process has no cluster.</summary>
+    public Restoring.RegionRestore? Restore { get; init; }
+
     /// <summary>This node's replica of the control ledger; null if a single node keeps the ledger.</summary>
     public Quorum.QuorumLedger? Quorum { get; init; }
 

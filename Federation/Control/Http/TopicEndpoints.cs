@@ -93,9 +93,11 @@ internal static class TopicEndpoints
             ? Answer(await AdoptAsync(options, command, settings, cancel).ConfigureAwait(false), StatusCodes.Status201Created)
             : await CreatedAsync(await options.Control.CreateTopicAsync(command, adopt: false, cancel).ConfigureAwait(false)).ConfigureAwait(false);
 
-        async Task<IResult> CreatedAsync(ControlOutcome outcome) => Answer(
-            outcome.Topic is null ? outcome : WithWarnings(outcome, await options.Control.Settings.WarningsAsync(tenant, body.Name, settings, cancel).ConfigureAwait(false)),
-            StatusCodes.Status201Created);
+        async Task<IResult> CreatedAsync(ControlOutcome outcome)
+        {
+            var warnings = outcome.Topic is null ? [] : await options.Control.Settings.WarningsAsync(tenant, body.Name, settings, cancel).ConfigureAwait(false);
+            return Answer(await options.Control.Stores.WarnAsync(WithWarnings(outcome, warnings), tenant, body.Name, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
+        }
     }
 
     /// <summary>The cluster does not create an adopted topic, so its settings are checked before the adoption, and changed after it.</summary>
@@ -188,7 +190,9 @@ internal static class TopicEndpoints
         var differing = body.ActiveActive is { Length: > 0 } ? ActiveActiveTopic.WhyUnequal(ActiveActiveTopic.TopicsOf(options.Control.Tenants.Ledger.Image, tenant, name)) : null;
         return outcome is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "nothing to alter: set `configs`, `partitions`, `failover`, `mirrors` or `activeActive`")
-            : Answer(WithWarnings(outcome, [.. new[] { needless, differing }.OfType<string>()]), StatusCodes.Status200OK);
+            : Answer(
+                await options.Control.Stores.WarnAsync(WithWarnings(outcome, [.. new[] { needless, differing }.OfType<string>()]), tenant, name, cancel).ConfigureAwait(false),
+                StatusCodes.Status200OK);
     }
 
     private static ControlOutcome WithWarnings(ControlOutcome outcome, string[] warnings) =>

@@ -85,7 +85,8 @@ internal sealed class ClusterSampler(Func<ClusterCalls> open, Clock clock) : IAs
         // The largest replica has the partition's full size. Others may still be copying.
         var sizes = answered.Values.SelectMany(static broker => broker.Directories).SelectMany(static directory => directory.Topics)
             .SelectMany(static topic => topic.Partitions.Where(static replica => !replica.IsFutureKey).Select(replica => (Key: new TopicPartition(topic.Name, replica.PartitionIndex), Replica: replica)))
-            .AggregateBy(static at => at.Key, (Local: 0L, Remote: 0L), static (most, at) => (Math.Max(most.Local, at.Replica.PartitionSize), most.Remote)).ToDictionary();
+            .AggregateBy(static at => at.Key, (Local: 0L, Remote: 0L), static (most, at) => (Math.Max(most.Local, at.Replica.PartitionSize), Math.Max(most.Remote, at.Replica.RemoteBytes)))
+            .ToDictionary();
         var leads = partitions.CountBy(static at => at.Partition.LeaderId).ToDictionary();
         var replicas = partitions.SelectMany(static at => at.Partition.ReplicaNodes).CountBy(static id => id).ToDictionary();
         return new(

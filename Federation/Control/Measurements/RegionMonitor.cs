@@ -63,6 +63,9 @@ public sealed class RegionMonitor : IAsyncDisposable
         region.Monitor = this;
     }
 
+    /// <summary>The brokers' disks at the last sample.</summary>
+    internal IReadOnlyList<DiskForecast> Disks => Volatile.Read(ref _sampled).Disks;
+
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     public void WriteMetrics(TextWriter writer, string labels)
     {

@@ -57,6 +57,9 @@ public interface IHomeCluster
     /// </summary>
     Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel) => throw new NotSupportedException();
 
+    /// <inheritdoc cref="RegionCall.RestoreLogs"/>
+    Task<IReadOnlyList<long>> RestoreLogsAsync(FederatedTopic topic, CancellationToken cancel) => Task.FromResult<IReadOnlyList<long>>([]);
+
     /// <summary>Appends another replica's batches at their own offsets, to a topic whose home is this cluster and that is not promoted yet.</summary>
     Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => throw new NotSupportedException();
 

@@ -1,6 +1,7 @@
 using System.Net;
 using Federation.Control.Clusters;
 using Federation.Control.Regions;
+using Federation.Control.Restoring;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -114,6 +115,29 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
         var opened = await calls.AskAsync<MirrorOpenRequest, MirrorOpenResponse>(open, 0, cancel).ConfigureAwait(false);
         return opened.ErrorCode == 0 ? null : opened.ErrorMessage ?? $"{(ErrorCode)opened.ErrorCode}";
     });
+
+    public async Task<IReadOnlyList<long>> RestoreLogsAsync(FederatedTopic topic, CancellationToken cancel)
+    {
+        var id = topic.HomeId!.Value;
+        if (await WithBucketAsync(bucket => bucket.ReadAsync([id], cancel)).ConfigureAwait(false) is not { Topics: [{ Name.Length: > 0 } stored] } contents)
+        {
+            return [];
+        }
+
+        if (contents.OtherOwner is { } owner)
+        {
+            throw new IOException($"the bucket belongs to cluster {owner}: run `fed restore --take-over`");
+        }
+
+        var hidden = stored.Configs.Where(static config => config.IsHidden).Select(static config => KeyValuePair.Create(config.Name, config.Value));
+        var tiered = topic with { Configs = topic.Configs.SetItems(hidden).SetItem(TieredTopics.Setting, "true") };
+        var partitions = Math.Max(topic.Partitions, stored.Partitions.Count);
+        return await OpenAsync(tiered, partitions, cancel).ConfigureAwait(false) is { } refusal ? throw new IOException($"the cluster refuses the topic: {refusal}")
+            : await WithBucketAsync(bucket => bucket.RestoreAsync(id, partitions, cancel)).ConfigureAwait(false);
+    }
+
+    /// <summary>Does work with the cluster's bucket.</summary>
+    internal Task<T> WithBucketAsync<T>(Func<BucketCalls, Task<T>> work) => WithCallsAsync(calls => work(new(calls, secret)));
 
     public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => WithCallsAsync(async calls =>
     {

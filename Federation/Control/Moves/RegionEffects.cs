@@ -58,6 +58,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.SweepTenant sweep => await SweepTenant(sweep, cancel).ConfigureAwait(false),
         RegionCall.AwaitLedger wait => AwaitLedger is null ? Array.Empty<string>() : await AwaitLedger(wait.Version, cancel).ConfigureAwait(false),
         RegionCall.OpenReplica open => await Cluster.OpenAsync(open.Topic, open.Partitions, cancel).ConfigureAwait(false),
+        RegionCall.RestoreLogs restore => await Cluster.RestoreLogsAsync(restore.Topic, cancel).ConfigureAwait(false),
         RegionCall.AppendRecords append => await Cluster.AppendAsync(append, cancel).ConfigureAwait(false),
         RegionCall.ReadRecords read => await Peer(read.Region).ReadForkAsync(read.Topic.ClusterName, read.Partition, read.Offset, cancel).ConfigureAwait(false),
         RegionCall.ReadReplicas { Region: { } region } read => await Mirrors.ReadReplicasAsync(region, read.Topics, cancel).ConfigureAwait(false),

@@ -1,8 +1,6 @@
-using System.Net;
 using Federation.Control.Clusters;
 using Federation.Core.Homes;
 using Hosting;
-using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Moves;
@@ -18,7 +16,7 @@ internal static class ReplicaReader
     {
         var brokers = (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
         var request = new DescribeHomesRequest { Topics = [.. topics] };
-        var answers = await Task.WhenAll(brokers.Select(broker => AskAsync(broker, request, clock, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(brokers.Select(broker => PrivateCalls.AskAsync<DescribeHomesRequest, DescribeHomesResponse>(broker, request, clock, cancel))).ConfigureAwait(false);
         return answers.Length == 0 ? throw new IOException("the cluster has no broker yet")
             : Array.Exists(answers, static answer => answer is null) ? null
             : Join(answers.OfType<DescribeHomesResponse>());
@@ -35,27 +33,4 @@ internal static class ReplicaReader
             return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), [.. ends]);
         }),
     ];
-
-    /// <summary>Other brokers close the connection when they receive a request that they do not know. So does a broker that stops, but it accepts no second connection.</summary>
-    private static async Task<DescribeHomesResponse?> AskAsync(DnsEndPoint broker, DescribeHomesRequest request, Clock clock, CancellationToken cancel) =>
-        await AskOnceAsync(broker, request, clock, cancel).ConfigureAwait(false) ?? await AskOnceAsync(broker, request, clock, cancel).ConfigureAwait(false);
-
-    private static async Task<DescribeHomesResponse?> AskOnceAsync(DnsEndPoint broker, DescribeHomesRequest request, Clock clock, CancellationToken cancel)
-    {
-        var connection = new ClusterConnection(broker.Host, broker.Port, ClusterCalls.ClientId, hasFixedVersions: true, time: clock.Provider);
-        await using (connection.ConfigureAwait(false))
-        {
-            // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.
-            using var versions = await connection.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), maxVersion: 0, cancel: cancel).ConfigureAwait(false);
-            try
-            {
-                using var reply = await connection.CallAsync<DescribeHomesRequest, DescribeHomesResponse>(request, maxVersion: 0, cancel: cancel).ConfigureAwait(false);
-                return reply.Message;
-            }
-            catch (IOException e) when (connection.IsClosedByBroker(e))
-            {
-                return null;
-            }
-        }
-    }
 }

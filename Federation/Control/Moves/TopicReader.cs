@@ -10,8 +10,6 @@ namespace Federation.Control.Moves;
 /// <param name="name">The topic's name on the cluster.</param>
 internal sealed class TopicReader(ClusterCalls calls, string name)
 {
-    // The last version with topic names instead of ids.
-    private const short FetchVersion = 12;
     private const short ListOffsetsVersion = 7;
     private const sbyte ReadCommitted = 1;
     private const long EarliestTimestamp = -2;
@@ -27,7 +25,7 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
     {
         var leader = await LeaderAsync(partition, cancel).ConfigureAwait(false);
         var fetch = Fetch(partition, offset, maxBytes);
-        using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
+        using var reply = await calls.FetchAsync(leader, fetch, cancel).ConfigureAwait(false);
         var fetched = reply.Message.Responses[0].Partitions[0];
         if (fetched.ErrorCode == 0)
         {
@@ -51,7 +49,7 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
         var fetch = Fetch(partition, offset, maxBytes: 1);
         fetch.IsolationLevel = ReadCommitted;
         var leader = await LeaderAsync(partition, cancel).ConfigureAwait(false);
-        using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
+        using var reply = await calls.FetchAsync(leader, fetch, cancel).ConfigureAwait(false);
         var fetched = reply.Message.Responses[0].Partitions[0];
         if ((ErrorCode)fetched.ErrorCode is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
         {

@@ -284,7 +284,9 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
     {
         try
         {
-            var (records, from) = await RegionOf(request.Region).ReadForkAsync(request.Fork, request.Partition, request.Offset, context.CancellationToken).ConfigureAwait(false);
+            var (region, cancel) = (RegionOf(request.Region), context.CancellationToken);
+            var (records, from) = await (request.WantsMore ? region.ReadRecordsAsync(request.Fork, request.Partition, request.Offset, cancel)
+                : region.ReadForkAsync(request.Fork, request.Partition, request.Offset, cancel)).ConfigureAwait(false);
             for (var at = 0; at == 0 || at < records.Length; at += MaxChunkBytes)
             {
                 var part = records.AsMemory(at, Math.Min(MaxChunkBytes, records.Length - at));

@@ -267,9 +267,15 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         }
     }
 
-    public async Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel)
+    public Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel) =>
+        ReadAsync(fork, partition, offset, wantsMore: false, cancel);
+
+    public Task<(byte[] Records, long From)> ReadRecordsAsync(string topic, int partition, long offset, CancellationToken cancel) =>
+        ReadAsync(topic, partition, offset, wantsMore: true, cancel);
+
+    private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)
     {
-        var request = new ForkRequest { Region = region.Name, Fork = fork, Partition = partition, Offset = offset };
+        var request = new ForkRequest { Region = region.Name, Fork = fork, Partition = partition, Offset = offset, WantsMore = wantsMore };
         using var records = new MemoryStream();
         try
         {

@@ -54,7 +54,7 @@ public sealed class StorageMeter : IAsyncDisposable
         _measuring = brokers.Count > 0 ? Task.Run(RunAsync) : Task.CompletedTask;
     }
 
-    /// <summary>The bytes by tenant, without replicas. A tenant is missing if it has no quota for storage, or was not measured yet.</summary>
+    /// <summary>The bytes by tenant, with tiered storage and without replicas. A tenant is missing if it has no quota for storage, or was not measured yet.</summary>
     public IReadOnlyDictionary<string, long> Stored => _stored;
 
     /// <summary>The partitions by tenant, as their quota counts them. A tenant is missing if it has no such quota, or was not measured yet.</summary>
@@ -114,7 +114,7 @@ public sealed class StorageMeter : IAsyncDisposable
             {
                 // The largest replica has the partition's full size; others may still be copying.
                 var key = (topic.Name, partition.PartitionIndex);
-                sizes[key] = Math.Max(sizes.GetValueOrDefault(key), partition.PartitionSize);
+                sizes[key] = Math.Max(sizes.GetValueOrDefault(key), partition.PartitionSize + partition.OnlyRemoteBytes);
             }
         }
 

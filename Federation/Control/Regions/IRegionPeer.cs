@@ -140,6 +140,9 @@ public interface IRegionPeer
     /// </param>
     Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel);
 
+    /// <summary>Like <see cref="ReadForkAsync"/>, but a topic's home also returns more than one batch.</summary>
+    Task<(byte[] Records, long From)> ReadRecordsAsync(string topic, int partition, long offset, CancellationToken cancel) => ReadForkAsync(topic, partition, offset, cancel);
+
     /// <summary>
     /// The states of those of some topics that the region's cluster has; null if it cannot tell, because it is Apache Kafka or has an older version. Throws
     /// <see cref="IOException"/> when the region or its cluster does not answer.

@@ -134,7 +134,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             .. findings,
             .. topics is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, topics, _ledger.Image),
             .. topics is null ? [] : RemovalChecks.OfStranded(Region, before, topics, _ledger.Image),
-            .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic),
+            .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic).Select(WithForecast),
         ]);
     }
 
@@ -186,7 +186,13 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public async Task<IReadOnlyList<BucketUsage>> ReadUsageAsync(string tenant, CancellationToken cancel) =>
         await QuotaControl.ReadAsync(Region, _link.QuotaAddress(), SecureConnections, tenant, cancel).ConfigureAwait(false);
 
-    public async Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel)
+    public Task<(byte[] Records, long From)> ReadForkAsync(string fork, int partition, long offset, CancellationToken cancel) =>
+        ReadAsync(fork, partition, offset, wantsMore: false, cancel);
+
+    public Task<(byte[] Records, long From)> ReadRecordsAsync(string topic, int partition, long offset, CancellationToken cancel) =>
+        ReadAsync(topic, partition, offset, wantsMore: true, cancel);
+
+    private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)
     {
         // A region compares its log with the home's one batch at a time.
         var replica = _ledger.Image.Topics.GetValueOrDefault(fork);
@@ -201,7 +207,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         await using (calls.ConfigureAwait(false))
         {
             var log = new TopicReader(calls, fork);
-            return await (isHome ? log.ReadAsync(partition, offset, cancel, maxBytes: 1) : log.ReadAsync(partition, offset, cancel)).ConfigureAwait(false);
+            return await (isHome && !wantsMore ? log.ReadAsync(partition, offset, cancel, maxBytes: 1) : log.ReadAsync(partition, offset, cancel)).ConfigureAwait(false);
         }
     }
 
@@ -260,6 +266,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
 
+    private Finding WithForecast(Finding finding) => CapacityChecks.WithForecast(finding, Monitor?.Disks ?? []);
+
     private void NoteProcess(string node, IReadOnlyList<Finding>? findings)
     {
         if (_ledger.Image.Nodes.ContainsKey(RegionNode.KeyOf(Region.Name, node)))
@@ -286,7 +294,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             unready.Add(topic.ClusterName, reconciler is null ? NoLease : reconciler.RemovalOf(topic));
         }
 
-        return new(_link.Mirrors(), unready, _link.Findings())
+        return new(_link.Mirrors(), unready, [.. _link.Findings().Select(WithForecast)])
         {
             Stored = _link.Stored(),
             Clients = _reported.With(_link.Clients()),

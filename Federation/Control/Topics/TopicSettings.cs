@@ -139,6 +139,11 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
     private async Task<string?> AwaitMirrorAsync(FederatedTopic topic, RegionId region, SettingChanges changes, IReadOnlyDictionary<string, string> home, CancellationToken cancel)
     {
         var end = options.Clock.Monotonic + options.Patience;
+        if (changes.Values.ContainsKey(TieredTopics.Setting) && !await control.Stores.HasAsync(topic, region, cancel).ConfigureAwait(false))
+        {
+            changes = new(changes.Values.Where(static change => change.Key != TieredTopics.Setting).ToDictionary());
+        }
+
         try
         {
             while (changes.MissingIn(await ReadAsync().ConfigureAwait(false), home) is { } setting)

@@ -14,8 +14,6 @@ namespace Federation.Control.Verification;
 /// <param name="brokers">Some of the cluster's brokers.</param>
 internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock clock) : IAsyncDisposable
 {
-    // The last version with topic names instead of ids.
-    private const short FetchVersion = 12;
     private const short ListOffsetsVersion = 7;
     private const short ConfigsVersion = 4;
     private const sbyte TopicResource = 2;
@@ -90,7 +88,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
             IsolationLevel = ReadCommitted,
             Topics = [new() { Topic = request.Topic, Partitions = [new() { Partition = request.Partition, FetchOffset = digest.Next, PartitionMaxBytes = bytes }] }],
         };
-        using var reply = await calls.CallAsync<FetchRequest, FetchResponse>(leader, fetch, FetchVersion, cancel).ConfigureAwait(false);
+        using var reply = await calls.FetchAsync(leader, fetch, cancel).ConfigureAwait(false);
         if (reply.Message.Responses is not [{ Partitions: [var fetched] }])
         {
             throw new IOException($"the broker returns no records: {(reply.Message.ThrottleTimeMs > 0 ? "it throttles" : (ErrorCode)reply.Message.ErrorCode)}");

@@ -21,6 +21,16 @@ public static class CapacityChecks
     public static IEnumerable<Finding> Of(IReadOnlyList<BrokerSample> brokers, IReadOnlyList<DiskForecast> disks) =>
         brokers.Select(broker => OfPartitions(broker, brokers)).Append(OfLeaders(brokers)).Concat(disks.Select(OfDisk)).OfType<Finding>();
 
+    /// <summary>While its store fails, a broker deletes no records of tiered topics. So that finding also says how long its disk will last. Others stay as they are.</summary>
+    public static Finding WithForecast(Finding finding, IReadOnlyList<DiskForecast> disks) => finding.Code != FindingKind.RemoteStoreFailing.Code ? finding
+        : disks.Where(disk => FindingSubject.Broker(disk.Broker) == finding.Subject).MinBy(static disk => disk.FullInSeconds ?? double.MaxValue) is not { } forecast ? finding
+        : finding with
+        {
+            Evidence = $"{finding.Evidence.TrimEnd('.')}. Its disk has {Bytes(forecast.Disk.FreeBytes)} free" + (forecast.FullInSeconds is { } seconds
+                ? $". If it fills as in the last {Roughly(forecast.Watched.TotalSeconds)}, it is full in {Roughly(seconds)}"
+                : forecast.Watched < DiskWatch.MinWatched ? ", and a forecast follows within a minute" : $", and has not filled in the last {Roughly(forecast.Watched.TotalSeconds)}"),
+        };
+
     private static Finding? OfPartitions(BrokerSample broker, IReadOnlyList<BrokerSample> all) => broker.Replicas <= MaxPartitionsPerBroker ? null
         : FindingKind.BrokerManyPartitions.About(
             FindingSubject.Broker(broker.Id),

@@ -39,6 +39,14 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "replica-diverged",
         Severity.Critical,
         "Stop the broker, move these partitions' folders out of logs in its data folder, and start it again. Keep the folders: they may have the only copy of the records.");
+    public static readonly FindingKind RemoteStoreFailing = new(
+        "remote-store-failing",
+        Severity.Critical,
+        "Repair the object store, the network to it, or the settings under `broker.tiering`. Until then, tiered topics keep all new records on the disks: enlarge them if needed.");
+    public static readonly FindingKind RemoteLogDamaged = new(
+        "remote-log-damaged",
+        Severity.Critical,
+        "Delete nothing in the bucket. Start the topic's other regions, from which damaged objects are repaired, or put back earlier versions of the objects.");
     public static readonly FindingKind PartitionsOffline = new(
         "partitions-offline",
         Severity.Critical,

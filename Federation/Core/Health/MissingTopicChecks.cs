@@ -24,7 +24,7 @@ public static class MissingTopicChecks
                 yield return FindingKind.TopicMissing.About(
                     FindingSubject.Topic(name),
                     $"{region} is the home of {name}, and its cluster lacks the topic",
-                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + (topic.Replicas().IsEmpty
+                    (topic.ReservedEpoch > 0 ? $"{RepairRules.HowToAdopt(topic)} Otherwise: " : "") + HowToRestore(topic) + (topic.Replicas().IsEmpty
                         ? $"No other region has a mirror. Start the brokers of {region} with the disks that had the topic, or restore them from a backup. "
                             + "If one of them does not start, it may have the only copy: its log says how to bring the topic back."
                         : $"Do not delete the topic: its mirrors have the only copy. If {region} does not copy it back within a minute, `fed failover plan --region {region}` shows what a failover would do."
@@ -41,7 +41,7 @@ public static class MissingTopicChecks
     /// <param name="present">The id of the topic with its name on that cluster; null if there is none.</param>
     public static string? WhyNotInHome(FederatedTopic topic, Guid? present) =>
         topic.HomeId is not { } made || made == present ? null
-        : present is null ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {WayOut(topic)}"
+        : present is null ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {HowToRestore(topic)}{WayOut(topic)}"
         : topic.Bug == PlantedBug.TakenNameNotReported ? null
 
         // Mirrors have the records of the lost topic. They could never match another topic of the same name.
@@ -57,6 +57,9 @@ public static class MissingTopicChecks
         : topic.IsCommitLog ? "It is the commit log of a bundle: if no disk of a broker has it, delete the bundle with `fed bundle delete`, and create it again"
         : !topic.IsSchemaLog ? $"If no disk of a broker has it, `fed topic delete {Phrases.Arguments(topic)}` deletes it in all regions"
         : "It is the log of the schema registry: the data of the region's broker have to come back from a backup";
+
+    private static string HowToRestore(FederatedTopic topic) => !TieredTopics.IsOn(topic.Configs) ? ""
+        : $"The bucket of {topic.Home} may have its records: `fed restore {Phrases.Arguments(topic)} --dry-run` with the region's --url shows them. ";
 
     private static string CopiesBack(FederatedTopic topic) => $"{topic.Home} copies the records back as soon as a mirror in {string.Join(" or ", topic.Replicas())} answers with them";
 

@@ -10,8 +10,10 @@ public sealed record DiskForecast(int Broker, DiskSample Disk, double? FullInSec
 /// <summary>Forecasts when disks will be full, from their free space in the last hour. Not thread-safe.</summary>
 public sealed class DiskWatch
 {
+    /// <summary>There is no forecast for a disk that was watched for a shorter time.</summary>
+    internal static readonly TimeSpan MinWatched = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan Window = TimeSpan.FromHours(1);
-    private static readonly TimeSpan MinWatched = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(int Broker, string Directory), List<Point>> _disks = [];
 

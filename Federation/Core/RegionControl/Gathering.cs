@@ -9,7 +9,8 @@ namespace Federation.Core.RegionControl;
 
 /// <summary>
 /// Before the new home of a failover accepts writes, it copies the records that it lacks from the other mirrors, partition by partition. So it does not matter which region
-/// was chosen, and a home that has lost its disk gets its records back in the same way. Create one for each failover.
+/// was chosen, and a home that has lost its disk gets its records back in the same way. Such a home begins with its bucket, and copies only what that lacks.
+/// Create one for each failover.
 /// </summary>
 internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 {
@@ -22,9 +23,11 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(50);
 
     private const int PartitionsAtOnce = 8;
+    private const int MaxLoggedEnds = 100;
 
     // When the first attempt began, or records last arrived.
     private Instant _since = machine.Now;
+    private bool _hasTriedBucket;
 
     /// <summary>Whether the replica may have other end offsets now.</summary>
     public bool HasChangedLog { get; private set; }
@@ -65,6 +68,24 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 
         var sources = asked.Where(ask => ask is { Failure: null, Result: [_] } && topic.Bug != PlantedBug.MirrorsNotGathered)
             .Select(static ask => (Region: ask.Region!.Value, Replica: ask.Result![0])).ToList();
+        if (move.IsRestore && !_hasTriedBucket && TieredTopics.MayHaveRemoteRecords(topic))
+        {
+            // Mirrors have the same records. So with one of them, producers do not wait long for a store that fails.
+            var restore = new RestoreLogs(topic) { MayFail = !IsWaiting && sources.Count > 0 };
+            yield return restore;
+            (_hasTriedBucket, HasChangedLog) = (true, true);
+            if (restore is { Failure: null, Result: { Count: > 0 } restored })
+            {
+                ends = restored;
+                yield return new Log($"{topic.ClusterName}: {topic.Home} continues after the records in its bucket, at the offsets {string.Join(", ", ends.Take(MaxLoggedEnds))}");
+            }
+            else if (restore.Failure is { } failure)
+            {
+                // Some of its logs may have continued after the bucket's records. The next attempt knows their ends.
+                yield return new Fail($"{topic.Home} copies all records from the mirrors, because its bucket cannot be used: {failure.Message}");
+            }
+        }
+
         var partitions = sources.Select(static source => source.Replica.Ends.Count).Append(ends.Count == 0 ? topic.Partitions : ends.Count).Max();
         if (partitions > ends.Count)
         {
@@ -127,8 +148,13 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
             {
                 var read = new ReadRecords(region, topic, partition, next) { MayFail = !IsWaiting };
                 yield return read;
-                if (read.Failure is not null)
+                if (read.Failure is { } failure)
                 {
+                    foreach (var call in WaitForStore(region, failure))
+                    {
+                        yield return call;
+                    }
+
                     yield break;
                 }
 
@@ -178,6 +204,20 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 
             _since = append.Result.LogEnd > log.End ? machine.Now : _since;
             (log.End, next) = (append.Result.LogEnd, after);
+        }
+    }
+
+    /// <summary>A mirror whose store is down still has the records. If the home continued without them, years of records could become a fork.</summary>
+    private IEnumerable<RegionCall> WaitForStore(RegionId region, RegionFailure failure)
+    {
+        if (topic.Move!.IsRestore && TieredTopics.MayHaveRemoteRecords(topic) && !HasCut(region))
+        {
+            var ask = new ReadReplicas(region, [topic.HomeId!.Value]) { MayFail = true };
+            yield return ask;
+            if (ask is { Failure: null, Result: [{ IsComplete: true }] })
+            {
+                yield return new Fail($"{region} has records that {topic.Home} lacks, and cannot read them now: {failure.Message}");
+            }
         }
     }
 

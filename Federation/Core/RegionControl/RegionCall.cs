@@ -75,6 +75,12 @@ public abstract record RegionCall
     /// <summary>Gives the region's cluster a topic, or more partitions of it, that accepts only <see cref="AppendRecords"/>. The result is the cluster's refusal, or null.</summary>
     public sealed record OpenReplica(FederatedTopic Topic, int Partitions) : Of<string?>;
 
+    /// <summary>
+    /// If the region's bucket has records of the topic: opens the replica, and lets its empty logs continue after them. The result is the replica's end offsets then; empty if the
+    /// region has no store, or the bucket lacks the topic. Fails if the store does, or belongs to another cluster.
+    /// </summary>
+    public sealed record RestoreLogs(FederatedTopic Topic) : Of<IReadOnlyList<long>>;
+
     /// <summary>Appends another replica's batches at their own offsets. Batches that the region already has are compared.</summary>
     /// <param name="LogStart">The other replica has no records before this offset.</param>
     /// <param name="CompleteFrom">From this offset on, the batches are all that the other replica has.</param>

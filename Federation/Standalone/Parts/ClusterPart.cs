@@ -5,6 +5,8 @@ using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Listening;
 using Broker.Node.Metadata;
+using Broker.Node.Tiering;
+using Broker.Stores;
 using Federation.Control.Moves;
 using Federation.Control.Topics;
 using Federation.Core.Health;
@@ -36,12 +38,13 @@ internal sealed class ClusterPart : IRegionPart
     public static async Task<ClusterPart> StartAsync(RegionContext context, IReadOnlyList<BrokerRole> roles, CancellationToken cancel)
     {
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
+        var tiering = TieringOf(context, roles[0].Tiering);
         var cluster = new KafkaHomeCluster(context.Options.Cluster, context.Clock);
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock, context.Logger("homes"));
         var cleanable = new CleanableEnds(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
-            .Select(options => BrokerNode.StartAsync(options with { CleanableEnd = cleanable.Of }, cancel)).ToList();
+            .Select(options => BrokerNode.StartAsync(options with { CleanableEnd = cleanable.Of, Tiering = tiering }, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);
@@ -58,6 +61,7 @@ internal sealed class ClusterPart : IRegionPart
             await check.DisposeAsync().ConfigureAwait(false);
             await cleanable.DisposeAsync().ConfigureAwait(false);
             await Task.WhenAll(starting.Where(static s => s.IsCompletedSuccessfully).Select(static s => s.Result.StopAsync())).ConfigureAwait(false);
+            tiering?.Store.Dispose();
             throw;
         }
 
@@ -95,6 +99,7 @@ internal sealed class ClusterPart : IRegionPart
         await _check.DisposeAsync().ConfigureAwait(false);
         await _cleanable.DisposeAsync().ConfigureAwait(false);
         await Task.WhenAll(_brokers.Select(static broker => broker.StopAsync())).ConfigureAwait(false);
+        _brokers[0].Options.Tiering?.Store.Dispose();
     }
 
     /// <inheritdoc cref="UntilBrokerStopsAsync"/>
@@ -119,6 +124,26 @@ internal sealed class ClusterPart : IRegionPart
         BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
         _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
     };
+
+    /// <summary>The brokers of a process share one store.</summary>
+    private static TieringOptions? TieringOf(RegionContext context, TieringRole? role)
+    {
+        if (role is { IsOwnFolder: true, Store: FolderLocation own })
+        {
+            try
+            {
+                Disk.CreateDirectory(own.Path);
+                File.Delete(Path.Combine(own.Path, BucketCheck.MarkKey));
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // A region also starts on a full disk. Its brokers report that the store fails.
+            }
+        }
+
+        var others = new OtherReplicas(context.Region, context.Ledger, context.Federation.Peers.Find);
+        return role is null ? null : new(role.Store.Open(context.Clock)) { CacheBytes = role.CacheBytes, ReadElsewhere = others.ReadAsync };
+    }
 
     /// <summary>The cluster id, stored in a file so that all brokers have the same id at every start.</summary>
     private static string ClusterIdOf(string folder)

@@ -3,11 +3,13 @@ using Federation.Control.Clusters;
 using Federation.Control.Events;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
+using Federation.Control.Moves;
 using Federation.Control.Onboarding;
 using Federation.Control.Peers;
 using Federation.Control.Quorum;
 using Federation.Control.Quotas;
 using Federation.Control.Regions;
+using Federation.Control.Restoring;
 using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Core.Regions;
@@ -155,6 +157,10 @@ internal sealed class ControlPart : IRegionPart
     /// <summary>Whether the control node of another region answers.</summary>
     private bool Answers(RegionId other) => _context.Federation.Peers.Find(other)?.Latest is { SilentSinceMs: null };
 
+    /// <summary>Tenants from the schema registry's file may be missing in the ledger.</summary>
+    private static bool IsTenant(RegionContext context, string name) =>
+        context.Ledger.Image.Tenants.Find(name) is { State: not TenantState.Deleted } || context.Federation.Tenants.Names.Contains(name);
+
     private static RegionHttpOptions OptionsOf(RegionContext context, ControlRole role, RegionHost host) => new()
     {
         Region = context.Region,
@@ -168,8 +174,10 @@ internal sealed class ControlPart : IRegionPart
         Clock = context.Clock,
         Control = context.Federation.Control,
 
-        // Tenants from the schema registry's file may be missing in the ledger.
-        IsTenant = name => context.Ledger.Image.Tenants.Find(name) is { State: not TenantState.Deleted } || context.Federation.Tenants.Names.Contains(name),
+        IsTenant = name => IsTenant(context, name),
+        Restore = new RegionRestore(
+            context.Region, context.Ledger, new KafkaHomeCluster(context.Options.Cluster, context.Clock, context.Federation.Secret), context.Federation.Peers.Find,
+            name => IsTenant(context, name), context.Clock),
         HasSchemasEverywhere = name => context.Federation.Tenants.Names.Contains(name),
         WriteMetrics = writer =>
         {

@@ -77,6 +77,14 @@ public sealed partial class DescribeLogDirsResponse
 
                 [Field("0+")]
                 public bool IsFutureKey { get; set; }
+
+                /// <summary>Only our broker sends this: the partition's size in tiered storage, as far as this replica knows.</summary>
+                [Field("2+", Tag = FieldAttribute.FirstOwnTag, Tagged = "2+")]
+                public long RemoteBytes { get; set; }
+
+                /// <summary>The part of <see cref="RemoteBytes"/> that this replica does not have too. With <see cref="PartitionSize"/>, each byte counts once.</summary>
+                [Field("2+", Tag = FieldAttribute.FirstOwnTag + 1, Tagged = "2+")]
+                public long OnlyRemoteBytes { get; set; }
             }
         }
     }

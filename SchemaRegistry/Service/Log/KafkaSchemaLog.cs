@@ -23,13 +23,14 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
 
     private const short ProduceVersion = 9;
     private const short FetchVersion = 12;
-    private const short ListOffsetsVersion = 7;
+    private const short ListOffsetsVersion = 8;
     private const int MeantForBytes = 24;
     private const int FetchBytes = 4 * 1024 * 1024;
     private const int MinPollMs = 50;
     private const sbyte ReadCommitted = 1;
     private const long LatestTimestamp = -1;
     private const long EarliestTimestamp = -2;
+    private const long EarliestLocalTimestamp = -4;
     private const short AllReplicas = -1;
 
     private readonly KafkaTopic _topic = new(options);
@@ -150,8 +151,15 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         var (next, epoch) = Read(session, partition.Records.Memory.Span, new AbortedRecords(partition.AbortedTransactions), offset, records);
         var end = Math.Max(partition.LastStableOffset, 0);
 
-        // Nothing is left between here and the end: what was there is compacted away.
-        return new SchemaLogPage(records, partition.Records.LengthBytes == 0 ? Math.Max(next, end) : next, end) { LastEpoch = epoch };
+        // Without records, everything up to the end was compacted away, unless the broker is still downloading it from tiered storage.
+        var isGap = partition.Records.LengthBytes == 0 && next < end;
+        if (isGap && offset < await OffsetAsync(session, EarliestLocalTimestamp, cancel))
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(MinPollMs), options.Clock.Provider, cancel);
+            isGap = false;
+        }
+
+        return new SchemaLogPage(records, isGap ? end : next, end) { LastEpoch = epoch };
     }
 
     private static byte[] BigEndian(long number)

@@ -11,6 +11,18 @@ namespace Tests.Unit.Quotas;
 public sealed class StorageMeterTests
 {
     [Fact]
+    public void A_byte_that_is_on_a_disk_and_in_the_store_counts_once()
+    {
+        DescribeLogDirsResponse[] brokers = [Broker(("acme.t", 0, 100)), Broker(("acme.t", 0, 400))];
+        foreach (var replica in brokers.Select(static broker => broker.Results[0].Topics[0].Partitions[0]))
+        {
+            (replica.RemoteBytes, replica.OnlyRemoteBytes) = (1000, 1030 - replica.PartitionSize);
+        }
+
+        Assert.Equal(1030, StorageMeter.Sum(brokers, new HashSet<string> { "acme" })["acme"]);
+    }
+
+    [Fact]
     public void Partitions_of_limited_tenants_count_once_and_other_regions_learn_the_sum()
     {
         DescribeLogDirsResponse[] brokers = [Broker(("acme.t", 0, 100), ("acme.t", 1, 40), ("other.t", 0, 9)), Broker(("acme.t", 0, 80), ("acme.u.v", 0, 5))];

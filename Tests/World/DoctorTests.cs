@@ -49,7 +49,7 @@ public sealed class DoctorTests : IAsyncDisposable
         await CreateAsync(new() { BootstrapServers = _federation["us"].Brokers }, new() { Name = "many", NumPartitions = 1001, ReplicationFactor = 1 });
         await CreateAsync(
             new() { BootstrapServers = _federation["eu"].Brokers },
-            new() { Name = "one-sided", ReplicasAssignments = Enumerable.Range(0, 60).ToDictionary(static partition => partition, static _ => new List<int> { 2 }) });
+            new() { Name = "one-sided", NumPartitions = 60, ReplicasAssignments = Enumerable.Range(0, 60).ToDictionary(static partition => partition, static _ => new List<int> { 2 }) });
 
         // A tenant asks in the other region, with its own credential.
         string[] found = [];

@@ -1,5 +1,5 @@
+using Federation.Core.Connections;
 using Federation.Core.Measurements;
-using Federation.Gateway.Connections;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 
@@ -7,6 +7,9 @@ namespace Federation.Gateway;
 
 /// <summary>A record batch that was sent to a broker. The client's frame is released before the answer comes, so this has what is counted then.</summary>
 internal readonly record struct SentBatch(string Topic, Guid TopicId, int Partition, int Bytes, int Records, bool IsIdempotent);
+
+/// <summary>The client that has sent a request, and its acks.</summary>
+internal readonly record struct Producer(string Tenant, string Principal, ClientSoftware Software, string ClientId, short Acks);
 
 /// <summary>Counts what clients write and read through a gateway, by partition. It reads only the headers of batches. The gateway owns it. Thread-safe.</summary>
 internal sealed class TrafficMeter
@@ -16,8 +19,8 @@ internal sealed class TrafficMeter
 
     private TrafficCounts Counts => _counts[Environment.CurrentManagedThreadId % _counts.Length];
 
-    /// <summary>Notes the batches of a part of a request, which has the cluster's names.</summary>
-    public static void NoteSent(GatewayRequest r, ProduceRequest part)
+    /// <summary>Adds the batches of a part of a request, which has the cluster's names, to those that were sent.</summary>
+    public static void NoteSent(List<SentBatch> sent, ProduceRequest part)
     {
         foreach (var topic in part.TopicData)
         {
@@ -26,7 +29,7 @@ internal sealed class TrafficMeter
                 var batch = partition.Records.Memory.Span;
                 if (batch.Length >= RecordBatchHeader.SizeBytes && new RecordBatchHeader(batch) is { Magic: RecordBatchHeader.CurrentMagic, RecordCount: >= 0 } header)
                 {
-                    (r.SentBatches ??= new(topic.PartitionData.Count)).Add(new(topic.Name, topic.TopicId, partition.Index, batch.Length, header.RecordCount, header.HasProducerId));
+                    sent.Add(new(topic.Name, topic.TopicId, partition.Index, batch.Length, header.RecordCount, header.HasProducerId));
                 }
             }
         }
@@ -34,28 +37,23 @@ internal sealed class TrafficMeter
 
     /// <summary>Counts the batches that brokers have accepted. The client sends the others again.</summary>
     /// <param name="response">With the cluster's names; null for acks=0.</param>
-    public void CountWritten(GatewayRequest r, ProduceResponse? response)
+    public void CountWritten(in Producer producer, List<SentBatch> sent, ProduceResponse? response)
     {
-        if (r.SentBatches is not { } batches)
-        {
-            return;
-        }
-
-        var (refused, tenant, counts) = (response is null ? null : RefusedIn(response), r.Tenant.Names.Tenant.Name, Counts);
+        var (refused, counts) = (response is null ? null : RefusedIn(response), Counts);
         lock (counts)
         {
-            foreach (var batch in batches)
+            foreach (var batch in sent)
             {
                 if (refused?.Contains((batch.Topic, batch.TopicId, batch.Partition)) == true)
                 {
                     continue;
                 }
 
-                var topic = new RequestedTopic(tenant, batch.Topic, batch.TopicId);
+                var topic = new RequestedTopic(producer.Tenant, batch.Topic, batch.TopicId);
                 counts.Add(topic, batch.Partition, new(batch.Bytes, batch.Records, 0));
                 if (!batch.IsIdempotent)
                 {
-                    counts.AddProducer(topic, r.Connection.AclPrincipal, r.Connection.Software, r.Header.ClientId ?? "", ((ProduceRequest)r.Message!).Acks, batch.Records);
+                    counts.AddProducer(topic, producer.Principal, producer.Software, producer.ClientId, producer.Acks, batch.Records);
                 }
             }
         }
@@ -63,14 +61,14 @@ internal sealed class TrafficMeter
 
     /// <summary>Counts the records in an answer.</summary>
     /// <param name="topic">The cluster's name; empty if the answer has the id.</param>
-    public void CountRead(GatewayRequest r, string topic, Guid topicId, int partition, int bytes)
+    public void CountRead(string tenant, string topic, Guid topicId, int partition, int bytes)
     {
         if (bytes > 0)
         {
             var counts = Counts;
             lock (counts)
             {
-                counts.Add(new(r.Tenant.Names.Tenant.Name, topic, topicId), partition, new(0, 0, bytes));
+                counts.Add(new(tenant, topic, topicId), partition, new(0, 0, bytes));
             }
         }
     }

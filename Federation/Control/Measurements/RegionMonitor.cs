@@ -66,6 +66,8 @@ public sealed class RegionMonitor : IAsyncDisposable
     /// <summary>The brokers' disks at the last sample.</summary>
     internal IReadOnlyList<DiskForecast> Disks => Volatile.Read(ref _sampled).Disks;
 
+    private bool IsRecent => _clock.Monotonic - _sampled.Cluster.At <= MaxAge;
+
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -115,7 +117,7 @@ public sealed class RegionMonitor : IAsyncDisposable
                 MeasureCall.Examine examine => Examine(examine.Audience),
                 _ => throw new IOException($"{call.GetType().Name} is no request about measurements"),
             };
-            return answer with { Problem = _problem ?? answer.Problem };
+            return answer with { Problem = _problem ?? (IsRecent ? answer.Problem : "its cluster has not been sampled lately; its log has the reason") };
         }
     }
 
@@ -129,7 +131,7 @@ public sealed class RegionMonitor : IAsyncDisposable
         };
     }
 
-    private DoctorFacts Facts() => _clock.Monotonic - _sampled.Cluster.At <= MaxAge ? _sampled with { Image = _ledger.Image } : NoFacts(_sampled.Cluster.At);
+    private DoctorFacts Facts() => IsRecent ? _sampled with { Image = _ledger.Image } : NoFacts(_sampled.Cluster.At);
 
     private DoctorFacts NoFacts(Instant at) => new(_region.Region, _ledger.Image, new(at, Controller: -1, [], new Dictionary<string, TopicSample>()));
 

@@ -112,7 +112,7 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         {
             foreach (var partition in topic.Partitions)
             {
-                r.Connection.Traffic.CountRead(r, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
+                r.Connection.Traffic.CountRead(r.Tenant.Names.Tenant.Name, topic.Topic, topic.TopicId, partition.PartitionIndex, partition.Records.LengthBytes);
             }
         }
     }

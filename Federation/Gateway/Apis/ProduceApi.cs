@@ -126,14 +126,14 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             sends = r.Connection.Writes.Forward(r.Written!, part, broker is null ? null : new ProduceTarget(broker.Region, broker.NodeId));
         }
 
-        TrafficMeter.NoteSent(r, part);
+        TrafficMeter.NoteSent(r.SentBatches, part);
         return sends;
     }
 
     protected override void Clean(GatewayRequest r, ProduceResponse response)
     {
         AnswerFilter.Endpoints(response);
-        r.Connection.Traffic.CountWritten(r, response);
+        Count(r, response);
         foreach (var topic in response.Responses)
         {
             var forwarded = r.ForwardedTo?.Find(topic.Name, topic.TopicId);
@@ -188,6 +188,10 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         r.Refusal ??= reason;
         return r.Write(Refused(r, request, error, reason));
     }
+
+    /// <inheritdoc cref="TrafficMeter.CountWritten"/>
+    private static void Count(GatewayRequest r, ProduceResponse? response) => r.Connection.Traffic.CountWritten(
+        new(r.Tenant.Names.Tenant.Name, r.Connection.AclPrincipal, r.Connection.Software, r.Header.ClientId ?? "", ((ProduceRequest)r.Message!).Acks), r.SentBatches, response);
 
     /// <summary>Whether a batch is refused because of its producer. Every request is checked, so this allocates nothing.</summary>
     private static bool HasRefusedProducer(GatewayRequest r, ProduceRequest request)
@@ -247,7 +251,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             parts.AddRange(r.Cluster.Routes.IsSingle ? [(r.Connection.AnyBroker(), request)] : Split(r, request));
         }
 
-        parts.ForEach(part => TrafficMeter.NoteSent(r, part.Request));
+        parts.ForEach(part => TrafficMeter.NoteSent(r.SentBatches, part.Request));
         var told = parts.ConvertAll(part => part.Broker is null ? Task.FromResult(false) : r.TellAsync(part.Broker, part.Request).AsTask());
         var isTaken = false;
         try
@@ -259,7 +263,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         {
             if (isTaken)
             {
-                r.Connection.Traffic.CountWritten(r, response: null);
+                Count(r, response: null);
             }
             else
             {

@@ -93,8 +93,8 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>The request in <see cref="TenantConnection.Writes"/>; null if it is not Produce.</summary>
     public ProduceOrder.Request? Written { get; init; }
 
-    /// <summary>The record batches that were sent to brokers; null if there are none.</summary>
-    public List<SentBatch>? SentBatches { get; set; }
+    /// <summary>The record batches that were sent to brokers.</summary>
+    public List<SentBatch> SentBatches => field ??= new(capacity: 1);
 
     /// <summary>Whether a record batch is too large to be checked on the thread of an event loop (<see cref="LargeBatches"/>).</summary>
     public bool HasLargeBatch { get; set; }

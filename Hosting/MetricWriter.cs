@@ -17,7 +17,7 @@ public sealed class MetricWriter(TextWriter writer, string labels = "")
     }
 
     /// <summary>Begins a metric.</summary>
-    /// <param name="type">`counter`, `gauge` or `summary`.</param>
+    /// <param name="type">`counter`, `gauge`, `summary` or `histogram`.</param>
     public void Begin(string name, string type, string help)
     {
         _name = name;

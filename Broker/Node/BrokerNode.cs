@@ -321,8 +321,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Transactions.WriteMetrics(metrics);
         Shares.WriteMetrics(metrics);
         TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
-        metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", _isrCounts.Shrinks);
-        metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", _isrCounts.Expands);
+        _isrCounts.Write(metrics);
+        Cluster?.Controller?.Elections.Write(metrics);
     }
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using Broker.Core.Metadata;
+using Hosting;
 
 namespace Broker.Node;
 
@@ -16,6 +17,12 @@ internal sealed class IsrCounts(int nodeId)
 
     /// <summary>How many changes added a replica to an ISR since the start.</summary>
     public long Expands => Volatile.Read(ref _expands);
+
+    public void Write(MetricWriter metrics)
+    {
+        metrics.Write("broker_isr_shrinks_total", "counter", "Times that a replica left the ISR of a partition that the broker leads.", Shrinks);
+        metrics.Write("broker_isr_expands_total", "counter", "Times that a replica joined the ISR of a partition that the broker leads.", Expands);
+    }
 
     /// <summary>Counts the changes of <see cref="Metadata.MetadataStore.Applied"/>.</summary>
     public void Apply(ClusterImage before, ClusterImage after, IReadOnlyList<ClusterRecord> records)

@@ -20,6 +20,9 @@ public sealed class NodeMetrics
     /// <summary>Frames that could not be read or are not served, and requests that failed: their connections were closed.</summary>
     public long Refused => Volatile.Read(ref _refused);
 
+    /// <summary>From the append of a batch until a consumer that waits for it gets it. See <see cref="Partitions.DeliveryProbe"/>.</summary>
+    public DurationHistogram DeliveryTimes { get; } = DurationHistogram.OfLatencies();
+
     /// <summary>The current time, for <see cref="Answered"/>.</summary>
     public static long Now => Stopwatch.GetTimestamp();
 
@@ -79,6 +82,7 @@ public sealed class NodeMetrics
             }
         }
 
+        DeliveryTimes.Write(metrics, "broker_delivery_seconds", "Time from the append of a batch until a waiting consumer gets it, for up to ten batches of a partition per second.");
         metrics.Write("broker_connections_refused_total", "counter", "Connections closed because of an invalid request.", Refused);
     }
 

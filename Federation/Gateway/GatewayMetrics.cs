@@ -25,6 +25,9 @@ internal sealed class GatewayMetrics
     private long _upstreamConnects;
     private long _upstreamConnectFailures;
 
+    /// <summary>From the arrival of a produce request to its answer. Writes that go to another region, or that exceed a quota, are left out.</summary>
+    public DurationHistogram ProduceTimes { get; } = DurationHistogram.OfLatencies();
+
     /// <summary>The counters for a tenant.</summary>
     public TenantMetrics Of(string tenant) =>
         _tenants.TryGetValue(tenant, out var known) ? known : _tenants.Count < MaxTenants ? _tenants.GetOrAdd(tenant, static _ => new TenantMetrics()) : _otherTenants;
@@ -75,6 +78,7 @@ internal sealed class GatewayMetrics
         metrics.Write("federation_gateway_lost_upstream_total", "counter", "Connections closed: a broker left a request unanswered.", Interlocked.Read(ref _lostUpstream));
         metrics.Write("federation_gateway_upstream_connects_total", "counter", "Connections made to brokers.", Interlocked.Read(ref _upstreamConnects));
         metrics.Write("federation_gateway_upstream_connect_failures_total", "counter", "Connections to brokers that failed.", Interlocked.Read(ref _upstreamConnectFailures));
+        ProduceTimes.Write(metrics, "federation_gateway_produce_seconds", "Time from a produce request to its answer, for topics whose home is this region.");
 
         metrics.Begin("federation_gateway_requests_total", "counter", "Requests from clients.");
         foreach (var (key, _) in ServedApis.All)

@@ -11,9 +11,10 @@ internal static class MirrorMetrics
     /// <param name="status">Both sides' partitions.</param>
     /// <param name="mirrored">Bytes made durable and reconnects, by source region.</param>
     /// <param name="pushed">Bytes pushed, by destination region.</param>
+    /// <param name="lags">By destination region.</param>
     public static void Write(
         TextWriter writer, string labels, RegionId region, IReadOnlyList<PartitionMirrorStatus> status, IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> mirrored,
-        IReadOnlyDictionary<RegionId, long> pushed)
+        IReadOnlyDictionary<RegionId, long> pushed, IReadOnlyDictionary<RegionId, DurationHistogram> lags)
     {
         var metrics = new MetricWriter(writer, labels);
         var copies = status.Where(s => s.Region == region.Name).ToList();
@@ -37,6 +38,13 @@ internal static class MirrorMetrics
         foreach (var (destination, bytes) in pushed)
         {
             metrics.Sample(bytes, ("destination", destination.Name));
+        }
+
+        const string Lag = "federation_link_lag_seconds";
+        metrics.Begin(Lag, "histogram", "Time from a commit here until another region has confirmed that its mirror has the records.");
+        foreach (var (destination, times) in lags)
+        {
+            times.WriteSamples(metrics, Lag, ("destination", destination.Name));
         }
 
         OfPartitions(

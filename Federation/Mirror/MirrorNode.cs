@@ -94,7 +94,7 @@ public sealed class MirrorNode : IAsyncDisposable
 
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     /// <param name="labels">Put into every metric, as `node="eu"`; empty for none.</param>
-    public void WriteMetrics(TextWriter writer, string labels = "") => MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes());
+    public void WriteMetrics(TextWriter writer, string labels = "") => MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes(), _service.Lags);
 
     /// <summary>The bytes that were stored in mirrors since the start, and how often the link was lost, by source region.</summary>
     public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored()

@@ -15,7 +15,7 @@ public partial class ObserveTests
             .SelectMany(path => Metric().Matches(Repository.Read(path)).Select(match => (path, match.Value))).Distinct().ToList();
         Assert.Contains(used, static metric => metric.path.EndsWith(".yaml", StringComparison.Ordinal));
         Assert.Contains(used, static metric => metric.path.EndsWith(".json", StringComparison.Ordinal));
-        Assert.DoesNotContain(used, metric => !known.Contains(metric.Value));
+        Assert.DoesNotContain(used, metric => !known.Contains(metric.Value) && !known.Contains(HistogramSuffix().Replace(metric.Value, "")));
     }
 
     [Fact]
@@ -31,6 +31,9 @@ public partial class ObserveTests
             Assert.Contains($"`{lines[0]}`", Repository.Read("docs/runbooks/README.md"), StringComparison.Ordinal);
         });
     }
+
+    [GeneratedRegex("_(?:bucket|count|sum)$", RegexOptions.NonBacktracking)]
+    private static partial Regex HistogramSuffix();
 
     [GeneratedRegex(@"\b(?:broker|fed|federation|schema_registry)_[a-z_]+[a-z]\b", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]
     private static partial Regex Metric();

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. They expect a job named federation that scrapes /metrics of each region's HTTP address, and of the region's other processes at the
-# address in their setting `metrics`. Each rule names its runbook.
+# address in their setting `metrics`. Each rule names its runbook, and has a test: promtool test rules deploy/observe/tests/*.yaml
 groups:
   - name: federation
     rules:
@@ -149,6 +149,84 @@ groups:
         annotations:
           summary: "Gateways in {{ $labels.region }} close new connections, because a tenant has as many as its quota allows, or opens too many per second; `fed quota why TENANT` shows how many"
           runbook: docs/runbooks/connections-refused.md
+  - name: federation-failures
+    rules:
+      - alert: FederationDiskNearlyFull
+        expr: max by (region, broker, directory) (1 - federation_disk_free_bytes / federation_disk_total_bytes) > 0.9
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of broker {{ $labels.broker }} in {{ $labels.region }} is {{ $value | humanizePercentage }} full; at 100 % it refuses writes"
+          runbook: docs/runbooks/disk-nearly-full.md
+      - alert: FederationDisksNotMeasured
+        expr: max by (region) (federation_cluster_sample_age_seconds) > 180
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.region }} cannot measure its disks, so their alert does not fire; `fed status` says why"
+          runbook: docs/runbooks/disk-nearly-full.md
+      - alert: FederationControllerQuorumLost
+        expr: max by (region) (broker_has_controller) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster in {{ $labels.region }} has no controller, so partitions get no new leaders; start a majority of its controllers"
+          runbook: docs/runbooks/controller-quorum-lost.md
+      - alert: FederationControlQuorumLost
+        expr: max(federation_control_available) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No region can change the control ledger, so no home moves; start a majority of the control nodes"
+          runbook: docs/runbooks/control-quorum-lost.md
+      # One incident changes the ISRs of many partitions, so this counts the scrapes that saw a change. A counter that is reset shows a restart.
+      - alert: FederationIsrFlapping
+        expr: |
+          (changes(broker_isr_shrinks_total[30m]) >= 4 and changes(broker_isr_expands_total[30m]) >= 3)
+          unless on (region) resets(broker_appended_bytes_total[30m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas of partitions that {{ $labels.instance }} leads have left their ISR {{ $value }} times in 30 minutes, although no broker has restarted"
+          runbook: docs/runbooks/isr-flapping.md
+  # The promises of docs/load-tests.md. Each limit is the bound of a bucket. With fewer than 300 samples, a few slow ones would decide the p99.
+  - name: federation-promises
+    rules:
+      - alert: FederationProduceSlow
+        expr: |
+          histogram_quantile(0.99, sum by (region, le) (rate(federation_gateway_produce_seconds_bucket[5m]))) > 0.01
+          and sum by (region) (increase(federation_gateway_produce_seconds_count[5m])) >= 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 of produce requests in {{ $labels.region }} is {{ $value | humanizeDuration }}; the promise is 10 ms"
+          runbook: docs/runbooks/produce-slow.md
+      - alert: FederationEndToEndSlow
+        expr: |
+          histogram_quantile(0.99, sum by (region, le) (rate(broker_delivery_seconds_bucket[5m]))) > 0.05
+          and sum by (region) (increase(broker_delivery_seconds_count[5m])) >= 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 from a write to a waiting consumer in {{ $labels.region }} is {{ $value | humanizeDuration }}; the promise is 50 ms"
+          runbook: docs/runbooks/end-to-end-slow.md
+      # Prometheus 3 stores the bound as 5.0.
+      - alert: FederationElectionSlow
+        expr: |
+          sum by (region) (increase(broker_election_seconds_count[15m]))
+          - sum by (region) (increase(broker_election_seconds_bucket{le=~"5|5.0"}[15m])) > 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions in {{ $labels.region }} have waited for new leaders for more than the promised 5 s"
+          runbook: docs/runbooks/election-slow.md
+      - alert: FederationMirrorLagHigh
+        expr: |
+          histogram_quantile(0.99, sum by (region, destination, le) (rate(federation_link_lag_seconds_bucket[5m]))) > 0.2
+          and sum by (region, destination) (increase(federation_link_lag_seconds_count[5m])) >= 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The p99 of the mirror lag from {{ $labels.region }} to {{ $labels.destination }} is {{ $value | humanizeDuration }}; the promise is 200 ms"
+          runbook: docs/runbooks/mirror-lag-high.md
   - name: federation-groups
     rules:
       # A group has copies of its offsets in other regions. They are a little behind, so they count only while the group has no members anywhere.

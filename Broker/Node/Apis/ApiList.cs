@@ -47,7 +47,7 @@ public static class ApiList
             node.Partitions, node.FetchSessions, node.Wheel, node.Options.NodeId, Math.Min(node.Settings.Int("fetch.max.bytes"), Limits.MaxFetchBytes),
             (id, listener) => brokers.Find(node.Metadata.Image, id, listener),
             node.Settings.Find("replica.selector.class") == RackAwareReplicaSelector.ClassName,
-            ReplicationThrottle.OfLeader(node.Metadata.Configs, () => node.Metadata.Image, node.Options.Clock)),
+            ReplicationThrottle.OfLeader(node.Metadata.Configs, () => node.Metadata.Image, node.Options.Clock), node.Metrics),
         new ListOffsetsApi(node.Partitions),
         new OffsetForLeaderEpochApi(node.Partitions),
         new DeleteRecordsApi(node.Partitions) { Holds = node.Bundles },

@@ -20,6 +20,7 @@ public sealed class FetchApi : IApi
     /// <param name="findBroker">Finds the addresses of other brokers for clients; null: there are no other brokers.</param>
     /// <param name="isRackAware">Whether consumers are sent to followers in their own rack (KIP-392).</param>
     /// <param name="throttle">Delays followers that catch up (KIP-73); null: no follower is delayed.</param>
+    /// <param name="metrics">Gets the times until records reach consumers; null: they are not measured.</param>
     internal FetchApi(
         PartitionTable partitions,
         FetchSessions sessions,
@@ -28,11 +29,12 @@ public sealed class FetchApi : IApi
         int maxBytes,
         FindBroker? findBroker = null,
         bool isRackAware = false,
-        ReplicationThrottle? throttle = null)
+        ReplicationThrottle? throttle = null,
+        NodeMetrics? metrics = null)
     {
         var find = findBroker ?? (static (_, _) => null);
         var selector = isRackAware ? new RackAwareReplicaSelector(nodeId, find) : null;
-        var services = new FetchServices(partitions, sessions, wheel, nodeId, maxBytes, find, selector, throttle);
+        var services = new FetchServices(partitions, sessions, wheel, nodeId, maxBytes, find, selector, throttle) { DeliveryTimes = metrics?.DeliveryTimes };
         _operations = new(pool => new FetchOperation(services, pool));
     }
 

@@ -41,16 +41,28 @@ internal sealed partial class Controller : IDisposable
         (_host, _store, _sessionTimeout, _clock, _logger) = (host, store, sessionTimeout, clock, logger);
         _voters = voters.ToDictionary(static v => v.NodeId, static v => $"{v.Host}:{v.Port}");
         _machine = new ControllerMachine(sessionTimeout);
+        Elections = new(clock.Monotonic);
         store.Complete = Complete;
         _timer = clock.Provider.CreateTimer(static controller => ((Controller)controller!).Tick(), this, TimeSpan.Zero, ControllerMachine.Interval);
     }
 
+    /// <summary>How long the elections of this controller have taken.</summary>
+    public ElectionTimes Elections { get; }
+
     /// <summary>Answers a heartbeat, without waiting for anything.</summary>
     /// <param name="closed">Cancelled when the connection that carried the heartbeat closes.</param>
-    public BrokerHeartbeatResponse Hear(BrokerHeartbeatRequest heartbeat, CancellationToken closed) =>
-        Step(new ControllerInput.Heartbeat(_store.Image, heartbeat, closed)) is [.., ControllerEffect.Answer answer]
+    public BrokerHeartbeatResponse Hear(BrokerHeartbeatRequest heartbeat, CancellationToken closed)
+    {
+        var response = Step(new ControllerInput.Heartbeat(_store.Image, heartbeat, closed)) is [.., ControllerEffect.Answer answer]
             ? answer.Response
             : new BrokerHeartbeatResponse { ErrorCode = (short)ErrorCode.NotController };
+        if (response.ErrorCode == 0)
+        {
+            Elections.NoteHeartbeat(heartbeat.BrokerId, _clock.Monotonic);
+        }
+
+        return response;
+    }
 
     public void Dispose()
     {
@@ -83,6 +95,10 @@ internal sealed partial class Controller : IDisposable
         if (isLeader)
         {
             KeepVoters(status);
+        }
+        else if (leaderId >= 0)
+        {
+            Elections.NoteOtherController(_clock.Monotonic);
         }
     }
 
@@ -118,14 +134,21 @@ internal sealed partial class Controller : IDisposable
         var change = command as ClusterCommand.ChangeBroker;
         try
         {
+            Instant? leaderLostAt = null;
             if (change is { Change: BrokerChange.Fence })
             {
                 LogSilent(_logger, change.NodeId);
+                var leads = _store.Image.Topics.Values.Any(topic => topic.Partitions.Any(partition => partition.Leader == change.NodeId));
+                leaderLostAt = leads ? Elections.LastSignOf(change.NodeId) : null;
             }
 
             if ((await _store.DecideAsync(command, default).ConfigureAwait(false)).Error == LedgerError.None && change is not null)
             {
                 LogChanged(_logger, change.NodeId, change.Change);
+                if (leaderLostAt is { } lost)
+                {
+                    Elections.Add(_clock.Monotonic - lost);
+                }
             }
         }
         catch (Exception e) when (change is not null)

@@ -144,6 +144,8 @@ internal sealed partial class FetchOperation
     /// </summary>
     private void Finish()
     {
+        // A consumer that asks for more than one byte has chosen to get its records later.
+        var isTimed = _state == State.Woken && _request.ReplicaId < 0 && MinBytes == 1;
         _state = State.Finished;
         if (_session.Waiting == this)
         {
@@ -166,6 +168,11 @@ internal sealed partial class FetchOperation
 
         foreach (var partition in _answered)
         {
+            if (isTimed && partition.Records.LengthBytes > 0 && partition.Found?.Commits.ReadWaiters.Probe.AgeIn(partition.FetchOffset, partition.ReadableEnd, NodeMetrics.Now) is { } age)
+            {
+                services.DeliveryTimes?.Add(age);
+            }
+
             (partition.Records, partition.Aborted) = (default, null);
         }
 

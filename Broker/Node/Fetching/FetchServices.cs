@@ -19,4 +19,8 @@ internal sealed record FetchServices(
     int MaxBytes,
     FindBroker FindBroker,
     RackAwareReplicaSelector? Selector,
-    ReplicationThrottle? Throttle);
+    ReplicationThrottle? Throttle)
+{
+    /// <inheritdoc cref="NodeMetrics.DeliveryTimes"/>
+    public Hosting.DurationHistogram? DeliveryTimes { get; init; }
+}

@@ -8,6 +8,9 @@ internal sealed class ReadWaiters(ILogger logger)
     private readonly Lock _lock = new();
     private List<IReadWaiter>? _waiting;
 
+    /// <summary>Measures how soon the waiters get new records.</summary>
+    public DeliveryProbe Probe { get; } = new();
+
     /// <summary>Whether any waiter is here now. Takes no lock.</summary>
     public bool HasAny => Volatile.Read(ref _waiting) is not null;
 

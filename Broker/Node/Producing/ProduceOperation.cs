@@ -361,9 +361,16 @@ internal sealed class ProduceOperation(
         Interlocked.Add(ref _commitsLeft, waits);
         Hold();
         var maxBytes = isOnLoop ? MaxLoopBytesOf(part) : Limits.MaxDecompressedBatchBytes;
+        var (probe, committed, began) = (partition.Commits.ReadWaiters.Probe, partition.HighWatermark, NodeMetrics.Now);
         var outcome = partition.Append(part.Records, _version, this, tag, acksAll: _request.Acks == AcksAll, maxBytes, part.Guard);
         if (outcome.Error == ErrorCode.None)
         {
+            // The producer decides how long the records of a transaction wait.
+            if (probe.IsDue(committed, began) && !new RecordBatchHeader(part.Records.Span).IsTransactional)
+            {
+                probe.Note(outcome.BaseOffset, committed, began);
+            }
+
             part.BaseOffset = outcome.BaseOffset;
             part.LogAppendTimeMs = outcome.LogAppendTimeMs;
             part.LogStartOffset = outcome.LogStartOffset;

@@ -45,6 +45,9 @@ public sealed class LagMarks
     /// <summary>When the oldest end was seen that the copy has not reached; null when it has reached all.</summary>
     public long? OldestMs => _marks.Count == 0 ? null : _marks[0].AtMs;
 
+    /// <summary>The same if the copy reaches that end with this offset; otherwise null.</summary>
+    public long? OldestMsUpTo(long end) => _marks.Count > 0 && _marks[0].End <= end ? _marks[0].AtMs : null;
+
     /// <summary>Forgets everything.</summary>
     public void Clear() => _marks.Clear();
 

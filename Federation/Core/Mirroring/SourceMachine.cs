@@ -164,6 +164,10 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
         return all;
     }
 
+    /// <summary>How long ago the oldest records that an acknowledgement confirms in a partition were committed here; null if it confirms none. Ask before the step.</summary>
+    public long? LagMsOf(AckedEnd end, Now now) =>
+        _topics.TryGetValue(end.Handle, out var topic) && (uint)end.Partition < (uint)topic.Partitions.Count ? now.WallMs - topic.Partitions[end.Partition].Marks.OldestMsUpTo(end.Offset) : null;
+
     private void OnAcked(SourceInput.EndsAcked acked)
     {
         foreach (var end in acked.Ends)

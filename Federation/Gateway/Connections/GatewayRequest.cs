@@ -47,6 +47,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
 
     public RequestHeader Header => header;
 
+    /// <summary>When a produce request has arrived; null for other requests.</summary>
+    public Kernel.Machines.Instant? Arrived { get; } = (ApiKey)header.ApiKey == ApiKey.Produce ? connection.Clock.Monotonic : null;
+
     /// <summary>The client's frame. A request to a broker holds it until it is sent.</summary>
     public FrameLease Frame => frame;
 

@@ -80,6 +80,11 @@ internal static class RequestAnswers
         writer.Own(r.Connection.Budget.Hold(writer.Buffer.Length));
         r.Connection.Metrics.Answered(writer.TotalBytes);
         r.Connection.TenantMetrics.Answered(writer.TotalBytes, refusal is not null);
+        if (r is { Arrived: { } arrived, ForwardedTo: null } && r.Throttle == TimeSpan.Zero)
+        {
+            r.Connection.Metrics.ProduceTimes.Add(r.Connection.Clock.Monotonic - arrived);
+        }
+
         return new Answer(writer);
     }
 

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using Federation.Core.Mirroring;
 using Grpc.Core;
+using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Link;
@@ -19,7 +21,11 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
     private readonly Dictionary<RegionId, SourceLoop> _loops = [];
     private readonly Dictionary<RegionId, long> _pushedBefore = [];
     private readonly Dictionary<RegionId, IReadOnlyDictionary<(string Topic, int Partition), SourceProgress>> _progressBefore = [];
+    private readonly ConcurrentDictionary<RegionId, DurationHistogram> _lags = new();
     private bool _isStopped;
+
+    /// <summary>See <see cref="SourceLoop.Lags"/>, for each destination since the start.</summary>
+    public IReadOnlyDictionary<RegionId, DurationHistogram> Lags => _lags;
 
     /// <summary>Streams that are open.</summary>
     public IReadOnlyList<SourceLoop> Loops
@@ -54,7 +60,10 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         try
         {
             var (destination, version) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            await using var loop = new SourceLoop(options, destination, hasTransactions: version > VersionWithoutTransactions);
+            await using var loop = new SourceLoop(options, destination, hasTransactions: version > VersionWithoutTransactions)
+            {
+                Lags = _lags.GetOrAdd(destination, static _ => DurationHistogram.OfLatencies()),
+            };
             try
             {
                 await EnterAsync(loop).ConfigureAwait(false);

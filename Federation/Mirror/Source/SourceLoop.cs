@@ -42,6 +42,9 @@ internal sealed class SourceLoop : IAsyncDisposable
     /// <summary>Who follows.</summary>
     public RegionId Destination { get; }
 
+    /// <summary>Gets the time from a commit here to its acknowledgement by the destination.</summary>
+    public required DurationHistogram Lags { get; init; }
+
     /// <summary>Bytes of batches pushed on this stream.</summary>
     public long PushedBytes => _loop.Read(() => _machine.PushedBytes);
 
@@ -69,6 +72,7 @@ internal sealed class SourceLoop : IAsyncDisposable
             {
                 if (Read(incoming.Current) is { } input)
                 {
+                    Measure(input);
                     _loop.Post(input);
                 }
             }
@@ -146,6 +150,17 @@ internal sealed class SourceLoop : IAsyncDisposable
         FromDestination.BodyOneofCase.Ack => new SourceInput.EndsAcked([.. message.Ack.Ends.Select(e => new AckedEnd(e.Handle, (int)e.Partition, e.Offset))]),
         _ => null,
     };
+
+    private void Measure(SourceInput input)
+    {
+        foreach (var end in input is SourceInput.EndsAcked acked ? acked.Ends : [])
+        {
+            if (_loop.Read(() => _machine.LagMsOf(end, _options.Clock.Now)) is { } lagMs)
+            {
+                Lags.Add(TimeSpan.FromMilliseconds(lagMs));
+            }
+        }
+    }
 
     private void Perform(SourceEffect effect)
     {

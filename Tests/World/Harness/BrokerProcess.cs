@@ -37,10 +37,13 @@ internal sealed class BrokerProcess(string dataFolder, params string[] extra) : 
             async () => await Ask.OnceAsync<MetadataRequest, MetadataResponse>(Host, Port, new() { Topics = [] }, 12) is { Brokers.Count: > 0 }, $"the broker at {Bootstrap}");
     }
 
+    /// <summary>All its metrics, as Prometheus reads them.</summary>
+    public Task<string> MetricsAsync() => Http.GetStringAsync($"http://{Host}:{_metricsPort}/metrics");
+
     /// <summary>The present value of one of its metrics: a whole number without labels. The broker must have been in service for a moment.</summary>
     public async Task<long> MetricAsync(string name)
     {
-        var metrics = await Http.GetStringAsync($"http://{Host}:{_metricsPort}/metrics");
+        var metrics = await MetricsAsync();
         var sample = metrics.Split('\n').Single(line => line.StartsWith($"{name} ", StringComparison.Ordinal));
         return long.Parse(sample[(name.Length + 1)..], CultureInfo.InvariantCulture);
     }

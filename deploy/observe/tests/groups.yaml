@@ -1,5 +1,5 @@
-# Tests of the alerts for groups: promtool test rules Tests/Unit/GroupOperations/lag-alerts.yaml
-rule_files: [../../../deploy/observe/alerts.yaml]
+# Tests of the alerts for groups: promtool test rules deploy/observe/tests/groups.yaml
+rule_files: [../alerts.yaml]
 evaluation_interval: 30s
 tests:
   - name: an idle topic, with and without members

@@ -36,19 +36,26 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     /// <param name="only">The parameter; null for all tenants.</param>
     public bool Lists(string tenant, string? only) => tenant == (only ?? tenant) && Sees(tenant);
 
-    /// <summary>
-    /// The one tenant that a request is about. Null only if an operator of the whole federation names none. Throws <see cref="RefusedException"/> if the caller does not manage it,
-    /// with the same message whether it exists or not.
-    /// </summary>
+    /// <summary>Throws <see cref="RefusedException"/> if a request names a tenant that the caller does not manage, with the same message whether it exists or not.</summary>
+    public void Check(string? tenant)
+    {
+        if (tenant is not null && !Sees(tenant))
+        {
+            throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", who.Tenants!)}");
+        }
+    }
+
+    /// <summary>Checks and notes the one tenant that a request is about. Returns null only if an operator of the whole federation names none.</summary>
     /// <param name="tenant">The tenant that the request names; null if it names none.</param>
     public string? Choose(string? tenant)
     {
-        if (who.Tenants is { } own)
+        tenant ??= who.Tenants switch
         {
-            tenant ??= own.Count == 1 ? own[0] : throw RefusedException.Invalid($"{who.Name} manages the tenants {string.Join(", ", own)}; choose one with --tenant");
-            tenant = Sees(tenant) ? tenant : throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", own)}");
-        }
-
+            null => null,
+            [var only] => only,
+            var own => throw RefusedException.Invalid($"{who.Name} manages the tenants {string.Join(", ", own)}; choose one with --tenant"),
+        };
+        Check(tenant);
         Note(tenant);
         return tenant;
     }

@@ -71,11 +71,16 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
         {
             caller.Note(caller.SeesAll ? inPath : throw RefusedException.Forbidden($"{who.Name} manages only {string.Join(", ", who.Tenants!)}; ask an operator of the whole federation"));
         }
+        else if (route.Scope == Scope.Filtered)
+        {
+            // The route may take its tenant from the body instead. The audit log must not show this request to the tenant in the parameter then.
+            caller.Check(named);
+        }
         else if (named is not null)
         {
             caller.Choose(named);
         }
-        else if (route.Scope != Scope.Filtered)
+        else
         {
             if (caller.Choose(tenant: null) is { } only)
             {

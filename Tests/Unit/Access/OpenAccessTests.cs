@@ -68,6 +68,11 @@ public sealed class OpenAccessTests(BridgeWorld world)
         var stopped = (await world.Eu.GetAsync("/v1/groups/invoicing/lag?tenant=demo-shop")).Ok();
         Assert.InRange((long)stopped["lagRecords"]!, 299, long.MaxValue);
         Assert.Empty(Assert.IsType<JsonArray>((await world.Eu.GetAsync("/v1/topics/positions?tenant=demo-fleet")).Ok()["mirrors"]));
+
+        // The other mistakes show only while the applications run.
+        string[] found = ["producer-not-idempotent", "producer-weak-acks", "topic-without-mirror", "group-stopped"];
+        await Wait.UntilAsync(async () => (await world.Eu.GetAsync("/v1/doctor")).Ok()["findings"]!.AsArray()
+            .Where(static finding => $"{finding!["tenant"]}".StartsWith("demo-", StringComparison.Ordinal)).Select(static finding => $"{finding!["code"]}").ToHashSet().IsSupersetOf(found));
     }
 
     private async Task<FedRun> FedAsync(params string[] arguments)

@@ -24,6 +24,9 @@ public sealed class TenantScopeTests(OperatorWorld world)
     public async Task No_route_shows_or_changes_anything_of_another_tenant()
     {
         var (root, alice, nobody, served) = (world.As("root"), world.As("alice"), world.With(null), 0);
+
+        // Measurements begin some seconds after the start.
+        await Wait.UntilAsync(async () => (await root.GetAsync("/v1/doctor")).Text.Contains("hidden", StringComparison.Ordinal));
         var before = (await root.GetAsync("/v1/export?tenant=globex")).Text;
         foreach (var route in All())
         {
@@ -49,7 +52,7 @@ public sealed class TenantScopeTests(OperatorWorld world)
         Assert.Equal(before, (await root.GetAsync("/v1/export?tenant=globex")).Text);
 
         // There is something to hide. AccessRulesTests has the moves and findings, which a healthy federation lacks.
-        foreach (var path in (string[])["topics", "groups", "tenants", "mirrors", "bundles", "quotas", "dead-letters", "audit", "export"])
+        foreach (var path in (string[])["topics", "groups", "tenants", "mirrors", "bundles", "quotas", "dead-letters", "audit", "export", "traffic/tenants"])
         {
             Assert.Contains("globex", (await root.GetAsync($"/v1/{path}")).Text, StringComparison.Ordinal);
         }
@@ -71,6 +74,7 @@ public sealed class TenantScopeTests(OperatorWorld world)
             (await alice.JsonAsync("POST", path, body)).IsRefused(403, "alice manages only acme");
         }
 
+        Assert.DoesNotContain("globex", (await alice.GetAsync("/v1/audit")).Text, StringComparison.Ordinal);
         foreach (var query in (string[])["tenant=acme&tenant=globex", "TENANT=globex", "tenant=", "tenant=acme.x"])
         {
             (await alice.GetAsync($"/v1/topics/orders?{query}")).IsRefused(403, "alice manages only acme");

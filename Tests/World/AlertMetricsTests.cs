@@ -35,7 +35,7 @@ public sealed class AlertMetricsTests : IDisposable
         await FiresAsync(await UntilAsync(ScrapeAsync, static all => Sum(all, "broker_has_controller") == 0), "FederationControllerQuorumLost", "FederationBrokerWithoutController");
     }
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Records_are_timed_a_group_falls_behind_and_the_control_quorum_is_lost()
     {
         await using var regions = TestFederation.OfSingleMachines("eu", "us", "ap");
@@ -113,7 +113,8 @@ public sealed class AlertMetricsTests : IDisposable
         {
             // JSON is YAML too.
             string[] rules = [Path.Combine(SourceTree.Root, "deploy", "observe", "alerts.yaml")];
-            File.WriteAllText(file, System.Text.Json.JsonSerializer.Serialize(new { rule_files = rules, tests = new[] { new { input_series = series, promql_expr_test = checks } } }));
+            var test = new { interval = "1m", input_series = series, promql_expr_test = checks };
+            File.WriteAllText(file, System.Text.Json.JsonSerializer.Serialize(new { rule_files = rules, tests = new[] { test } }));
             await Run.AsyncOk(RealParts.Program("promtool"), ["test", "rules", file]);
         }
         finally

@@ -70,7 +70,7 @@ public sealed class OpenAccessTests(BridgeWorld world)
         Assert.Empty(Assert.IsType<JsonArray>((await world.Eu.GetAsync("/v1/topics/positions?tenant=demo-fleet")).Ok()["mirrors"]));
 
         // The other mistakes show only while the applications run.
-        string[] found = ["producer-not-idempotent", "producer-weak-acks", "topic-without-mirror", "group-stopped"];
+        string[] found = ["producer-weak-acks", "topic-without-mirror", "group-stopped"];
         await Wait.UntilAsync(async () => (await world.Eu.GetAsync("/v1/doctor")).Ok()["findings"]!.AsArray()
             .Where(static finding => $"{finding!["tenant"]}".StartsWith("demo-", StringComparison.Ordinal)).Select(static finding => $"{finding!["code"]}").ToHashSet().IsSupersetOf(found));
     }

@@ -177,12 +177,10 @@ internal static class MoveCommands
 
         foreach (var m in moves.Moves.Where(m => m.Loss is "possible" or "lost" or "kept"))
         {
-            Output.Say($"{m.Tenant}.{m.Topic}: {Explanation(m)}");
+            Output.Say($"{m.Tenant}.{m.Topic}: {LossText.Explain(m)}");
             foreach (var range in m.AtRisk ?? [])
             {
-                var isComplete = m.Loss == "kept" || m.Evidence == "fence";
-                Output.Say($"  partition {range.Partition}: " + (isComplete ? $"offsets {range.From} to {range.To - 1}"
-                    : $"from {range.From}{(range.To > range.From ? $"; it had at least {range.To - range.From} more{Source(range)}" : "")}"));
+                Output.Say($"  partition {range.Partition}: {LossText.Offsets(m, range)}");
             }
 
             foreach (var unknown in m.Unknown ?? [])
@@ -192,30 +190,9 @@ internal static class MoveCommands
         }
     }
 
-    private static string Source(AtRiskResource range) => range.Evidence switch
-    {
-        "heartbeat" => ", according to its last message",
-        "acknowledgement" => ", according to its acknowledgements to gateways of other regions",
-        "sequences" => ", according to gaps in the sequences of producers that continue in the new home",
-        _ => "",
-    };
-
-    private static string Explanation(MoveResource m) => (m.Loss, m.Evidence) switch
-    {
-        ("kept", _) => $"{m.From} has returned. These records are not in the topic; {m.From} keeps them as topic {m.Fork}:",
-        ("lost", _) or (_, "return") => $"{m.From} has returned without all of its data. If it acknowledged records from these offsets on, they are lost:",
-        (_, "fence") => $"{m.From} had stopped accepting writes before the failover. These records are missing until it returns with its disk:",
-        _ => (m.SilentMs is null ? $"{m.From} has not returned since a failover"
-            : m.SilentMs < 0 ? $"no message from {m.From} to the mirror is known"
-            : $"{m.From} was last heard {Duration(m.SilentMs.Value)} before the failover")
-            + ". Records that it acknowledged from these offsets on are missing until it returns with its disk:",
-    };
-
     private static string[] Row(MoveResource m) =>
     [
-        m.Tenant, m.Topic, m.From, m.To, m.Reason is null ? m.State : $"{m.State}: {m.Reason}", m.TookMs is { } took ? Duration(took) : "-",
+        m.Tenant, m.Topic, m.From, m.To, m.Reason is null ? m.State : $"{m.State}: {m.Reason}", m.TookMs is { } took ? LossText.Duration(took) : "-",
         m.Loss switch { null => "-", "none" when m.Evidence == "return" => "none found", "kept" => $"{m.AtRisk!.Sum(r => r.To - r.From)}, kept in {m.From}", var loss => loss },
     ];
-
-    private static string Duration(long ms) => ms < 0 ? "never" : ms < 10_000 ? $"{ms} ms" : $"{ms / 1000} s";
 }

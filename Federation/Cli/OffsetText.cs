@@ -7,20 +7,12 @@ namespace Federation.Cli;
 /// <summary>Reads partitions, offsets and times from the command line. Methods throw <see cref="CliException"/> with the form that is expected.</summary>
 internal static class OffsetText
 {
-    private static readonly string[] TimeForms =
-    [
-        .. from time in (string[])["HH:mm", "HH:mm:ss.FFFFFFF"] from separator in (string[])["'T'", " "] from zone in (string[])["'Z'", "zzz"] select $"yyyy-MM-dd{separator}{time}{zone}",
-    ];
-
     public static long Number(string text, string option, bool isSigned = false) =>
         long.TryParse(text.Trim(), isSigned ? NumberStyles.AllowLeadingSign : NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
         : throw Wrong($"{option} {text}: a whole number{(isSigned ? "" : " from 0")} is expected");
 
-    /// <summary>A time with its zone, or how long ago, in milliseconds since the Unix epoch. Without a zone, people mean different times.</summary>
-    public static long TimeMs(string text, DateTimeOffset now) =>
-        DateTimeOffset.TryParseExact(text.Trim(), TimeForms, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? Math.Max(0, time.ToUnixTimeMilliseconds())
-        : text.Trim() != "0" && Durations.TryParse(text, out var agoMs, out _) ? Math.Max(0, now.ToUnixTimeMilliseconds() - agoMs)
-        : throw Wrong($"'{text}' is not a time. Write it with its zone, as 2027-01-31T08:00:00Z or 2027-01-31T09:00+01:00, or write how long ago it was, as 2h");
+    /// <inheritdoc cref="Moments.TryParse"/>
+    public static long TimeMs(string text, DateTimeOffset now) => Moments.TryParse(text, now, out var ms, out var why) ? ms : throw Wrong(why);
 
     /// <summary>TOPIC or TOPIC:PARTITION,PARTITION.</summary>
     public static ResetTopic Topic(string text) => text.Trim().Split(':') switch

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Kernel;
 
 namespace Federation.Cli.Schemas;
 

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using CsCheck;
 using Federation.Cli.Schemas;
+using Kernel;
 using Tests.Registry.Service;
 using Xunit;
 

@@ -1,10 +1,9 @@
 using System.Text.Json;
-using Protocol.Contracts.Control;
 
-namespace Federation.Cli.Tenants;
+namespace Protocol.Contracts.Control;
 
 /// <summary>Configurations of Kafka clients. Generated passwords have letters and digits only, so that nothing in them needs an escape. Pure.</summary>
-internal static class ClientConfigs
+public static class ClientConfigs
 {
     public static IReadOnlyList<string> Names { get; } = ["java", "librdkafka", "dotnet", "python", "kafkajs", "go"];
 

@@ -2,10 +2,10 @@ using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 
-namespace Federation.Cli.Schemas;
+namespace Kernel;
 
 /// <summary>Texts of schemas for people: JSON indented, .proto files as they are.</summary>
-internal static class PrettyText
+public static class PrettyText
 {
     private static readonly JsonWriterOptions Indented = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 

@@ -1,10 +1,10 @@
-namespace Federation.Cli.Schemas;
+namespace Kernel;
 
 /// <summary>One line of a difference: ' ' is in both, '-' in the old text alone, '+' in the new one alone.</summary>
-internal readonly record struct DiffLine(char Mark, string Text);
+public readonly record struct DiffLine(char Mark, string Text);
 
 /// <summary>The shortest difference between two texts by lines (Myers 1986), bounded in work: texts that share next to nothing are told whole.</summary>
-internal static class LineDiff
+public static class LineDiff
 {
     /// <summary>Insertions and deletions looked for. Work and memory grow with the square; nobody reads a longer difference.</summary>
     private const int MaxEdits = 2000;

@@ -1,0 +1,33 @@
+namespace Protocol.Contracts.Control;
+
+/// <summary>The sentences of a loss report, for `fed moves` and the console. Pure.</summary>
+public static class LossText
+{
+    /// <summary>Which records a failover left out, and how that is known. The offsets follow it.</summary>
+    public static string Explain(MoveResource m) => (m.Loss, m.Evidence) switch
+    {
+        ("kept", _) => $"{m.From} has returned. These records are not in the topic; {m.From} keeps them as topic {m.Fork}:",
+        ("lost", _) or (_, "return") => $"{m.From} has returned without all of its data. If it acknowledged records from these offsets on, they are lost:",
+        (_, "fence") => $"{m.From} had stopped accepting writes before the failover. These records are missing until it returns with its disk:",
+        _ => (m.SilentMs is null ? $"{m.From} has not returned since a failover"
+            : m.SilentMs < 0 ? $"no message from {m.From} to the mirror is known"
+            : $"{m.From} was last heard {Duration(m.SilentMs.Value)} before the failover")
+            + ". Records that it acknowledged from these offsets on are missing until it returns with its disk:",
+    };
+
+    /// <summary>The missing offsets of a partition: exactly, or as a bound with its evidence.</summary>
+    public static string Offsets(MoveResource move, AtRiskResource range) => move.Loss == "kept" || move.Evidence == "fence"
+        ? $"offsets {range.From} to {range.To - 1}"
+        : $"from {range.From}{(range.To > range.From ? $"; it had at least {range.To - range.From} more{Source(range)}" : "")}";
+
+    /// <summary>The duration of a move, or of a region's silence.</summary>
+    public static string Duration(long ms) => ms < 0 ? "never" : ms < 10_000 ? $"{ms} ms" : $"{ms / 1000} s";
+
+    private static string Source(AtRiskResource range) => range.Evidence switch
+    {
+        "heartbeat" => ", according to its last message",
+        "acknowledgement" => ", according to its acknowledgements to gateways of other regions",
+        "sequences" => ", according to gaps in the sequences of producers that continue in the new home",
+        _ => "",
+    };
+}

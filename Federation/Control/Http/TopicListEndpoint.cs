@@ -10,7 +10,7 @@ namespace Federation.Control.Http;
 internal static class TopicListEndpoint
 {
     public static void Map(WebApplication app, ControlNode control) => app.MapMethods("/v1/topics", Reads.Methods, async (
-        Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups, CancellationToken cancel) =>
+        Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups, bool? schemaLogs, CancellationToken cancel) =>
     {
         var reading = groups == true ? control.Groups.Recent.GetAsync(cancel) : null;
         var others = local != true ? new([])
@@ -18,6 +18,7 @@ internal static class TopicListEndpoint
             : (await control.LocalTopics.Recent.GetAsync(cancel).ConfigureAwait(false)).Value;
         var (rows, page) = new ListQuery(limit, offset, search).Take(
             RowsOf(control.Tenants.Ledger.Image, others.Local ?? []).Where(row => caller.Lists(row.Tenant, tenant) && row.Region == (region ?? row.Region))
+                .Where(row => schemaLogs != false || row.Name != FederatedTopic.SchemaLogName)
                 .OrderBy(static row => row.ClusterName, StringComparer.Ordinal),
             static row => row.ClusterName);
         var list = new TopicList(await control.DescribeAsync([.. rows.Select(static row => row.Federated).OfType<FederatedTopic>()], cancel).ConfigureAwait(false))

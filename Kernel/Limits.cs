@@ -87,6 +87,24 @@ public static class Limits
     /// <summary>The longest cursor.</summary>
     public const int MaxCursorChars = 20_000;
 
+    /// <summary>An answer of an API that the console holds in memory. The largest record needs about as much as JSON.</summary>
+    public const int MaxConsoleAnswerBytes = 64 * 1024 * 1024;
+
+    /// <summary>A form that is sent to the console. A browser needs up to three bytes for each byte of a record.</summary>
+    public const int MaxConsoleFormBytes = 4 * 1024 * 1024;
+
+    /// <summary>A text that the console searches for.</summary>
+    public const int MaxConsoleSearchChars = 500;
+
+    /// <summary>Records after which a search of the console stops until the user continues it.</summary>
+    public const int MaxConsoleSearchRecords = 1_000_000;
+
+    /// <summary>The same for the time of a search, in milliseconds.</summary>
+    public const int MaxConsoleSearchMs = 30_000;
+
+    /// <summary>Partitions whose newest records the console reads together. Each takes several requests of the tenant's quota.</summary>
+    public const int MaxConsolePartitions = 64;
+
     /// <summary>The longest idempotency key.</summary>
     public const int MaxIdempotencyKeyChars = 255;
 

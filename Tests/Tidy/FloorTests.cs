@@ -38,7 +38,10 @@ public class FloorTests
         ["Federation.Bridge"] = ["Federation.Core", "SchemaRegistry.Serdes", "Hosting", "Protocol.Transport", "Protocol.Contracts"],
         ["Federation.Mirror"] = ["Federation.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
         ["Federation.Control"] = ["Federation.Core", "QuotaService.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
-        ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Bridge", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
+
+        // It uses only the public APIs.
+        ["Federation.Console"] = ["Protocol.Contracts", "Kernel"],
+        ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Bridge", "Federation.Console", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
         ["Federation.Cli"] = ["Protocol.Contracts", "SchemaRegistry.Serdes", "Kernel"],
 
         // Puts both programs into one package.

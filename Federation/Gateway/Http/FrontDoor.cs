@@ -60,6 +60,8 @@ public sealed partial class FrontDoor : IAsyncDisposable
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = options.StopPatience);
         builder.Services.AddSingleton(options);
         builder.Services.AddSingleton(metrics);
+        var whole = new OwnPipeline();
+        builder.Services.AddSingleton(whole).AddSingleton<IStartupFilter>(whole);
         builder.Services.AddSingleton<IProxyConfigProvider>(routes);
         builder.Services.AddSingleton<ILoadBalancingPolicy, NearestFirst>();
         builder.Services.AddSingleton<IActiveHealthCheckPolicy, ProbeVerdict>();

@@ -136,6 +136,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
         {
             (Find<BridgePart>() is { } bridge ? bridge.Node.Map : (Action<IEndpointRouteBuilder>)BridgeNode.MapAbsent)(server);
             ApiDocument.Map(server, Find<ControlPart>()?.Routes);
+            ConsoleRoute.Map(server, _context);
         }
     }
 

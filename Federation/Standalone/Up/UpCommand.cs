@@ -94,7 +94,7 @@ internal static class UpCommand
             process,
             parsed.GetValue(Verbose),
             ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops",
-            UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected),
+            $"{UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected)}{Environment.NewLine}console: {UpRegions.ConsoleUrl(options)}",
             cancel).ConfigureAwait(false);
     }
 

@@ -23,6 +23,9 @@ internal static class UpRegions
         string Url(ListenerOptions listener) => isNarrow ? $"{listener.Address}" : listener.Url.OriginalString;
     }
 
+    /// <summary>The address of the first region's web console.</summary>
+    public static string ConsoleUrl(UpOptions options) => $"{Describe(options, 0).Http!.Listener.Url.OriginalString}{ConsoleRoute.Path}";
+
     private static RegionOptions Describe(UpOptions options, int number)
     {
         var region = options.Regions[number];

@@ -1,0 +1,39 @@
+using System.Globalization;
+
+namespace Federation.WebConsole.Api;
+
+/// <summary>Builds the addresses of pages and of API requests. No name can change which route an address means. Pure.</summary>
+internal static class Address
+{
+    /// <summary>Escapes the values in an address, and leaves out parameters without a value. Throws <see cref="ApiException"/> for a name that a path cannot have.</summary>
+    public static string Of(FormattableString address)
+    {
+        object[] values = [.. address.GetArguments().Select(static value => Uri.EscapeDataString(value is bool flag ? flag ? "true" : "" : Convert.ToString(value, CultureInfo.InvariantCulture) ?? ""))];
+        var parts = string.Format(CultureInfo.InvariantCulture, address.Format, values).Split('?');
+
+        // Servers remove these segments. A request for the credential ".." would then be one for its tenant.
+        if (parts[0].Split('/').Skip(1).FirstOrDefault(static segment => segment is "" or "." or ".." || segment.Contains("%00", StringComparison.Ordinal)) is { } wrong)
+        {
+            throw ApiException.Invalid(wrong.Length == 0 ? "a name is missing" : $"the HTTP API cannot take the name '{wrong}'");
+        }
+
+        var query = parts.Length == 1 ? "" : string.Join('&', parts[1].Split('&').Where(static parameter => !parameter.EndsWith('=')));
+        return query.Length == 0 ? parts[0] : $"{parts[0]}?{query}";
+    }
+
+    /// <summary>The address if it is one of the console's, else the overview. So a link cannot lead a user to another site after signing in.</summary>
+    public static string WithinConsole(string? address) =>
+        address is not null && (address.StartsWith("/console/", StringComparison.Ordinal) || address.StartsWith("/console?", StringComparison.Ordinal))
+        && !address.AsSpan().ContainsAnyExceptInRange('!', '~') && !address.Split('?')[0].AsSpan().ContainsAny(".%\\")
+            ? address
+            : ConsoleSite.Root;
+
+    public static string Tenant(string tenant, string? tab = null) => Of($"/console/tenant?tenant={tenant}&tab={tab}");
+
+    public static string Topic(string tenant, string topic, string? tab = null) => Of($"/console/topic?tenant={tenant}&topic={topic}&tab={tab}");
+
+    public static string Group(string tenant, string group) => Of($"/console/group?tenant={tenant}&group={group}");
+
+    public static string Record(string tenant, string topic, int partition, long offset) =>
+        Of($"/console/record?tenant={tenant}&topic={topic}&partition={partition}&offset={offset}");
+}

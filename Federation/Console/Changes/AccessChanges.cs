@@ -1,0 +1,80 @@
+using Federation.WebConsole.Api;
+using Kernel;
+using Protocol.Contracts.Control;
+
+namespace Federation.WebConsole.Changes;
+
+/// <summary>Changes a tenant's credentials and ACLs.</summary>
+internal static class AccessChanges
+{
+    public static Change CreateCredential(Visit visit, Form form)
+    {
+        var tenant = visit.Need("tenant");
+        var name = form.Required("name", "Name", $"Clients sign in as {tenant}.NAME.", "billing");
+        var principal = form.Text("principal", "Principal", "Its name in ACLs and quotas. Empty: the name of the credential.");
+        return new($"Create a credential for {tenant}", "It works in all regions of the tenant. Its password is shown once.", "Create credential", Address.Tenant(tenant, "credentials"))
+        {
+            Command = new FedCommand("credential create", name).With("--tenant", tenant).With("--principal", principal),
+            Run = async () => Issued(
+                await visit.Api.PostAsync<IssuedCredential>($"/v1/tenants/{tenant}/credentials", new CreateCredentialBody { Name = name, Principal = principal }), $"Credential {name} is created"),
+        };
+    }
+
+    public static Change RotateCredential(Visit visit, Form form)
+    {
+        var (tenant, name) = (visit.Need("tenant"), visit.Need("credential"));
+        var overlap = form.Text("overlap", "The old password still works for", "Empty: one day.", "1d");
+        var seconds = 0L;
+        if (overlap is not null && !Durations.TryParse(overlap, unitMs: 1000, out seconds, out var why))
+        {
+            form.Refuse(why);
+        }
+
+        return new($"Rotate the password of {name}", "The new password is shown once.", "Rotate password", Address.Tenant(tenant, "credentials"))
+        {
+            Command = new FedCommand("credential rotate", name).With("--tenant", tenant).With("--overlap", overlap),
+            Run = async () => Issued(
+                await visit.Api.PostAsync<IssuedCredential>($"/v1/tenants/{tenant}/credentials/{name}/rotate", new RotateCredentialBody { OverlapSeconds = overlap is null ? null : seconds }),
+                $"Credential {name} has a new password"),
+        };
+    }
+
+    public static Change RevokeCredential(Visit visit)
+    {
+        var (tenant, name) = (visit.Need("tenant"), visit.Need("credential"));
+        return new($"Revoke {name}", $"This removes the credential of {tenant}, and closes its connections in all regions.", "Revoke credential", Address.Tenant(tenant, "credentials"))
+        {
+            Command = new FedCommand("credential revoke", name).With("--tenant", tenant),
+            Confirmation = name,
+            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<TenantResource>($"/v1/tenants/{tenant}/credentials/{name}"), $"Credential {name} is revoked"),
+        };
+    }
+
+    public static Change ChangeAcl(Visit visit, Form form, bool isAdded)
+    {
+        var tenant = visit.Need("tenant");
+        var acl = new AclBody
+        {
+            Principal = form.Required("principal", "Principal", "* is every principal of the tenant.", "billing"),
+            Permission = form.Choice("permission", "Permission", [("allow", "Allow"), ("deny", "Deny")]),
+            Operation = string.Join(',', Choice.Split(form.Required("operation", "Operations", "read, write, create, delete, alter, describe, describeConfigs, alterConfigs or all.", "read, write"))),
+            ResourceType = form.Choice("type", "Resource", [("topic", "Topic"), ("group", "Group"), ("transactionalid", "Transactional id"), ("cluster", "Cluster")]),
+            Name = form.Text("resource", "Name of the resource", "* is every one. The cluster needs no name.", isTrimmed: false),
+            PatternType = form.Choice("pattern", "Pattern", [("literal", "Exactly this name"), ("prefixed", "All names that begin with it")]),
+            Host = form.Text("host", "Client address", "Empty: all addresses."),
+        };
+        var command = new FedCommand(isAdded ? "acl add" : "acl remove").With("--tenant", tenant).With("--principal", acl.Principal).With("--operation", acl.Operation);
+        command = acl.ResourceType == "cluster" ? command.WithFlag("--cluster")
+            : command.With(acl.ResourceType == "transactionalid" ? "--transactional-id" : $"--{acl.ResourceType}", acl.Name ?? "NAME");
+        const string Description = "A resource without ACLs is open to all principals of the tenant. With its first ACL, only those that are allowed may use it.";
+        return new($"{(isAdded ? "Add" : "Remove")} an ACL of {tenant}", Description, isAdded ? "Add ACL" : "Remove ACL", Address.Tenant(tenant, "acls"))
+        {
+            Command = command.WithFlag("--prefixed", acl.PatternType == "prefixed").WithFlag("--deny", acl.Permission == "deny").With("--host", acl.Host),
+            Run = async () => isAdded
+                ? Outcome.Of(await visit.Api.PostAsync<AclList>($"/v1/tenants/{tenant}/acls", acl), "The ACL is added")
+                : Outcome.Of(await visit.Api.PostAsync<AclList>($"/v1/tenants/{tenant}/acls/remove", acl), "The ACL is removed"),
+        };
+    }
+
+    private static Outcome Issued(Answer<IssuedCredential> answer, string headline) => Outcome.Of(answer, headline) with { Credential = answer.Value };
+}

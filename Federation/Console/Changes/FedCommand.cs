@@ -1,0 +1,47 @@
+using System.Globalization;
+
+namespace Federation.WebConsole.Changes;
+
+/// <summary>A command of `fed` for a POSIX shell. Values are quoted, so a name cannot add a command when the user pastes it. Immutable.</summary>
+internal sealed record FedCommand
+{
+    private readonly string _verb;
+    private readonly string[] _arguments;
+
+    /// <param name="verb">The words after `fed`.</param>
+    public FedCommand(string verb, params IEnumerable<string> arguments) => (_verb, _arguments) = (verb, [.. arguments]);
+
+    private string Options { get; init; } = "";
+
+    private string Pipe { get; init; } = "";
+
+    /// <summary>Adds an option, unless its value is null or empty.</summary>
+    public FedCommand With(string option, object? value) =>
+        Convert.ToString(value, CultureInfo.InvariantCulture) is { Length: > 0 } text ? this with { Options = $"{Options} {option} {Quote(text)}" } : this;
+
+    /// <summary>Adds an option once for each value.</summary>
+    public FedCommand WithEach(string option, IEnumerable<string> values) => values.Aggregate(this, (command, value) => command.With(option, value));
+
+    public FedCommand WithFlag(string option, bool isSet = true) => isSet ? this with { Options = $"{Options} {option}" } : this;
+
+    /// <summary>Commands for records need a file with a credential, except for the tenant of the open listeners.</summary>
+    public FedCommand WithCredentialOf(string tenant) => With("--credential", tenant == Kernel.Ids.TenantId.Development.Name ? null : $"{tenant}.json");
+
+    /// <summary>Gives it a text as its standard input.</summary>
+    public FedCommand WithInput(string text) => this with { Pipe = $"printf %s {Quote(text)} | " };
+
+    /// <summary>An argument that begins with a dash would be taken for an option, unless two dashes precede it.</summary>
+    public override string ToString()
+    {
+        var arguments = string.Concat(_arguments.Select(static argument => $" {Quote(argument)}"));
+        return Array.Exists(_arguments, static argument => argument.StartsWith('-')) ? $"{Pipe}fed {_verb}{Options} --{arguments}" : $"{Pipe}fed {_verb}{arguments}{Options}";
+    }
+
+    /// <summary>A terminal acts on control characters as soon as they are pasted, also within quotes. So they are written as escapes.</summary>
+    private static string Quote(string text) =>
+        text.Length > 0 && text[0] != '=' && text.All(static c => char.IsAsciiLetterOrDigit(c) || "-_.,:/=+".Contains(c, StringComparison.Ordinal)) ? text
+        : !text.Any(IsControl) ? $"'{text.Replace("'", "'\\''", StringComparison.Ordinal)}'"
+        : $"$'{string.Concat(text.Select(static c => IsControl(c) || c is '\'' or '\\' ? $"\\x{(int)c:x2}" : $"{c}"))}'";
+
+    private static bool IsControl(char c) => c is < ' ' or '\u007f';
+}

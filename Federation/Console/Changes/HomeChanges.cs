@@ -1,0 +1,119 @@
+using Federation.WebConsole.Api;
+using Federation.WebConsole.Parts;
+using Protocol.Contracts.Control;
+
+namespace Federation.WebConsole.Changes;
+
+/// <summary>Moves homes, fails regions over, and settles what a failover has left out.</summary>
+internal static class HomeChanges
+{
+    private const string Failover = "/console/failover";
+    private const string Losses = "/console/losses";
+
+    public static async Task<Change> MoveAsync(Visit visit, Form form)
+    {
+        var topic = await TopicChanges.FindAsync(visit);
+        var (to, waits) = (NewHome(form, topic.Mirrors), AcceptsWait(form));
+        return new($"Move the home of {topic.Name}", $"Its home is {topic.Home} now. Producers wait for a moment, and no record is lost.", "Move home", Address.Topic(topic.Tenant, topic.Name))
+        {
+            Command = new FedCommand("topic move", topic.Name).With("--tenant", topic.Tenant).With("--to", to).WithFlag("--accept-wait", waits),
+            Confirmation = topic.Name,
+            Run = () => SendAsync(visit, new() { Tenant = topic.Tenant, Topics = [topic.Name], To = to, AcceptWait = waits ? true : null }),
+        };
+    }
+
+    public static async Task<Change> LeaveRegionAsync(Visit visit, Form form, bool isFailover)
+    {
+        var region = visit.Need("region");
+        var to = NewHome(form, (await visit.RegionsAsync()).Where(other => other != region));
+        var accepts = isFailover
+            ? form.Check("accept-loss", "Accept the loss of records", $"Needed if {region} does not answer. Records that only it has are missing until it returns with its disks.")
+            : AcceptsWait(form);
+        var description = isFailover ? "Other regions become the home of its topics. If it still answers, it hands them over without loss."
+            : "This moves the homes of all its topics to other regions, for maintenance. No record is lost.";
+        return new(isFailover ? $"Fail over {region}" : $"Drain {region}", description, isFailover ? "Fail over" : "Drain region", Address.Of($"/console/failover?region={region}"))
+        {
+            Command = isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
+                : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts),
+            Confirmation = region,
+            Preview = async () =>
+            {
+                var plan = await visit.Api.GetAsync<FailoverPlan>($"/v1/moves/plan?region={region}&to={to}");
+                return new($"{Show.Count(plan.Topics.Count(static topic => topic.To is not null), "topic")} of {plan.Topics.Length} would get a new home")
+                {
+                    Notes = [.. plan.Unknown.Select(static unknown => $"Not known: {unknown}")],
+                    Table =
+                    [
+                        ["Tenant", "Topic", "New home", isFailover ? "Missing records" : "Records to copy first"],
+                        .. plan.Topics.Select(static topic => new[] { topic.Tenant, topic.Topic, topic.To ?? "none", topic.To is null ? "" : Show.Count(topic.Records) }),
+                    ],
+                };
+            },
+            Run = () => SendAsync(visit, new() { From = region, To = to, Failover = isFailover, AcceptLoss = isFailover && accepts, AcceptWait = !isFailover && accepts ? true : null }),
+        };
+    }
+
+    public static Change CancelMove(Visit visit)
+    {
+        var (tenant, topic) = (visit.Need("tenant"), visit.Need("topic"));
+        return new($"Cancel the move of {topic}", "The old home then accepts writes again. This works only until the new home takes over.", "Cancel move", Failover)
+        {
+            Command = new FedCommand("topic move", topic).With("--tenant", tenant).WithFlag("--cancel"),
+            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<MoveList>($"/v1/moves/{topic}?tenant={tenant}"), "The move is cancelled"),
+        };
+    }
+
+    public static Change SettleFork(Visit visit, bool isDiscarded)
+    {
+        var (tenant, fork, verb) = (visit.Need("tenant"), visit.Need("fork"), isDiscarded ? "Discard" : "Reconcile");
+        var description = isDiscarded ? "This deletes the records that the returned region has kept. It cannot be undone."
+            : "This appends the kept records to their topic, without those that producers have sent again.";
+        return new($"{verb} {fork}", description, $"{verb} fork", Losses)
+        {
+            Command = new FedCommand($"moves {verb.ToLowerInvariant()}", fork).With("--tenant", tenant),
+            Confirmation = isDiscarded ? fork : null,
+            Run = async () =>
+            {
+                var answer = isDiscarded ? await visit.Api.DeleteAsync<ForkResource>($"/v1/forks/{fork}?tenant={tenant}")
+                    : await visit.Api.PostAsync<ForkResource>($"/v1/forks/{fork}/reconcile?tenant={tenant}");
+                var settled = answer.Value;
+                return Outcome.Of(answer, $"The fork is {settled.State}") with
+                {
+                    Table = [["State", "Records", "Appended", "Present already"], [settled.State, Show.Count(settled.Records), Show.Count(settled.Appended), Show.Count(settled.Present)]],
+                };
+            },
+        };
+    }
+
+    public static Change CloseLoss(Visit visit)
+    {
+        var (tenant, topic, region) = (visit.Need("tenant"), visit.Need("topic"), visit.Need("region"));
+        return new($"Close the loss report of {topic}", $"You accept that its records are missing. This deletes nothing: if {region} returns with them, it keeps them.", "Close report", Losses)
+        {
+            Command = new FedCommand("moves close", topic).With("--tenant", tenant).With("--region", region),
+            Run = async () => Outcome.Of(await visit.Api.DeleteAsync<MoveList>($"/v1/moves/{topic}/losses/{region}?tenant={tenant}"), "The loss report is closed"),
+        };
+    }
+
+    private static string? NewHome(Form form, IEnumerable<string> regions) =>
+        form.Choice("to", "New home", [("", "The region with the most complete mirror"), .. regions.Select(static region => (region, region))]);
+
+    private static bool AcceptsWait(Form form) => form.Check("accept-wait", "Move even if the new home is far behind", "Producers then wait until it has all records.");
+
+    private static async Task<Outcome> SendAsync(Visit visit, MoveBody body)
+    {
+        var list = (await visit.Api.PostAsync<MoveList>($"/v1/moves?evidence=true&staying=true", body)).Value;
+        var done = list.Moves.Count(static move => move.State == "done");
+        return new(done == list.Moves.Length ? $"{Show.Count(done, "topic")} {(done == 1 ? "has" : "have")} a new home" : $"Only {done} of {list.Moves.Length} moves are done")
+        {
+            IsComplete = done == list.Moves.Length,
+            Notes = [.. (list.Staying ?? []).Select(static topic => $"Topic {topic.Topic} of {topic.Tenant} stays in its region, because it has no mirror.")],
+            Table =
+            [
+                ["Tenant", "Topic", "From", "To", "State", "Loss"],
+                .. list.Moves.Select(static move => new[] { move.Tenant, move.Topic, move.From, move.To, move.Reason is null ? move.State : $"{move.State}: {move.Reason}", move.Loss ?? "" }),
+            ],
+            Next = body.Failover ? ("Show the loss report", Losses) : done < list.Moves.Length ? ("Show the moves", Failover) : null,
+        };
+    }
+}

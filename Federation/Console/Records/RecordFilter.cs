@@ -1,0 +1,65 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Federation.WebConsole.Api;
+using Kernel;
+
+namespace Federation.WebConsole.Records;
+
+/// <summary>
+/// What a user searches for: a text anywhere in a record, or a comparison such as `value.customer.id = 42`, `key != LHR` or `header.attempt > 2`. There are no scripts, so
+/// the work for a record grows only with its size. Pure.
+/// </summary>
+internal static partial class RecordFilter
+{
+    /// <summary>Returns null if there is nothing to search for. Throws <see cref="ApiException"/>.</summary>
+    public static Func<ReadRecord, bool>? Parse(string? search)
+    {
+        var text = search?.Trim() ?? "";
+        if (text.Length > Limits.MaxConsoleSearchChars)
+        {
+            throw ApiException.Invalid($"a search has at most {Limits.MaxConsoleSearchChars} characters");
+        }
+
+        if (Comparison().Match(text) is not { Success: true, Groups: var groups })
+        {
+            var part = Unquote(text);
+            return part.Length == 0 ? null : record => record.KeyPayload.Contains(part) || record.ValuePayload.Contains(part)
+                || record.Headers.Any(header => header.Key.Contains(part, StringComparison.OrdinalIgnoreCase) || header.Value?.Contains(part, StringComparison.OrdinalIgnoreCase) == true);
+        }
+
+        var (field, sign, wanted) = (groups["field"].Value, groups["sign"].Value, Unquote(groups["wanted"].Value));
+        var path = field.Length == 0 ? [] : field.Split('.');
+        Func<ReadRecord, IEnumerable<string>> values = groups["part"].Value switch
+        {
+            "key" => record => record.KeyPayload.ValuesAt(path),
+            "value" => record => record.ValuePayload.ValuesAt(path),
+            _ when field.Length == 0 => throw ApiException.Invalid("a comparison with a header needs its name, as in header.trace = abc"),
+            _ => record => record.Headers.Where(header => header.Key == field).Select(static header => header.Value ?? header.ValueBase64 ?? "null"),
+        };
+        return record => values(record).Any(value => Holds(value, sign, wanted));
+    }
+
+    /// <summary>Equality is that of texts, so that the key 007 is not 7. Order is that of numbers if both sides are numbers.</summary>
+    private static bool Holds(string value, string sign, string wanted)
+    {
+        if (sign is "=" or "==" or "!=")
+        {
+            return (value == wanted) == (sign != "!=");
+        }
+
+        int? order = (NumberOf(value), NumberOf(wanted)) switch
+        {
+            ({ } left, { } right) => left.CompareTo(right),
+            (null, not null) => null,
+            _ => string.CompareOrdinal(value, wanted),
+        };
+        return sign switch { "<" => order < 0, "<=" => order <= 0, ">" => order > 0, _ => order >= 0 };
+    }
+
+    private static decimal? NumberOf(string text) => decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static string Unquote(string text) => text is ['"', .. var inner, '"'] && !inner.Contains('"', StringComparison.Ordinal) ? inner : text;
+
+    [GeneratedRegex(@"^(?<part>key|value|header)(\.(?<field>[^\s=!<>]+))?\s*(?<sign>==|!=|<=|>=|=|<|>)\s*(?<wanted>.*)$", RegexOptions.NonBacktracking | RegexOptions.ExplicitCapture)]
+    private static partial Regex Comparison();
+}

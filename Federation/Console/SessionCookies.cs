@@ -1,0 +1,64 @@
+using Microsoft.AspNetCore.Http;
+using Protocol.Contracts.Control;
+
+namespace Federation.WebConsole;
+
+/// <summary>Keeps an operator's token and passes in the browser, so that any process of any region can answer the next request. One for each request.</summary>
+internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeProvider time)
+{
+    private const string TokenName = "federation-console";
+    private const string PassPrefix = "federation-pass-";
+
+    // A browser stores cookies of up to 4,096 bytes, and a server takes 32 kB of headers.
+    private const int MaxTokenChars = 2048;
+    private const int MaxPasses = 8;
+
+    private static readonly TimeSpan SessionLifetime = TimeSpan.FromHours(12);
+
+    /// <summary>A pass is dropped this long before it expires, so that it does not expire during a request.</summary>
+    private static readonly TimeSpan PassMargin = TimeSpan.FromMinutes(1);
+
+    /// <summary>Null if the user has not signed in.</summary>
+    public string? Token => seal.Open(context.Request.Cookies[TokenName], TokenName);
+
+    private IEnumerable<string> PassNames => context.Request.Cookies.Keys.Where(static name => name.StartsWith(PassPrefix, StringComparison.Ordinal));
+
+    /// <summary>Whether a text can be a token: it has to fit into a cookie, and into an HTTP header.</summary>
+    public static bool CanHold(string token) => token.Length is > 0 and <= MaxTokenChars && !token.AsSpan().ContainsAnyExceptInRange(' ', '~');
+
+    public void KeepToken(string token) => context.Response.Cookies.Append(TokenName, seal.Seal(token, TokenName, time.GetUtcNow() + SessionLifetime), Options());
+
+    /// <summary>The header Authorization for a tenant's records; null if the operator has no valid pass.</summary>
+    public string? PassOf(OperatorResource user, string tenant) => seal.Open(context.Request.Cookies[PassPrefix + tenant], PurposeOf(user, tenant));
+
+    public void KeepPass(OperatorResource user, RecordPassResource pass)
+    {
+        var (name, expires) = (PassPrefix + pass.Tenant, pass.Expires - PassMargin);
+        Remove(PassNames.Where(other => other != name).SkipLast(MaxPasses - 1));
+        context.Response.Cookies.Append(name, seal.Seal(pass.Authorization, PurposeOf(user, pass.Tenant), expires), Options(expires - time.GetUtcNow()));
+    }
+
+    public void RemoveAll() => Remove(PassNames.Append(TokenName));
+
+    /// <summary>A pass ends when another operator signs in, or when the operator's rights change.</summary>
+    private static string PurposeOf(OperatorResource user, string tenant) => $"{tenant} {user.Name} {user.Records} {string.Join(',', user.Tenants ?? [])}";
+
+    private void Remove(IEnumerable<string> names)
+    {
+        foreach (var name in names)
+        {
+            context.Response.Cookies.Delete(name, Options());
+        }
+    }
+
+    /// <summary>If a proxy ends TLS, only its header or the origin of the page shows that the browser uses it.</summary>
+    private CookieOptions Options(TimeSpan? maxAge = null) => new()
+    {
+        Path = ConsoleSite.Root,
+        HttpOnly = true,
+        SameSite = SameSiteMode.Strict,
+        MaxAge = maxAge,
+        Secure = context.Request.IsHttps || context.Request.Headers["X-Forwarded-Proto"] == "https"
+            || context.Request.Headers.Origin.ToString().StartsWith("https:", StringComparison.Ordinal),
+    };
+}

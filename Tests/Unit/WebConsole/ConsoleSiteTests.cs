@@ -1,0 +1,134 @@
+using Kernel;
+using Protocol.Contracts.Control;
+
+namespace Tests.Unit.WebConsole;
+
+public sealed class ConsoleSiteTests
+{
+    private const string Revoke = "/console/tenants/revoke-credential?tenant=acme&credential=";
+
+    private readonly FakeRegion _region = new();
+
+    [Theory]
+    [InlineData("Sec-Fetch-Site", "cross-site")]
+    [InlineData("Sec-Fetch-Site", "same-site")]
+    [InlineData("Origin", "http://region:3000")]
+    [InlineData("Origin", "null")]
+    public async Task A_form_from_another_origin_reaches_no_api(string header, string value)
+    {
+        foreach (var address in new[] { $"{Revoke}app", "/console/sign-in", "/console/sign-out", "/console/pass?tenant=acme" })
+        {
+            Assert.Equal(403, (await _region.SendAsync(address, "step=run&confirmation=app&token=x", (header, value))).Response.StatusCode);
+        }
+
+        Assert.Empty(_region.Requests);
+        Assert.Empty(_region.Cookies);
+    }
+
+    [Fact]
+    public async Task Only_a_form_with_the_typed_name_makes_a_change()
+    {
+        await _region.SendAsync($"{Revoke}app&step=run&confirmation=app");
+        await _region.SendAsync($"{Revoke}app&confirmation=app", "step=run");
+        await _region.SendAsync($"{Revoke}app", "step=command&confirmation=app");
+        Assert.DoesNotContain(_region.Requests, static request => request.Method != "GET");
+
+        await _region.SendAsync($"{Revoke}app", "step=run&confirmation=app");
+        Assert.Equal("/v1/tenants/acme/credentials/app", Assert.Single(_region.Requests, static request => request.Method == "DELETE").Path.Value);
+    }
+
+    [Theory]
+    [InlineData("..")]
+    [InlineData(".")]
+    public async Task A_name_cannot_turn_a_change_into_one_of_its_parent(string name)
+    {
+        Assert.Equal(400, (await _region.SendAsync(Revoke + name, $"step=run&confirmation={name}")).Response.StatusCode);
+        Assert.DoesNotContain(_region.Requests, static request => request.Method != "GET");
+    }
+
+    [Fact]
+    public async Task A_change_that_was_not_made_everywhere_is_not_reported_as_done()
+    {
+        _region.Answers["/v1/groups/g/reset"] = static _ => new GroupReset([], [], ["us does not answer"]);
+        var (_, html) = await _region.SendAsync("/console/groups/reset?tenant=acme&group=g", "step=run&to=latest");
+        Assert.Contains("us does not answer", html, StringComparison.Ordinal);
+        Assert.DoesNotContain("The offsets are reset", html, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_apis_see_the_browsers_address_and_its_proxy()
+    {
+        await _region.SendAsync("/console/none", null, ("X-Forwarded-For", "192.0.2.9"));
+        var request = Assert.Single(_region.Requests);
+        Assert.Equal("192.0.2.7 192.0.2.9 region:8080", $"{request.HttpContext.Connection.RemoteIpAddress} {request.Headers["X-Forwarded-For"]} {request.Host}");
+    }
+
+    [Theory]
+    [InlineData("/console/topics%3Fsearch=a.b", "/console/topics?search=a.b")]
+    [InlineData("//elsewhere.example", "/console")]
+    [InlineData("/console/..//elsewhere.example", "/console")]
+    [InlineData("/console/%0D%0AX", "/console")]
+    public async Task Signing_in_continues_only_within_the_console(string next, string expected)
+    {
+        _region.Token = "right";
+        Assert.Equal(expected, (await _region.SendAsync($"/console/sign-in?next={next}", "token=right")).Response.Headers.Location);
+    }
+
+    [Fact]
+    public async Task A_session_hides_its_token_and_ends_after_twelve_hours()
+    {
+        _region.Token = "the-right-token";
+        Assert.Equal(403, (await _region.SendAsync("/console/sign-in", "token=wrong")).Response.StatusCode);
+        var cookie = Assert.Single((await _region.SendAsync("/console/sign-in", "token=the-right-token", ("Origin", "https://region:8080"))).Response.Headers.SetCookie)!;
+        Assert.EndsWith("; path=/console; secure; samesite=strict; httponly", cookie, StringComparison.Ordinal);
+        Assert.DoesNotContain(_region.Token, cookie, StringComparison.Ordinal);
+        Assert.Equal(200, (await _region.SendAsync($"{Revoke}app")).Response.StatusCode);
+
+        _region.Time.Advance(TimeSpan.FromHours(12));
+        Assert.Equal(303, (await _region.SendAsync($"{Revoke}app")).Response.StatusCode);
+    }
+
+    [Fact]
+    public async Task A_pass_is_used_until_shortly_before_it_expires()
+    {
+        foreach (var (minutes, passes) in new[] { (0, 1), (13, 1), (1, 2) })
+        {
+            _region.Time.Advance(TimeSpan.FromMinutes(minutes));
+            await _region.SendAsync("/console/record?tenant=acme&topic=orders");
+            Assert.Equal("Bearer pass", _region.Requests[^1].Headers.Authorization);
+            Assert.Equal(passes, _region.Requests.Count(static request => request.Method == "POST"));
+        }
+    }
+
+    [Fact]
+    public async Task Only_the_pages_own_scripts_may_run()
+    {
+        var (response, html) = await _region.SendAsync("/console/sign-in");
+        var policy = response.Headers.ContentSecurityPolicy.ToString();
+        Assert.StartsWith($"default-src 'none'; script-src 'nonce-{html.Split("nonce=\"")[1].Split('"')[0]}';", policy, StringComparison.Ordinal);
+        Assert.DoesNotContain("unsafe", policy, StringComparison.Ordinal);
+        Assert.NotEqual(policy, (await _region.SendAsync("/console/sign-in")).Response.Headers.ContentSecurityPolicy.ToString());
+    }
+
+    [Fact]
+    public async Task A_region_that_does_not_answer_is_unknown_whatever_was_last_measured()
+    {
+        _region.Answers["/v1/status"] = static _ => new StatusResource("eu", [new("eu", "ready", null, [], null, null, []), new("us", "unreachable", null, [], null, null, [])], null, []);
+        _region.Answers["/v1/traffic"] = static _ => new TrafficOverview([], [new("us", "eu", "following", 1, 777, 5, 0, null)], []);
+        var (response, html) = await _region.SendAsync("/console");
+        Assert.Equal(200, response.StatusCode);
+        Assert.Contains("Degraded", html, StringComparison.Ordinal);
+        Assert.Contains("eu → us", html, StringComparison.Ordinal);
+        Assert.All(["following", "777 B/s", "Nothing to report"], text => Assert.DoesNotContain(text, html, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(0, "running")]
+    [InlineData(Limits.MaxConsoleSearchRecords - 1, "limited")]
+    public async Task A_search_stops_at_its_limit(int read, string state)
+    {
+        _region.Answers["/kafka/topics/t/records"] = static _ => new { records = new[] { new { partition = 0, offset = 0, timestamp = 0, value = 1, headers = Array.Empty<int>() } }, cursor = "A", done = false };
+        var (_, html) = await _region.SendAsync($"/console/part/records?tenant=acme&topic=t&start=oldest&search=none&of=1&read={read}");
+        Assert.Contains($"data-state=\"{state}\"", html, StringComparison.Ordinal);
+    }
+}

@@ -149,6 +149,19 @@ public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<C
     }
 
     [Fact(Explicit = true)]
+    public async Task The_checks_notice_a_button_without_a_name_and_the_policy_blocks_injected_markup()
+    {
+        var tab = await federation.OpenAsync(token: null);
+        await tab.Page.RunAndWaitForConsoleMessageAsync(
+            () => tab.Page.EvaluateAsync("document.querySelector('form').insertAdjacentHTML('beforeend', '<button></button><img alt=x src=data:, onerror=document.title=1>')"),
+            new() { Predicate = static message => message.Text.Contains("script-src", StringComparison.Ordinal) });
+        await tab.CheckAccessibilityAsync();
+        Assert.StartsWith("Sign in", await tab.Page.TitleAsync(), StringComparison.Ordinal);
+        var noted = (await Record.ExceptionAsync(() => tab.DisposeAsync().AsTask()))?.Message;
+        Assert.All(["button-name", "Content Security Policy"], mistake => Assert.Contains(mistake, noted, StringComparison.Ordinal));
+    }
+
+    [Fact(Explicit = true)]
     public async Task A_search_can_be_cancelled_and_continued_and_a_live_tail_shows_new_records()
     {
         var pass = await federation.AddTenantAsync("tail", "events");

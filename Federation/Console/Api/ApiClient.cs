@@ -15,6 +15,10 @@ internal sealed record Answer<T>(T Value, bool IsComplete, string[] Notes);
 /// <param name="Authorization">The header with the operator's token, or with a pass for a tenant; null if the user has none.</param>
 internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, string? Authorization)
 {
+    /// <summary>How often a read is repeated after the tenant's quota has refused it, and the longest pause before that.</summary>
+    private const int MaxRepeats = 3;
+    private const int MaxPauseSeconds = 2;
+
     /// <summary>Longer than the 10 seconds for which a gateway tries to reach a leader, so that its reason arrives.</summary>
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(15);
 
@@ -70,7 +74,7 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         }
     }
 
-    private async Task<(HttpResponse Response, ReadOnlyMemory<byte> Body)> ExchangeAsync(string method, string target, byte[]? json)
+    private async Task<(HttpResponse Response, ReadOnlyMemory<byte> Body)> ExchangeAsync(string method, string target, byte[]? json, int repeats = 0)
     {
         var timeout = HttpMethods.IsGet(method) ? ReadTimeout : ChangeTimeout;
         using var late = new CancellationTokenSource(timeout, Options.Time);
@@ -81,6 +85,13 @@ internal sealed record ApiClient(HttpContext Browser, ConsoleOptions Options, st
         try
         {
             var body = await inner.SendAsync(Options.Apis).ConfigureAwait(false);
+            if (response.StatusCode == StatusCodes.Status429TooManyRequests && HttpMethods.IsGet(method) && repeats < MaxRepeats
+                && uint.TryParse(response.Headers.RetryAfter, out var seconds) && seconds <= MaxPauseSeconds)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(seconds), Options.Time, ended.Token).ConfigureAwait(false);
+                return await ExchangeAsync(method, target, json, repeats + 1).ConfigureAwait(false);
+            }
+
             return response.StatusCode < StatusCodes.Status300MultipleChoices ? (response, body)
                 : throw new ApiException(response.StatusCode, ReasonOf(response.StatusCode, body));
         }

@@ -123,6 +123,35 @@ public sealed class ConsoleSiteTests
     }
 
     [Theory]
+    [InlineData(null, 4)]
+    [InlineData("step=run&confirmation=app", 1)]
+    public async Task Only_reads_are_repeated_at_a_quota_and_only_a_few_times(string? form, int attempts)
+    {
+        _region.Answers["/v1/brokers"] = _region.Answers["/v1/tenants/acme/credentials/app"] = static request =>
+        {
+            request.HttpContext.Response.Headers.RetryAfter = "0";
+            return 429;
+        };
+        Assert.Equal(429, (await _region.SendAsync(form is null ? "/console/brokers" : $"{Revoke}app", form)).Response.StatusCode);
+        Assert.Equal(attempts, _region.Requests.Count(static request => request.Path != "/v1/whoami"));
+    }
+
+    [Fact]
+    public async Task The_loss_report_has_the_kept_offsets_and_leads_to_reconciling_them()
+    {
+        var move = new MoveResource { Tenant = "acme", Topic = "orders", From = "us", To = "eu", State = "done", Loss = "kept", Fork = "orders.fork", AtRisk = [new(0, 7, 10)] };
+        var fork = new ForkResource("acme", "orders", "orders.fork", "us", "kept", 3, 0, 0, 1, 0);
+        _region.Answers["/v1/moves"] = _ => new MoveList([move]) { Forks = [fork] };
+        _region.Answers["/v1/forks/orders.fork/reconcile"] = _ => fork with { State = "reconciled" };
+        var (_, report) = await _region.SendAsync("/console/losses");
+        Assert.Contains("offsets 7 to 9", report, StringComparison.Ordinal);
+
+        var (_, outcome) = await _region.SendAsync(report.Split("\">Reconcile")[0].Split('"')[^1], "step=run");
+        Assert.Contains("The fork is reconciled", outcome, StringComparison.Ordinal);
+        Assert.Contains("fed moves reconcile orders.fork --tenant acme", outcome, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0, "running")]
     [InlineData(Limits.MaxConsoleSearchRecords - 1, "limited")]
     public async Task A_search_stops_at_its_limit(int read, string state)

@@ -259,6 +259,15 @@ public static class Limits
     /// <summary>Deleted topics whose ids a cluster's metadata keeps, for brokers that were down meanwhile.</summary>
     public const int MaxRememberedDeletions = 10_000;
 
+    /// <summary>Bytes of one segment in the object store, unless it has a single batch. An upload has all of it in memory.</summary>
+    public const int MaxRemoteSegmentBytes = 64 * 1024 * 1024;
+
+    /// <summary>Segments of one partition in the object store: 61 TiB, or one for each hour of a century. Their manifest then has 66 MB.</summary>
+    public const int MaxRemoteSegments = 1_000_000;
+
+    /// <summary>Bytes of a chunk that an index in the object store describes. Only a chunk with a single batch comes near it.</summary>
+    public const int MaxRemoteChunkBytes = MaxResponseFrameBytes;
+
     /// <summary>Fetch sessions held at once (Kafka's max.incremental.fetch.session.cache.slots).</summary>
     public const int MaxFetchSessions = 1000;
 

@@ -15,6 +15,7 @@ using Broker.Node.Partitions;
 using Broker.Node.Producing;
 using Broker.Node.Replication;
 using Broker.Node.Sharing;
+using Broker.Node.Tiering;
 using Broker.Node.Transactions;
 using Broker.Node.Waiting;
 using Hosting;
@@ -51,6 +52,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         _listeners = listeners;
         Metadata = metadata;
         Replication = new BrokerReplicas(options, metadata, Settings, () => cluster?.HasController != false);
+        Tiering = new TieredStorage(options, metadata, () => Partitions!);
         Partitions = new PartitionTable(new PartitionTableOptions(
             LogDirectoryOf(options), options.Flush, options.Clock, options.Logger, OnFailure)
         {
@@ -65,6 +67,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
             HoldsWrites = options.HoldsWrites,
             IsUncompared = options.IsUncompared,
             ExpectedEnd = options.ExpectedEnd,
+            Tiering = Tiering.Services,
             ReplicaMaxLag = Settings.Milliseconds("replica.lag.time.max.ms"),
             RetentionCheckInterval = Settings.Milliseconds("log.retention.check.interval.ms"),
         });
@@ -97,6 +100,9 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>Compacts logs.</summary>
     internal LogCleaner Cleaner { get; }
+
+    /// <summary>Moves the old records of tiered topics to the object store.</summary>
+    internal TieredStorage Tiering { get; }
 
     /// <summary>Where idempotent producers get their ids.</summary>
     public ProducerIds ProducerIds { get; }
@@ -198,6 +204,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         troubles.AddRange(ReplicaProblems.OfRpo(Partitions));
         troubles.AddRange(ReplicaProblems.OfDiverged(Partitions));
         troubles.AddRange(Shares.Problems());
+        troubles.AddRange(Tiering.Problems());
         return troubles;
     }
 
@@ -320,6 +327,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         ReplicaMetrics.Write(metrics, image, Partitions, Metadata);
         Transactions.WriteMetrics(metrics);
         Shares.WriteMetrics(metrics);
+        Tiering.WriteMetrics(metrics);
         TransactionMetrics.Write(metrics, Partitions, Settings.Int("transaction.max.timeout.ms"));
         _isrCounts.Write(metrics);
         Cluster?.Controller?.Elections.Write(metrics);
@@ -382,6 +390,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
         Partitions.CompleteOpening();
         Cleaner.Start();
+        Tiering.Start();
         cancel.ThrowIfCancellationRequested();
 
         Groups.Start();
@@ -454,6 +463,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Groups.Dispose();
         await Replication.DisposeAsync().ConfigureAwait(false);
         Cleaner.Dispose();
+        await Tiering.DisposeAsync().ConfigureAwait(false);
         await Partitions.CloseAsync().ConfigureAwait(false);
         Wheel.Dispose();
         await (Cluster?.DisposeAsync() ?? default).ConfigureAwait(false);
@@ -491,6 +501,3 @@ public sealed partial class BrokerNode : IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Information, Message = "Broker {NodeId} of cluster {ClusterId} has stopped.")]
     private static partial void LogStopped(ILogger logger, int nodeId, string clusterId);
 }
-
-/// <summary>The broker cannot start, for example because a port is in use or a setting is invalid. The message is readable.</summary>
-public sealed class BrokerStartException(string message, Exception? cause = null) : Exception(message, cause);

@@ -134,6 +134,11 @@ internal static partial class BrokerOptionsCheck
                 ',', options.Listeners.Select(l => $"{l.Name}://{l.AdvertisedHost}:{(l.AdvertisedPort == 0 ? l.Bind.Port : l.AdvertisedPort)}")),
             ["log.dirs"] = options.DataDirectory,
         };
+        if (options.Tiering is not null)
+        {
+            settings[RemoteConfigs.SystemEnable] = "true";
+        }
+
         if (options.Rack is { } rack)
         {
             settings["broker.rack"] = rack;

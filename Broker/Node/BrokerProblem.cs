@@ -20,6 +20,12 @@ public enum BrokerProblemKind
 
     /// <summary>A share group's dead letters for a topic cannot be stored, so its records wait.</summary>
     DeadLetters,
+
+    /// <summary>The object store fails, or is not fit for use. Nothing is uploaded, so the disk fills.</summary>
+    RemoteStore,
+
+    /// <summary>A tiered topic has a damaged object, or the store has other records than its log.</summary>
+    RemoteLog,
 }
 
 /// <summary>A current problem of a broker.</summary>

@@ -41,6 +41,8 @@ public static partial class BrokerConfigs
         "follower.replication.throttled.rate", "leader.replication.throttled.rate",
         "fetch.max.bytes", "replica.selector.class", "max.incremental.fetch.session.cache.slots", "log.retention.check.interval.ms",
         "replica.lag.time.max.ms", "replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "max.request.partition.size.limit",
+        RemoteConfigs.SystemEnable, "remote.log.manager.task.interval.ms", "remote.list.offsets.request.timeout.ms",
+        "remote.log.manager.copy.max.bytes.per.second", "remote.log.manager.fetch.max.bytes.per.second",
     }.Concat(TopicConfigs.All.Where(d => TopicConfigs.HasEffect(d.Name)).SelectMany(d => d.Synonyms).Select(s => s.Name))
         .Concat(ByName.Keys.Where(static name => (name.StartsWith("group.consumer.", StringComparison.Ordinal) || name.StartsWith("group.share.", StringComparison.Ordinal))
             && name is not ("group.share.assignors" or "group.share.max.partition.max.record.locks")))

@@ -23,13 +23,14 @@ public static class TopicConfigs
     // After the lists, because static members are initialized in the order of the text.
     private static readonly FrozenDictionary<string, ConfigDefinition> ByName = All.Concat(Own).ToFrozenDictionary(d => d.Name, StringComparer.Ordinal);
 
-    // LogSettings.Of and leader elections read these. The other settings are for remote storage and compression levels, or `--flush` replaces them.
+    // LogSettings.Of and leader elections read these. The other settings are compression levels, or `--flush` replaces them.
     private static readonly FrozenSet<string> Obeyed = new[]
     {
         "cleanup.policy", "compression.type", "file.delete.delay.ms", "index.interval.bytes", "max.message.bytes", "message.timestamp.after.max.ms",
         "message.timestamp.before.max.ms", "message.timestamp.type", "retention.bytes", "retention.ms", "segment.bytes", "segment.index.bytes", "segment.ms",
         "min.insync.replicas", "unclean.leader.election.enable", "follower.replication.throttled.replicas", "leader.replication.throttled.replicas",
         "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio", "min.compaction.lag.ms", Rpo.MaxConfig, Rpo.RegionsConfig, DeadLetter.EnableSetting,
+        RemoteConfigs.Enable, RemoteConfigs.CopyDisable, RemoteConfigs.DeleteOnDisable, "local.retention.bytes", "local.retention.ms",
     }.ToFrozenSet(StringComparer.Ordinal);
 
     /// <summary>Whether the broker behaves differently for it.</summary>
@@ -40,7 +41,8 @@ public static class TopicConfigs
 
     /// <summary>Why a topic's settings contradict each other although each value is legal; null if they do not.</summary>
     /// <param name="effective">The value of a setting, defaults included.</param>
-    public static string? WhyIllegal(Func<string, string?> effective)
+    /// <param name="hasStore">Whether the cluster has tiered storage.</param>
+    public static string? WhyIllegal(Func<string, string?> effective, bool hasStore = false)
     {
         static long Number(string? value) => long.Parse(value ?? "0", System.Globalization.CultureInfo.InvariantCulture);
 
@@ -49,7 +51,7 @@ public static class TopicConfigs
             return "conflict topic config setting min.compaction.lag.ms > max.compaction.lag.ms";
         }
 
-        return effective("remote.storage.enable") == "true" ? "Tiered Storage functionality is disabled in the broker: remote.storage.enable cannot be true." : null;
+        return RemoteConfigs.WhyIllegal(effective, hasStore);
     }
 
     private static IEnumerable<ConfigDefinition> Define()

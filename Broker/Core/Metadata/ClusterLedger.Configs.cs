@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using Broker.Core.Configs;
 using Broker.Core.Sharing;
+using Broker.Core.Tiering;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -94,8 +95,8 @@ public sealed partial class ClusterLedger
 
         var view = View;
         var refusal = Change(changes, topic.Configs, TopicConfigs.Find, view, Refusal.BadConfig, out var after);
-        after = topic.WithOwn(after);
-        if (refusal is null && WhyIllegalTogether(after) is { } problem)
+        after = RemoteGenerations.Advance(Image, topic.Id, RemoteGenerations.Of(topic.Configs), topic.WithOwn(after), records);
+        if (refusal is null && (WhyIllegalTogether(after) ?? RemoteConfigs.WhyIllegalChange(topic.Configs, after)) is { } problem)
         {
             refusal = Refusal.BadConfig(problem);
         }

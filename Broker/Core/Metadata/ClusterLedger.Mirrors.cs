@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Broker.Core.Configs;
+using Broker.Core.Tiering;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -34,6 +35,13 @@ public sealed partial class ClusterLedger
                 return Refused(placeError, placeMessage);
             }
 
+            // A restore names the generation that it has found in the store.
+            if (open.Configs.FirstOrDefault(static config => config.Key == RemoteGenerations.Config).Value is { } generation)
+            {
+                configs = configs.SetItem(RemoteGenerations.Config, generation);
+            }
+
+            configs = RemoteGenerations.Advance(Image, open.TopicId, present: null, configs, records: []);
             var made = NewImage(open.TopicId, open.Name, partitions, configs, mirror).Topic!;
             return new([RecordOf(made)], new ClusterReply.MirrorOpened(ErrorCode.None, remark, made));
         }
@@ -83,7 +91,8 @@ public sealed partial class ClusterLedger
             all = all.AddRange(more);
         }
 
-        configs = topic.WithOwn(ForeignTopicConfigs.WithLocal(configs, topic.Configs));
+        configs = topic.WithOwn(RemoteConfigs.ForMirror(ForeignTopicConfigs.WithLocal(configs, topic.Configs), topic.Configs));
+        configs = RemoteGenerations.Advance(Image, topic.Id, RemoteGenerations.Of(topic.Configs), configs, records);
         Record(new ConfigResource(ConfigResourceType.Topic, topic.Name), topic.Configs, configs, records);
         return new(records, new ClusterReply.MirrorOpened(ErrorCode.None, remark, topic with { Mirror = mirror, Partitions = all, Configs = configs }));
     }
@@ -91,11 +100,11 @@ public sealed partial class ClusterLedger
     /// <summary>The source's settings that this cluster supports, and a readable remark on the others.</summary>
     private (ImmutableSortedDictionary<string, string> Configs, string? Remark) MirrorConfigs(ClusterCommand.OpenMirror open)
     {
-        var (configs, remarks) = ForeignTopicConfigs.Read(open.Configs);
+        var (configs, remarks) = ForeignTopicConfigs.Read([.. open.Configs.Where(static config => config.Key != RemoteGenerations.Config)]);
         if (WhyIllegalTogether(configs) is { } problem)
         {
             // Combined with this cluster's defaults, the source's settings are not legal. A mirror may be compacted later than its source, but never sooner.
-            configs = configs.Remove("remote.storage.enable");
+            configs = configs.Remove(RemoteConfigs.Enable);
             configs = WhyIllegalTogether(configs) is null ? configs : configs.SetItem("max.compaction.lag.ms", $"{long.MaxValue}");
             remarks = remarks.Add(problem);
         }

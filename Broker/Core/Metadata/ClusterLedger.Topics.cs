@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Broker.Core.Configs;
+using Broker.Core.Tiering;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -118,13 +119,14 @@ public sealed partial class ClusterLedger
             times[topic.Id] = times.GetValueOrDefault(topic.Id) + 1;
         }
 
-        var records = new List<ClusterRecord>();
+        var records = RemoteGenerations.Forgotten(Image).ToList();
         var results = new List<TopicResult>(command.Topics.Count);
         foreach (var reference in command.Topics)
         {
             var result = Decide(reference, times, isEnabled);
             if (result.Error == ErrorCode.None)
             {
+                RemoteGenerations.Retire(result.Id, RemoteGenerations.Of(Image.Find(result.Id)!.Configs), records);
                 records.Add(new ClusterRecord.TopicDeleted(result.Id));
             }
 
@@ -203,7 +205,7 @@ public sealed partial class ClusterLedger
     private string? WhyIllegalTogether(ImmutableSortedDictionary<string, string> own)
     {
         var view = View;
-        return TopicConfigs.WhyIllegal(name => own.GetValueOrDefault(name) ?? view.DefaultOf(TopicConfigs.Find(name)!));
+        return TopicConfigs.WhyIllegal(name => own.GetValueOrDefault(name) ?? view.DefaultOf(TopicConfigs.Find(name)!), view.Bool(RemoteConfigs.SystemEnable));
     }
 
     private static string Quoted(string name) => name.Length <= Limits.MaxLoggedChars ? name : name[..Limits.MaxLoggedChars] + "…";

@@ -8,6 +8,9 @@ public enum ConfigResourceType : sbyte
     BrokerLogger = 8,
     ClientMetrics = 16,
     Group = 32,
+
+    /// <summary>Not Kafka's, and hidden from clients: see <see cref="Tiering.RemoteGenerations"/>.</summary>
+    RetiredRemoteLogs = 100,
 }
 
 /// <summary>One thing that can be configured. A broker's name is its id; the empty name is the default of all brokers.</summary>

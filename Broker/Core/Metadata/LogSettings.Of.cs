@@ -1,5 +1,6 @@
 using System.Globalization;
 using Broker.Core.Configs;
+using Broker.Core.Tiering;
 using Kernel;
 using Protocol.Wire.Records;
 
@@ -17,6 +18,13 @@ public sealed partial record LogSettings
         var policies = ConfigDefinition.Members(Text("cleanup.policy"));
         var retentionMs = Number("retention.ms");
         var retentionBytes = Number("retention.bytes");
+        long Local(string name, long total) => Number(name) is var local and not RemoteConfigs.SameAsTotal ? local : policies.Contains("delete") ? total : -1;
+
+        var remote = RemoteGenerations.Of(topic.Configs) is not { } generation ? null : new RemoteSettings(
+            generation,
+            Uploads: Text(RemoteConfigs.CopyDisable) != "true",
+            Local("local.retention.ms", retentionMs) is >= 0 and var localMs ? BrokerConfigView.Milliseconds(localMs) : null,
+            Local("local.retention.bytes", retentionBytes) is >= 0 and var localBytes ? localBytes : null);
         return new LogSettings
         {
             SegmentBytes = Math.Min((int)Number("segment.bytes"), TopicNames.IsInternal(topic.Name) ? Limits.MaxCoordinatorSegmentBytes : int.MaxValue),
@@ -28,7 +36,10 @@ public sealed partial record LogSettings
             FileDeleteDelay = Span("file.delete.delay.ms"),
             MaxBatchBytes = (int)Number("max.message.bytes"),
             IsDeleted = policies.Contains("delete"),
-            IsCompacted = policies.Contains("compact"),
+            Remote = remote,
+
+            // A tiered topic can get this policy only from a later default of the brokers, or from a home without a store.
+            IsCompacted = policies.Contains("compact") && remote is null,
             DeleteRetention = Span("delete.retention.ms"),
             MinCompactionLag = Span("min.compaction.lag.ms"),
             MaxCompactionLag = Number("max.compaction.lag.ms") == long.MaxValue ? null : Span("max.compaction.lag.ms"),

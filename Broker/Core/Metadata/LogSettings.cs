@@ -94,6 +94,9 @@ public sealed partial record LogSettings
     /// </summary>
     public int FailoverEpoch { get; init; }
 
+    /// <summary>Null unless the topic has remote.storage.enable.</summary>
+    public RemoteSettings? Remote { get; init; }
+
     /// <summary>The rules for a produced batch at a moment.</summary>
     public BatchRules RulesFor(long nowMs, short produceVersion) => new()
     {
@@ -107,3 +110,10 @@ public sealed partial record LogSettings
         ProduceVersion = produceVersion,
     };
 }
+
+/// <summary>The settings of a tiered topic.</summary>
+/// <param name="Generation">See <see cref="Tiering.RemoteGenerations"/>.</param>
+/// <param name="Uploads">False with remote.log.copy.disable.</param>
+/// <param name="LocalAge">local.retention.ms; null: no limit.</param>
+/// <param name="LocalBytes">local.retention.bytes; null: no limit.</param>
+public sealed record RemoteSettings(int Generation, bool Uploads, TimeSpan? LocalAge, long? LocalBytes);

@@ -82,10 +82,10 @@ public sealed record TopicImage(
     public bool AbortsAfterFailover => Configs.ContainsKey(AbortsConfig);
 
     /// <summary>
-    /// Adds the topic's present settings that only AlterHome changes to new settings, which come from clients or from the home's region.
+    /// Adds the topic's present settings that only the cluster changes to new settings, which come from clients or from the home's region.
     /// </summary>
     internal ImmutableSortedDictionary<string, string> WithOwn(ImmutableSortedDictionary<string, string> configs) =>
-        configs.SetItems(Configs.Where(static config => config.Key is LeaseConfig or FailoverConfig or AbortsConfig));
+        configs.SetItems(Configs.Where(static config => config.Key is LeaseConfig or FailoverConfig or AbortsConfig or Tiering.RemoteGenerations.Config));
 
     public int PartitionCount => Partitions.Length;
 

@@ -38,9 +38,11 @@ public sealed class LeaderEpochs
     }
 
     /// <summary>The epoch of the record at an offset; -1 if the first epoch begins after it.</summary>
-    public int At(long offset)
+    public int At(long offset) => At(Entries, offset);
+
+    /// <summary>The same for entries in rising order.</summary>
+    public static int At(ImmutableArray<EpochStart> entries, long offset)
     {
-        var entries = Entries;
         for (var i = entries.Length - 1; i >= 0; i--)
         {
             if (entries[i].StartOffset <= offset)
@@ -123,6 +125,18 @@ public sealed class LeaderEpochs
             ? entries
             : entries.Insert(0, floor with { StartOffset = startOffset });
         return true;
+    }
+
+    /// <summary>Replaces all epochs. As in <see cref="Assign"/>, an entry counts only if its epoch is higher than those before it.</summary>
+    public void Load(IEnumerable<EpochStart> entries)
+    {
+        var loaded = new LeaderEpochs();
+        foreach (var entry in entries)
+        {
+            loaded.Assign(entry.Epoch, entry.StartOffset);
+        }
+
+        Entries = loaded.Entries;
     }
 
     /// <summary>Removes all epochs, because the log is emptied.</summary>

@@ -48,7 +48,7 @@ public static class ApiList
             (id, listener) => brokers.Find(node.Metadata.Image, id, listener),
             node.Settings.Find("replica.selector.class") == RackAwareReplicaSelector.ClassName,
             ReplicationThrottle.OfLeader(node.Metadata.Configs, () => node.Metadata.Image, node.Options.Clock), node.Metrics),
-        new ListOffsetsApi(node.Partitions),
+        new ListOffsetsApi(node.Partitions, () => node.Settings.Milliseconds("remote.list.offsets.request.timeout.ms")),
         new OffsetForLeaderEpochApi(node.Partitions),
         new DeleteRecordsApi(node.Partitions) { Holds = node.Bundles },
         new DescribeProducersApi(node.Partitions),

@@ -1,4 +1,5 @@
 using Broker.Node.Partitions;
+using Broker.Node.Tiering;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
@@ -13,7 +14,8 @@ namespace Broker.Node.Apis;
 /// offsets of committed records, even if the request comes from a replica or a debugger. With isolation.level=read_committed, they get none above the last
 /// stable offset.
 /// </summary>
-public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsRequest, ListOffsetsResponse>
+/// <param name="remoteLimit">Returns how long a request may search the object store; null: 30 s.</param>
+public sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null) : Api<ListOffsetsRequest, ListOffsetsResponse>
 {
     /// <summary>The timestamp that asks for the latest offset.</summary>
     internal const long Latest = -1;
@@ -33,11 +35,21 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
     {
         var version = context.Version;
         return request.Topics.Exists(static topic => topic.Partitions.Exists(static asked => asked.Timestamp is >= 0 or MaxTimestamp))
-            ? new(Task.Run<ListOffsetsResponse?>(() => Answer(request, version)))
-            : new(Answer(request, version));
+            ? new(Task.Run(() => SearchAsync(request, version, context.Closed)))
+            : AnswerAsync(request, version, CancellationToken.None);
     }
 
-    private ListOffsetsResponse Answer(ListOffsetsRequest request, short version)
+    private async Task<ListOffsetsResponse?> SearchAsync(ListOffsetsRequest request, short version, CancellationToken closed)
+    {
+        var longestMs = Math.Min(int.MaxValue, remoteLimit?.Invoke().TotalMilliseconds ?? 30_000);
+        var limitMs = request.TimeoutMs > 0 ? Math.Min(request.TimeoutMs, longestMs) : longestMs;
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(limitMs), partitions.Options.Clock.Provider);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, closed);
+        return await AnswerAsync(request, version, end.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Completes at once, unless it has to search the object store. Those searches run side by side.</summary>
+    private async ValueTask<ListOffsetsResponse?> AnswerAsync(ListOffsetsRequest request, short version, CancellationToken cancel)
     {
         var badIsolation = version >= 2 && request.IsolationLevel is < 0 or > ReadCommitted;
         var counts = new Dictionary<TopicPartition, int>();
@@ -50,32 +62,35 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
             }
         }
 
-        var response = new ListOffsetsResponse();
+        var topics = new List<(string Name, List<Task<AnsweredPartition>> Answers)>();
         foreach (var topic in request.Topics)
         {
-            var answers = new List<AnsweredPartition>(topic.Partitions.Count);
+            var answers = new List<Task<AnsweredPartition>>(topic.Partitions.Count);
             foreach (var asked in topic.Partitions)
             {
                 // If the request has a partition twice, the response has it once, with an error.
                 var name = new TopicPartition(topic.Name, asked.PartitionIndex);
                 if (counts.Remove(name, out var count))
                 {
-                    answers.Add(badIsolation ? Refused(asked, ErrorCode.UnknownServerError)
-                        : count > 1 ? Refused(asked, ErrorCode.InvalidRequest)
-                        : Find(topic.Name, asked, version, version >= 2 && request.IsolationLevel == ReadCommitted));
+                    answers.Add(badIsolation || count > 1
+                        ? Task.FromResult(Refused(asked, badIsolation ? ErrorCode.UnknownServerError : ErrorCode.InvalidRequest))
+                        : FindAsync(topic.Name, asked, version, version >= 2 && request.IsolationLevel == ReadCommitted, cancel));
                 }
             }
 
-            if (answers.Count > 0)
-            {
-                response.Topics.Add(new() { Name = topic.Name, Partitions = answers });
-            }
+            topics.Add((topic.Name, answers));
+        }
+
+        var response = new ListOffsetsResponse();
+        foreach (var (name, answers) in topics.Where(static topic => topic.Answers.Count > 0))
+        {
+            response.Topics.Add(new() { Name = name, Partitions = [.. await Task.WhenAll(answers).ConfigureAwait(false)] });
         }
 
         return response;
     }
 
-    private AnsweredPartition Find(string topic, AskedPartition asked, short version, bool readsCommitted)
+    private async Task<AnsweredPartition> FindAsync(string topic, AskedPartition asked, short version, bool readsCommitted, CancellationToken cancel)
     {
         if (!IsSupported(asked.Timestamp, version))
         {
@@ -95,15 +110,22 @@ public sealed class ListOffsetsApi(PartitionTable partitions) : Api<ListOffsetsR
 
         try
         {
-            // This broker has no tiered storage, so there are no offsets for the timestamps that concern it.
             return asked.Timestamp switch
             {
                 Latest => At(asked, partition, readsCommitted ? partition.LastStableOffset : partition.HighWatermark),
-                Earliest or EarliestLocal => At(asked, partition, partition.LogStartOffset),
-                MaxTimestamp => Found(asked, partition, Visible(partition.FindMaxTimestamp())),
-                LatestTiered or EarliestPendingUpload => Found(asked, partition, null),
-                _ => Found(asked, partition, Visible(partition.FindByTimestamp(asked.Timestamp))),
+                Earliest => At(asked, partition, partition.LogStartOffset),
+                EarliestLocal => At(asked, partition, partition.LocalStartOffset),
+                MaxTimestamp => Found(asked, partition, Visible(await RemoteTimeSearch.FindMaxAsync(partition, cancel).ConfigureAwait(false))),
+                LatestTiered => RemoteLogState.Of(partition) is { } remote && remote.RemoteEnd > remote.LogStart
+                    ? At(asked, partition, remote.RemoteEnd - 1)
+                    : Found(asked, partition, null),
+                EarliestPendingUpload => RemoteLogState.Of(partition) is { IsLoaded: true } known ? At(asked, partition, known.RemoteEnd) : Found(asked, partition, null),
+                _ => Found(asked, partition, Visible(await RemoteTimeSearch.FindAsync(partition, asked.Timestamp, cancel).ConfigureAwait(false))),
             };
+        }
+        catch (OperationCanceledException)
+        {
+            return Refused(asked, ErrorCode.RequestTimedOut);
         }
         catch (IOException failure)
         {

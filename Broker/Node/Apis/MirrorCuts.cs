@@ -24,6 +24,11 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
             return partition.CutMirror(offset, fencingEpoch);
         }
 
+        if (!await ReplicaWait.UntilAsync(partitions.Options.Clock, () => partition.History.CanTruncateAt(offset)).ConfigureAwait(false))
+        {
+            return AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"The state of {partition.Name} at offset {offset} cannot be read from the object store now.");
+        }
+
         partition.PauseConsumers();
         try
         {

@@ -236,7 +236,7 @@ internal sealed partial class FetchOperation
 
             if (!partition.IsDue && (!_isFull || _opensSession))
             {
-                partition.SeenEnd = partition.ReadableEnd;
+                (partition.SeenEnd, partition.AwaitsDownload) = (partition.ReadableEnd, false);
                 partition.CountedBytes = 0;
                 WatchedSession.Watch(partition);
             }

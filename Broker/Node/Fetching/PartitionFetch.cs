@@ -47,7 +47,7 @@ internal static class PartitionFetch
 
         var (start, end) = partition.IsFollower ? found.FollowersRange : (found.LogStartOffset, ConsumersEnd(partition, found));
         var offset = partition.FetchOffset;
-        partition.SeenEnd = end;
+        (partition.SeenEnd, partition.AwaitsDownload) = (end, false);
         if (!IsServedHere(partition, found) || (partition.IsFollower && !found.HasFollowers) || IsWrongEpoch(partition, found) || offset < start ||
             partition.IsIgnored || partition.PreferredReplica >= 0 || MayDiverge(partition, found) ||
             (partition.IsFollower && found.FollowersHighWatermark > partition.KnownHighWatermark))
@@ -64,6 +64,13 @@ internal static class PartitionFetch
         if (partition.IsHeldBack || (!partition.IsFollower && !found.IsCaughtUp))
         {
             return 0;
+        }
+
+        // A download ends where its chunk does, so it does not pay to wait for min_bytes.
+        if (offset < found.LocalStartOffset && partition.MaxBytes >= 0)
+        {
+            partition.AwaitsDownload = !partition.IsFollower && found.History.AwaitsDownload(offset, partition.ReadsCommitted);
+            return partition.AwaitsDownload ? 0 : -1;
         }
 
         // At least 1, because the first batch is returned even if the limit is 0.
@@ -85,6 +92,10 @@ internal static class PartitionFetch
 
             // A follower that lacks deleted records must know where the leader's log starts.
             partition.LogStartOffset = partition is { Error: ErrorCode.OffsetOutOfRange, IsFollower: true, Found: { } found } ? found.LogStartOffset : -1;
+            if (partition.LogStartOffset >= 0)
+            {
+                ReferToStore(partition, partition.Found!);
+            }
         }
 
         if (partition.KnownHighWatermark != long.MaxValue)
@@ -94,6 +105,16 @@ internal static class PartitionFetch
         }
 
         budget.Spend(partition.Records.LengthBytes + (AbortedBytes * (partition.Aborted?.Count ?? 0)));
+    }
+
+    /// <summary>If the follower lacks records that are only in the object store, tells it where the local ones begin, and the leader epoch before them.</summary>
+    private static void ReferToStore(WatchedPartition partition, Partition found)
+    {
+        var localStart = Math.Min(found.LocalStartOffset, found.FollowersRange.End);
+        if (partition.FetchOffset < localStart && partition.LogStartOffset < localStart)
+        {
+            (partition.Error, partition.Diverging) = (ErrorCode.OffsetMovedToTieredStorage, (Math.Max(0, found.EpochAt(localStart - 1)), localStart));
+        }
     }
 
     private static ErrorCode ReadFound(WatchedPartition partition, ref FetchBudget budget, short version)

@@ -53,6 +53,9 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
     /// <summary>Where reading ended at the last look. Records above it are new.</summary>
     public long SeenEnd { get; set; }
 
+    /// <summary>Whether the records at the fetch offset had not arrived from the object store at the last look.</summary>
+    public bool AwaitsDownload { get; set; }
+
     /// <summary>Bytes that count towards the fetch's min_bytes.</summary>
     public long CountedBytes { get; set; }
 
@@ -88,7 +91,7 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
         Found = null;
         Missing = Error = ErrorCode.None;
         SeenEnd = CountedBytes = 0;
-        IsFollower = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = false;
+        IsFollower = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = AwaitsDownload = false;
         CurrentLeaderEpoch = LastFetchedEpoch = PreferredReplica = -1;
         KnownHighWatermark = long.MaxValue;
         Records = default;

@@ -66,7 +66,7 @@ internal sealed class WatchedSession : FetchSession<WatchedPartition>
             }
             else
             {
-                found.AddReadWaiter(partition, partition.SeenEnd, partition.HasRack, partition.ReadsCommitted);
+                found.AddReadWaiter(partition, partition.SeenEnd, partition.HasRack, partition.ReadsCommitted, partition.AwaitsDownload ? partition.FetchOffset : -1);
             }
         }
     }

@@ -16,7 +16,7 @@ internal sealed partial class PartitionFollower(PartitionTable partitions, Stati
     public void Apply(ClusterImage before, ClusterImage after, IReadOnlyList<ClusterRecord> records)
     {
         // A start and the broker's own settings concern every topic.
-        if (before.BrokerEpoch != after.BrokerEpoch || IncarnationIn(before) != IncarnationIn(after) || !ReferenceEquals(before.Configs, after.Configs))
+        if (before.BrokerEpoch != after.BrokerEpoch || IncarnationIn(before) != IncarnationIn(after) || !BrokerConfigs(before).SequenceEqual(BrokerConfigs(after)))
         {
             PutAll(after);
         }
@@ -33,6 +33,9 @@ internal sealed partial class PartitionFollower(PartitionTable partitions, Stati
             }
         }
     }
+
+    private object?[] BrokerConfigs(ClusterImage image) =>
+        [image.Configs.GetValueOrDefault(new(ConfigResourceType.Broker, "")), image.Configs.GetValueOrDefault(BrokerConfigView.ResourceOf(configs.NodeId))];
 
     private Guid? IncarnationIn(ClusterImage image) => image.Brokers.GetValueOrDefault(configs.NodeId)?.IncarnationId;
 

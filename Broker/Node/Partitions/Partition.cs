@@ -35,6 +35,7 @@ public sealed class Partition : IFlushable
         Transactions = new(this);
         Home = new(this);
         Cleaning = new(this);
+        History = new(this);
     }
 
     /// <summary>The topic that the partition belongs to.</summary>
@@ -74,13 +75,15 @@ public sealed class Partition : IFlushable
 
     /// <summary>
     /// False for a new leader that has not yet committed every record that the old leader may have committed. If it answered clients now, they would see the
-    /// high watermark fall (KIP-207). Opens the log first: until then, the high watermark is unknown. Also false while <see cref="AreConsumersPaused"/>.
+    /// high watermark fall (KIP-207). Opens the log first: until then, the high watermark is unknown. Also false while <see cref="AreConsumersPaused"/> or
+    /// <see cref="PartitionHistory.IsEndUnknown"/>.
     /// <para>
     /// This compares the high watermark that clients get. The one in <see cref="PartitionReplica"/> rises a moment earlier, and it can still rise after the log has
     /// failed, when clients get no higher one.
     /// </para>
     /// </summary>
-    public bool IsCaughtUp => !AreConsumersPaused && (OpenOrNull() is null || Replication.State is not { } replica || replica.Machine.IsCaughtUpAt(Commits.End.Offset));
+    public bool IsCaughtUp => !AreConsumersPaused && !History.IsEndUnknown
+        && (OpenOrNull() is null || Replication.State is not { } replica || replica.Machine.IsCaughtUpAt(Commits.End.Offset));
 
     /// <inheritdoc cref="PartitionReplication.Role"/>
     public ReplicaRole Role => Replication.Role;
@@ -124,6 +127,11 @@ public sealed class Partition : IFlushable
     internal PartitionHome Home { get; }
 
     internal PartitionCleaning Cleaning { get; }
+
+    internal PartitionHistory History { get; }
+
+    /// <summary>The first offset on this broker's disk that can be read. The records from <see cref="LogStartOffset"/> up to it are only in the object store.</summary>
+    internal long LocalStartOffset => OpenOrNull() is { } log ? Math.Max(log.LocalStart, Log.StartOffset) : 0;
 
     /// <summary>
     /// The leader epoch for metadata responses. Clients send it with their requests, and the broker compares it with <see cref="LeaderEpoch"/>. The two
@@ -222,7 +230,7 @@ public sealed class Partition : IFlushable
 
     /// <summary>
     /// Reads committed batches for a fetch. The caller must dispose the external bytes of <see cref="FetchSlice.Records"/>; a response frame does this after it was
-    /// sent.
+    /// sent. Records that are only in the object store are returned once their download has ended, which this call begins.
     /// </summary>
     /// <param name="offset">The first offset to read. The batch that contains it is returned whole.</param>
     /// <param name="maxBytes">The largest number of bytes to return. Only whole batches are returned; none if this is negative, as in Kafka.</param>
@@ -243,10 +251,12 @@ public sealed class Partition : IFlushable
     /// </summary>
     /// <param name="readsFollower">Whether the waiter also waits while this broker is a follower. If false, a follower calls it at once.</param>
     /// <param name="readsCommitted">Whether the last stable offset counts in place of the high watermark.</param>
-    public void AddReadWaiter(IReadWaiter waiter, long seenHighWatermark, bool readsFollower = false, bool readsCommitted = false) => Commits.ReadWaiters.AddOrCall(
-        waiter,
-        () => Log.IsDeleted || (Replication.Role != ReplicaRole.Leader && !(readsFollower && Replication.Role == ReplicaRole.Follower))
-            || (readsCommitted ? LastStableOffset : HighWatermark) > seenHighWatermark);
+    /// <param name="remoteOffset">An offset whose download from the object store the waiter also waits for; -1: none.</param>
+    public void AddReadWaiter(IReadWaiter waiter, long seenHighWatermark, bool readsFollower = false, bool readsCommitted = false, long remoteOffset = -1) =>
+        Commits.ReadWaiters.AddOrCall(
+            waiter,
+            () => Log.IsDeleted || (Replication.Role != ReplicaRole.Leader && !(readsFollower && Replication.Role == ReplicaRole.Follower))
+                || (readsCommitted ? LastStableOffset : HighWatermark) > seenHighWatermark || (remoteOffset >= 0 && !History.AwaitsDownload(remoteOffset, readsCommitted)));
 
     /// <summary>Removes a waiter. Does nothing if it was called already or is unknown.</summary>
     public void RemoveReadWaiter(IReadWaiter waiter) => Commits.ReadWaiters.Remove(waiter);
@@ -310,7 +320,11 @@ public sealed class Partition : IFlushable
 
     internal bool Assign(in ReplicaAssignment assignment) => Replication.Assign(in assignment);
 
-    internal void RefreshSettings() => Replication.RefreshSettings();
+    internal void RefreshSettings()
+    {
+        Replication.RefreshSettings();
+        History.Refresh();
+    }
 
     internal bool OnFollowerFetch(int replicaId, long brokerEpoch, int leaderEpoch, long fetchOffset, int lastFetchedEpoch, long logStart = 0) =>
         Replication.OnFollowerFetch(replicaId, brokerEpoch, leaderEpoch, fetchOffset, lastFetchedEpoch, logStart);
@@ -415,6 +429,7 @@ public sealed class Partition : IFlushable
 
         CommitWaiters.Complete(waits, ErrorCode.UnknownTopicOrPartition, Services.Options.Logger);
         Rpo.End(ErrorCode.UnknownTopicOrPartition);
+        History.Refresh();
         Commits.ReadWaiters.CallAll();
         Replication.State?.FollowerWaiters.CallAll();
         Services.Directory.RetireFolder(Name, hasFolder, Services.WallMs + (long)Topic.Settings.FileDeleteDelay.TotalMilliseconds);
@@ -464,32 +479,4 @@ public sealed class Partition : IFlushable
 
         return Log.Current;
     }
-}
-
-/// <summary>The result of a read for a fetch. As in Kafka's responses, all offsets are -1 if there is an error.</summary>
-/// <param name="Error">None, OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION (deleted), KAFKA_STORAGE_ERROR.</param>
-/// <param name="Records">Whole batches, as a range of the segment's file that the transport hands to sendfile; empty when there is nothing.</param>
-public readonly record struct FetchSlice(ErrorCode Error, Protocol.Wire.Codec.WireRecords Records, long HighWatermark, long LogStartOffset)
-{
-    /// <summary>See <see cref="Partition.LastStableOffset"/>.</summary>
-    public long LastStableOffset { get; init; } = HighWatermark;
-
-    /// <summary>With read_committed: the aborted transactions that may have records in <see cref="Records"/>, by first offset. Otherwise, or if there are none, it may be null.</summary>
-    public List<AbortedTransaction>? Aborted { get; init; }
-
-    /// <summary>Where reading ends: at the high watermark or the last stable offset for a consumer, at the log's end for a follower.</summary>
-    internal long ReadableEnd { get; init; } = HighWatermark;
-}
-
-/// <summary>A record found by time.</summary>
-public readonly record struct OffsetAtTime(long Offset, long TimestampMs, int LeaderEpoch);
-
-/// <summary>Waits for new records in one or more partitions, for a fetch.</summary>
-public interface IReadWaiter
-{
-    /// <summary>
-    /// Called when there may be new records, or an error. Any thread may call this, for several partitions at the same time, and without the partition's lock. Must
-    /// not block.
-    /// </summary>
-    void OnReadable();
 }

@@ -2,6 +2,7 @@ using System.Buffers;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
 using Broker.Node.Storage;
+using Broker.Node.Tiering;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 using Protocol.Wire.Records;
@@ -58,15 +59,27 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
     /// <param name="replica">Null if this broker has the only replica.</param>
     public AppendOutcome? TruncateTo(SegmentedLog log, ReplicaState? replica, long offset)
     {
+        var isRemote = Partition.History.Contains(offset);
+        var remote = isRemote ? Partition.History.BaseForTruncation(offset) : null;
+        if (isRemote && remote is null)
+        {
+            return AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"The state of {Name} at offset {offset} has not been read from the object store yet.");
+        }
+
         try
         {
-            offset = Math.Min(offset, log.EndAt(offset, Topic.Settings.IndexIntervalBytes).Offset);
+            offset = remote?.Offset ?? Math.Min(offset, log.EndAt(offset, Topic.Settings.IndexIntervalBytes).Offset);
             if (Topic.Mirror is not null)
             {
                 Partition.Mirror.NoteRemovedEpochs(log, offset);
             }
 
             Log.PrepareTruncation(log, offset);
+            remote = offset > Math.Max(Log.StartOffset, remote?.Manifest.StartOffset ?? 0) ? remote : null;
+            if (remote is not null)
+            {
+                Partition.History.PrepareToContinue(log, remote);
+            }
         }
         catch (IOException refused)
         {
@@ -79,7 +92,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         if (offset < log.Segments[0].BaseOffset)
         {
             replica?.Machine.Truncated(offset);
-            Restart(log, offset);
+            Restart(log, offset, remote);
         }
         else
         {
@@ -108,12 +121,21 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         }
     }
 
-    /// <summary>Removes all records, and lets the log begin at another offset. The caller holds both locks. Throws if the disk fails.</summary>
-    public void Restart(SegmentedLog log, long offset)
+    /// <summary>Removes all local records, and lets the log continue at another offset. The caller holds both locks. Throws if the disk fails.</summary>
+    /// <param name="remote">What the object store has before the offset, after <see cref="PartitionHistory.PrepareToContinue"/>. Null: the log starts at the offset.</param>
+    public void Restart(SegmentedLog log, long offset, RemoteBase? remote = null)
     {
-        Log.Restart(log, offset);
+        if (remote is null)
+        {
+            Log.Restart(log, offset);
+        }
+        else
+        {
+            Partition.History.Continue(log, remote);
+        }
+
         Commits.Publish(log.End());
-        Log.RaiseStart(offset);
+        Log.RaiseStart(remote?.Manifest.StartOffset ?? offset);
         if (Replication.State is { } replica)
         {
             replica.Machine.Restarted(offset);
@@ -138,7 +160,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
         while (walk.MoveNext())
         {
             var header = walk.Header;
-            var place = CopyRules.Place(header, next, Log.StartOffset, completeFrom);
+            var place = CopyRules.Place(header, next, Math.Max(Log.StartOffset, log.LocalStart), completeFrom);
             if (place == BatchPlace.AfterMissing)
             {
                 return AppendOutcome.Refused(

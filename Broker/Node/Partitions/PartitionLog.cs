@@ -63,6 +63,12 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>The offset of the next record, as readers see it. See <see cref="PublishEnd"/>.</summary>
     public long EndOffset => Volatile.Read(ref _logEndOffset);
 
+    /// <summary>Where the log ended when it was opened, or when it last continued after records in the object store.</summary>
+    public long OpenedEnd { get; private set; }
+
+    /// <summary>How often records were removed from the log's end. Guarded by the lock.</summary>
+    public int Truncations { get; private set; }
+
     /// <summary>The idempotent producers and their transactions; null if there are none. Guarded by the lock.</summary>
     public ProducerStates? Producers { get; private set; }
 
@@ -78,7 +84,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         var opened = OpenLog();
         var log = opened.Log;
         Adopt(opened);
-        _logStartOffset = opened.LogStartOffset;
+        (_logStartOffset, OpenedEnd) = (opened.LogStartOffset, log.NextOffset);
         _sinceSnapshotBytes = opened.SnapshotOffset < log.NextOffset ? log.SizeBytes : 0;
         _checkpointedEnd = services.Directory.RecoveryPoint(name);
         return log;
@@ -149,12 +155,18 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     }
 
     /// <summary>Removes the oldest segments from the log, and renames their files, which are deleted later.</summary>
-    public void DeleteOldest(SegmentedLog log, int count, LogSettings settings, long nowMs)
+    /// <param name="areUploaded">Whether the object store keeps their records in the log.</param>
+    public void DeleteOldest(SegmentedLog log, int count, LogSettings settings, long nowMs, bool areUploaded = false)
     {
         // Raise the log start before the segments are removed. So a reader that finds no segment sees that its offset is out of range.
         var taken = log.Segments[..count];
         var firstOffset = log.Segments[count].BaseOffset;
-        if (firstOffset > _logStartOffset)
+        if (!areUploaded)
+        {
+            RemoteHistory.Delete(services.Storage, log);
+        }
+
+        if (!areUploaded && firstOffset > _logStartOffset)
         {
             Volatile.Write(ref _logStartOffset, firstOffset);
             _epochsChanged |= log.Epochs.RaiseStart(firstOffset);
@@ -190,6 +202,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     {
         // If the truncation comes later or never, the next checkpoint writes the recovery point and the epochs again.
         (_checkpointedEnd, _epochsChanged) = (Math.Min(_checkpointedEnd, offset), true);
+        Truncations++;
         services.Directory.LowerCheckpoints(name, offset);
         LogOpening.PrepareTruncation(log, offset);
     }
@@ -215,24 +228,22 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>Replaces all segments by an empty one at an offset. The caller holds both locks, and then raises the start. Throws if the disk fails.</summary>
     public void Restart(SegmentedLog log, long offset)
     {
-        // Deletes the producer snapshots and aborted transactions too. If the log begins at a lower offset now, the broker would load them at its next start.
-        foreach (var file in services.Storage.ListFiles(log.Folder)
-            .Where(static file => LogNames.TryParse(file.Name, LogNames.SnapshotSuffix, out _) || AbortedFiles.Owns(file.Name)))
-        {
-            services.Storage.DeleteFile(Path.Combine(log.Folder, file.Name));
-        }
+        // If the log begins at a lower offset now, the broker would load the old producers at its next start.
+        ProducerSnapshots.DeleteAll(services.Storage, log.Folder, except: -1);
+        RemoteHistory.Delete(services.Storage, log);
+        Emptied(log, log.RestartAt(offset, services.WallMs), producers: null, snapshots: null);
+    }
 
-        // An empty first segment has been deleted already, and the new segment may have its name.
-        var nowMs = services.WallMs;
-        foreach (var segment in log.RestartAt(offset, nowMs).Where(static segment => segment.File.Path.EndsWith(LogNames.DeletedSuffix, StringComparison.Ordinal)))
-        {
-            services.Directory.Deletions.Add(segment.File.Path, isFolder: false, nowMs + (long)topic.Settings.FileDeleteDelay.TotalMilliseconds);
-        }
-
-        (Producers, _snapshots) = (null, null);
-        Volatile.Write(ref _logEndOffset, offset);
-        _epochsChanged = true;
-        _checkpointedEnd = -1;
+    /// <summary>
+    /// Replaces all segments by an empty one, before which the object store has the log's records. The disk has the producers' snapshot at the offset already. The caller
+    /// holds both locks, and sets the leader epochs. Throws if the disk fails.
+    /// </summary>
+    public void ContinueAt(SegmentedLog log, long offset, ProducerStates producers)
+    {
+        var dropped = log.ContinueAt(offset, services.WallMs);
+        ProducerSnapshots.DeleteAll(services.Storage, log.Folder, except: offset);
+        OpenedEnd = _logEndOffset == OpenedEnd && offset > OpenedEnd ? offset : -1;
+        Emptied(log, dropped, producers.IsEmpty ? null : producers, new(services.Storage, log.Folder, offset, offset));
     }
 
     /// <summary>Notes that the disk accepts writes.</summary>
@@ -426,11 +437,23 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         }
     }
 
+    private void Emptied(SegmentedLog log, Segment[] dropped, ProducerStates? producers, ProducerSnapshots? snapshots)
+    {
+        // An empty first segment has been deleted already, and the new segment may have its name.
+        foreach (var segment in dropped.Where(static segment => segment.File.Path.EndsWith(LogNames.DeletedSuffix, StringComparison.Ordinal)))
+        {
+            services.Directory.Deletions.Add(segment.File.Path, isFolder: false, services.WallMs + (long)topic.Settings.FileDeleteDelay.TotalMilliseconds);
+        }
+
+        (Producers, _snapshots, _epochsChanged, _checkpointedEnd) = (producers, snapshots, true, -1);
+        PublishEnd(log);
+    }
+
     /// <summary>Takes over the state that was read from the disk.</summary>
     private void Adopt(OpenedLog opened)
     {
         Producers = opened.Producers;
-        _snapshots = opened.SnapshotOffset >= 0 ? new ProducerSnapshots(services.Storage, opened.Log.Folder, opened.SnapshotOffset) : null;
+        _snapshots = opened.SnapshotOffset >= 0 ? new ProducerSnapshots(services.Storage, opened.Log.Folder, opened.SnapshotOffset, opened.Log.Active.BaseOffset) : null;
         _epochsChanged |= opened.EpochsChanged;
         PublishEnd(opened.Log);
     }
@@ -446,7 +469,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         }
     }
 
-    private ProducerSnapshots Snapshots(SegmentedLog log) => _snapshots ??= new ProducerSnapshots(services.Storage, log.Folder, -1);
+    private ProducerSnapshots Snapshots(SegmentedLog log) => _snapshots ??= new ProducerSnapshots(services.Storage, log.Folder, -1, log.Active.BaseOffset);
 
     private void Retire(SegmentedLog log, Segment[] segments, long nowMs, LogSettings settings)
     {
@@ -476,7 +499,3 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
         }
     }
 }
-
-/// <summary>The content of a checkpoint that is not written yet.</summary>
-internal sealed record TakenCheckpoint(
-    SegmentedLog Log, Segment Active, long EndOffset, long SizeBytes, ProducerSnapshots Snapshots, byte[]? Snapshot, byte[]? Epochs);

@@ -192,7 +192,7 @@ internal sealed class PartitionMirror(Partition partition) : PartitionPart(parti
                     return true;
                 }
 
-                if (replica.End != cut || !replica.Machine.MayRemove(cut.Offset))
+                if (!Partition.History.CanTruncateAt(cut.Offset) || replica.End != cut || !replica.Machine.MayRemove(cut.Offset))
                 {
                     return false;
                 }

@@ -63,6 +63,25 @@ internal sealed class PartitionReader(Partition partition) : PartitionPart(parti
                     return slice;
                 }
 
+                if (log.LocalStart is var localStart && offset < localStart && offset >= Log.StartOffset)
+                {
+                    if (isFollower)
+                    {
+                        return Refused(ErrorCode.OffsetOutOfRange);
+                    }
+
+                    var remote = Partition.History.Read(slice, offset, localStart, maxBytes, minOneBatch, readsCommitted);
+                    if (remote is { } found && (!readsCommitted || generation == Partition.Transactions.Generation))
+                    {
+                        return found;
+                    }
+
+                    // Without a result, there is only a gap up to the local records, because the topic was once compacted.
+                    remote?.Records.External?.Dispose();
+                    offset = remote is null ? localStart : offset;
+                    continue;
+                }
+
                 // If nothing is found although the offset is in range, segments were deleted or truncated meanwhile. Then try again.
                 var listsAborted = readsCommitted && Partition.Transactions.MayBeAborted(offset);
                 if (TryRead(log, end, (offset, slice.ReadableEnd), maxBytes, minOneBatch, listsAborted, out var records, out var aborted))

@@ -7,7 +7,8 @@ using Protocol.Wire;
 
 namespace Broker.Node.Partitions;
 
-/// <summary>Deletes the oldest records: those that the retention settings no longer require, and those that DeleteRecords names.</summary>
+/// <summary>Deletes the oldest records: those that the retention settings no longer require, and those that DeleteRecords names. For a tiered log,
+/// <see cref="Core.Tiering.TierRetention"/> raises the log start instead.</summary>
 internal sealed class PartitionRetention(Partition partition) : PartitionPart(partition)
 {
     /// <summary>
@@ -52,7 +53,8 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
     }
 
     /// <summary>The first part of <see cref="DeleteRecordsBefore"/>, which does not use the disk. The caller must then call <see cref="KeepLogStart"/>.</summary>
-    public (ErrorCode Error, long LogStartOffset) RaiseLogStartTo(long offset)
+    /// <param name="isValid">Checked under the lock. If it is false, the result is OFFSET_OUT_OF_RANGE.</param>
+    public (ErrorCode Error, long LogStartOffset) RaiseLogStartTo(long offset, Func<bool>? isValid = null)
     {
         if (Partition.OpenOrNull() is null)
         {
@@ -73,7 +75,7 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
 
             var highWatermark = Commits.End.Offset;
             offset = offset == -1 ? highWatermark : offset;
-            if (offset < 0 || offset > highWatermark)
+            if (offset < 0 || offset > highWatermark || isValid?.Invoke() == false)
             {
                 return (ErrorCode.OffsetOutOfRange, -1);
             }
@@ -154,7 +156,7 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
     private int CountDeletable(SegmentedLog log, LogSettings settings, long expiryMs)
     {
         var segments = log.Segments;
-        var rule = new RetentionRule(settings, isMirror: Topic.Mirror is not null, Commits.End.Offset, Log.StartOffset, log.SizeBytes, expiryMs);
+        var rule = new RetentionRule(settings, onlyBelowStart: Topic.Mirror is not null || settings.Remote is not null, Commits.End.Offset, Log.StartOffset, log.SizeBytes, expiryMs);
         var count = 0;
         while (count < segments.Length && segments[count] is var segment && rule.Deletes(
             segment.NextOffset, segment.SizeBytes, isActive: count == segments.Length - 1, (segment, settings), static of => NewestMs(of.segment, of.settings)))
@@ -165,7 +167,8 @@ internal sealed class PartitionRetention(Partition partition) : PartitionPart(pa
         return count;
     }
 
-    private static long NewestMs(Segment segment, LogSettings settings)
+    /// <summary>The time by which a segment expires. Throws <see cref="IOException"/>.</summary>
+    public static long NewestMs(Segment segment, LogSettings settings)
     {
         segment.LearnTimes(settings.IndexIntervalBytes);
         return segment.MaxTimestamp >= 0 ? segment.MaxTimestamp : segment.ModifiedMs;

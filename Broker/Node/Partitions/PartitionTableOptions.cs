@@ -43,6 +43,9 @@ public sealed record PartitionTableOptions(
     /// <summary>Time between two searches for segments that retention takes (log.retention.check.interval.ms).</summary>
     public TimeSpan RetentionCheckInterval { get; init; } = TimeSpan.FromMinutes(5);
 
+    /// <summary>Null if the broker has no object store. Then tiered logs keep all records on the disk.</summary>
+    internal Tiering.TierServices? Tiering { get; init; }
+
     /// <summary>Syncs that may run at once. Measured in docs/decisions/0001-group-commit.md. Simulations set 0 and call <see cref="IFlushable.Flush"/> themselves.</summary>
     internal int FlusherThreads { get; init; } = 4;
 

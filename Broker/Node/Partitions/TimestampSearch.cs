@@ -23,23 +23,28 @@ internal static class TimestampSearch
         using var walk = new BatchWalk(held.File, start, end, segment.BaseOffset, BatchWalk.LookupBufferBytes);
         while (walk.MoveNext())
         {
-            var header = walk.Header;
-            if (header.MaxTimestamp < timestampMs || header.LastOffset < fromOffset)
+            if (walk.Header.MaxTimestamp >= timestampMs && walk.Header.LastOffset >= fromOffset && FirstIn(walk.ReadBatch(), timestampMs, fromOffset) is { } found)
             {
-                continue;
-            }
-
-            using var records = new RecordReader(walk.ReadBatch());
-            while (records.MoveNext())
-            {
-                if (records.Timestamp >= timestampMs && records.Offset >= fromOffset)
-                {
-                    return (records.Offset, records.Timestamp);
-                }
+                return found;
             }
         }
 
         return walk.IsBroken ? throw new IOException($"{segment.File.Path} holds no batch at {walk.Position}") : null;
+    }
+
+    /// <summary>The first record of a batch with at least this timestamp and offset; null if there is none.</summary>
+    public static (long Offset, long TimestampMs)? FirstIn(ReadOnlySpan<byte> batch, long timestampMs, long fromOffset)
+    {
+        using var records = new RecordReader(batch);
+        while (records.MoveNext())
+        {
+            if (records.Timestamp >= timestampMs && records.Offset >= fromOffset)
+            {
+                return (records.Offset, records.Timestamp);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>

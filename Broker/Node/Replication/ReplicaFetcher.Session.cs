@@ -185,6 +185,10 @@ internal sealed partial class ReplicaFetcher
         {
             error = partition.RestartAtLeaderStart(asked.LeaderEpoch, answer.LogStartOffset);
         }
+        else if (error == ErrorCode.OffsetMovedToTieredStorage)
+        {
+            error = partition.History.SkipTo(new(asked.LeaderEpoch, answer.DivergingEpoch.EndOffset, answer.DivergingEpoch.Epoch));
+        }
         else if (error == ErrorCode.None && answer.DivergingEpoch.EndOffset >= 0)
         {
             error = partition.CutTo(asked.LeaderEpoch, answer.DivergingEpoch.Epoch, answer.DivergingEpoch.EndOffset);

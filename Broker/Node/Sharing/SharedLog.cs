@@ -139,6 +139,12 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             return null;
         }
 
+        if (from < end && partition.History.AwaitsDownload(from, settings.ReadsCommitted))
+        {
+            Watch(end, settings, from);
+            return null;
+        }
+
         if (from >= end || SharedBatches.Read(partition, from, limits, minOneBatch: !hasOthers, settings.ReadsCommitted) is not { } batches)
         {
             Watch(end, settings);
@@ -159,13 +165,13 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
 
     private long FirstOffset(ShareSettings settings, long end, Now now) => settings.StartsBackMs == 0 ? end
         : settings.StartsBackMs >= now.WallMs ? partition.LogStartOffset
-        : partition.FindByTimestamp(now.WallMs - settings.StartsBackMs)?.Offset ?? end;
+        : partition.History.FirstSegmentAfter(now.WallMs - settings.StartsBackMs) ?? partition.FindByTimestamp(now.WallMs - settings.StartsBackMs)?.Offset ?? end;
 
-    private void Watch(long seenEnd, ShareSettings settings)
+    private void Watch(long seenEnd, ShareSettings settings, long remoteOffset = -1)
     {
         if (Interlocked.Exchange(ref _isWatching, 1) == 0)
         {
-            partition.AddReadWaiter(this, seenEnd, readsCommitted: settings.ReadsCommitted);
+            partition.AddReadWaiter(this, seenEnd, readsCommitted: settings.ReadsCommitted, remoteOffset: remoteOffset);
         }
     }
 

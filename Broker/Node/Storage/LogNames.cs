@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Broker.Node.Storage;
 
-/// <summary>The names of files and folders in a log directory. All but those of <see cref="AbortedFiles"/> are Kafka's.</summary>
+/// <summary>The names of files and folders in a log directory. All but those of <see cref="AbortedFiles"/> and <see cref="RemoteHistory"/> are Kafka's.</summary>
 internal static class LogNames
 {
     public const string LogSuffix = ".log";
@@ -11,6 +11,7 @@ internal static class LogNames
     public const string SnapshotSuffix = ".snapshot";
     public const string AbortedSuffix = ".aborted";
     public const string AbortedStartSuffix = ".aborted-start";
+    public const string RemoteHistorySuffix = ".remote";
     public const string DeletedSuffix = ".deleted";
     public const string TemporarySuffix = ".tmp";
     public const string CleanedSuffix = ".cleaned";

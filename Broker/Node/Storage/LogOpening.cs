@@ -60,7 +60,9 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
             epochsChanged = true;
         }
 
-        var start = Math.Max(checkpointedStart, log.Segments[0].BaseOffset);
+        log.History = RemoteHistory.Load(storage, folder, settings);
+        var start = Math.Max(checkpointedStart, log.History?.StartOf(log) ?? log.LocalStart);
+        epochsChanged |= start < log.LocalStart && log.History!.RestoreEpochs(log, start);
 
         // If all records were deleted, the log keeps its last leader epoch. Clients know this epoch, and the next record has the same or a higher one.
         epochsChanged |= log.TruncateEpochs(start == log.NextOffset ? log.NextOffset + 1 : log.NextOffset);
@@ -123,6 +125,24 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         return new OpenedLog(log, logStart, producers, snapshot, epochsChanged);
     }
 
+    /// <summary>
+    /// The state of the producers before the batch that has an offset, from a snapshot and the batches after it. Changes nothing. Throws <see cref="IOException"/>.
+    /// </summary>
+    /// <param name="isStored">Whether the disk has a valid snapshot at exactly this offset.</param>
+    public ProducerStates ProducersAt(SegmentedLog log, long offset, LogSettings settings, long nowMs, out bool isStored)
+    {
+        var states = new ProducerStates(settings.ProducerExpiration);
+        var from = storage.ListFiles(log.Folder).Select(static file => LogNames.TryParse(file.Name, LogNames.SnapshotSuffix, out var at) ? at : -1)
+            .Where(at => at >= log.LocalStart && at <= offset).OrderDescending()
+            .FirstOrDefault(at => storage.TryReadAll(LogNames.File(log.Folder, at, LogNames.SnapshotSuffix)) is { } bytes && states.TryLoad(bytes, at, nowMs), -1);
+        isStored = from == offset;
+        WalkFrom(log, Math.Max(from, log.LocalStart), settings, (ref BatchWalk walk) => Replay(states, ref walk, nowMs), offset);
+        return states;
+    }
+
+    private static void Replay(ProducerStates states, ref BatchWalk walk, long nowMs) =>
+        states.Apply(walk.Header.IsControl ? ProducerBatch.Of(walk.ReadBatch()) : ProducerBatch.Of(walk.Header), walk.Header.BaseOffset, nowMs);
+
     /// <summary>The index of the last segment that keeps batches, or of the first segment.</summary>
     private static int FindCut(Segment[] segments, long offset)
     {
@@ -153,12 +173,12 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         return position < 0 ? throw new IOException($"{segment.File.Path} has no batch with offset {offset}") : position;
     }
 
-    /// <summary>Calls the delegate for each batch from an offset on.</summary>
-    private static void WalkFrom(SegmentedLog log, long offset, LogSettings settings, BatchSeen seen)
+    /// <summary>Calls the delegate for each batch from an offset on that ends at or before <paramref name="end"/>.</summary>
+    private static void WalkFrom(SegmentedLog log, long offset, LogSettings settings, BatchSeen seen, long end = long.MaxValue)
     {
         foreach (var segment in log.Segments)
         {
-            if (segment.NextOffset <= offset || segment.SizeBytes == 0)
+            if (segment.NextOffset <= offset || segment.SizeBytes == 0 || Math.Max(offset, segment.BaseOffset) >= end)
             {
                 continue;
             }
@@ -173,7 +193,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
             var walk = new BatchWalk(held.File, position, segment.SizeBytes, segment.BaseOffset, BatchWalk.ScanBufferBytes);
             try
             {
-                while (walk.MoveNext())
+                while (walk.MoveNext() && walk.Header.NextOffset <= end)
                 {
                     seen(ref walk);
                 }
@@ -371,9 +391,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
                 // The log may start within a batch. If that is aborted, consumers must learn it.
                 if (walk.Header.HasProducerId && (walk.Header.BaseOffset >= from || walk.Header.IsTransactional))
                 {
-                    var batch = walk.Header.IsControl ? ProducerBatch.Of(walk.ReadBatch()) : ProducerBatch.Of(walk.Header);
-                    states ??= new ProducerStates(settings.ProducerExpiration);
-                    states.Apply(batch, walk.Header.BaseOffset, nowMs);
+                    Replay(states ??= new ProducerStates(settings.ProducerExpiration), ref walk, nowMs);
                 }
             });
         }

@@ -17,6 +17,7 @@ internal sealed class SegmentedLog
     private readonly string _parent;
     private readonly Guid _topicId;
     private volatile Segment[] _segments;
+    private volatile RemoteHistory? _history;
     private long _sizeBytes;
     private bool _folderExists;
     private bool _folderUnsynced;
@@ -67,6 +68,12 @@ internal sealed class SegmentedLog
     public long SizeBytes => Volatile.Read(ref _sizeBytes);
 
     public LeaderEpochs Epochs { get; } = new();
+
+    /// <summary>The first offset on the disk. The log starts before it if it has a <see cref="History"/>.</summary>
+    public long LocalStart => _segments[0].BaseOffset;
+
+    /// <summary>Null unless the log may have records that are only in the object store. Set it before the segments with these records are removed.</summary>
+    public RemoteHistory? History { get => _history; set => _history = value; }
 
     /// <summary>How far the log is compacted.</summary>
     public CleanerCheckpointFile Cleaned { get; }
@@ -310,6 +317,21 @@ internal sealed class SegmentedLog
         // Delete the file instead of writing an empty one, because a full disk refuses new files.
         _storage.DeleteFile(Path.Combine(Folder, LogNames.LeaderEpochs));
         SyncNames();
+        return dropped;
+    }
+
+    /// <summary>
+    /// Removes all segments, and lets the log continue at an offset before or after them. Returns the removed segments. The new file is created first. An opening ends the
+    /// log at a gap above the recovery point, so after a crash it finds either the old log or the new one. The recovery point must not be above the offset.
+    /// </summary>
+    public Segment[] ContinueAt(long offset, long nowMs)
+    {
+        var (dropped, next) = (_segments, NewSegment(offset, nowMs));
+        SyncNames();
+        Array.ForEach(dropped, static segment => segment.ReleaseWriter());
+        (_segments, _sizeBytes) = ([next], 0);
+        RetireAll(dropped);
+        _storage.SyncDirectory(Folder);
         return dropped;
     }
 

@@ -8,9 +8,8 @@ namespace Federation.Core.Mirroring;
 /// </summary>
 public static class MirroredConfigs
 {
-    // The throttles name the brokers of one cluster. Only Apache Kafka has tiered storage, and it cannot have mirrors.
-    private static readonly ImmutableHashSet<string> Local =
-        ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas", "remote.copy.disable", "remote.storage.enable"];
+    // The throttles name the brokers of one cluster.
+    private static readonly ImmutableHashSet<string> Local = ["follower.replication.throttled.replicas", "leader.replication.throttled.replicas"];
 
     /// <summary>Whether mirrors take over the setting with this name.</summary>
     public static bool IsMirrored(string name) => !Local.Contains(name);

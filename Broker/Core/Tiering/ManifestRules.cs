@@ -1,0 +1,76 @@
+using Kernel.Machines;
+
+namespace Broker.Core.Tiering;
+
+/// <summary>What a leader does about a manifest that says something else than its log.</summary>
+public static class ManifestRules
+{
+    /// <summary>How long the objects of an <see cref="AbandonedSegment"/> stay.</summary>
+    public static readonly TimeSpan AbandonedFor = TimeSpan.FromDays(7);
+
+    /// <summary>
+    /// Whether the log continues after the manifest's records, because the disk has come back empty or old. Records that a failover has removed must not return in this way.
+    /// So a home does it only if it has no log at all, or wrote the manifest as the same home; a mirror only in a restore.
+    /// </summary>
+    public static bool Adopts(RemoteManifest manifest, Agreement agreement, ReplicaView log) =>
+        agreement.Kind == AgreementKind.Ahead && log.IsUnchanged && (log.IsNew ? log.Owner.IsHome || log.IsRestored : IsSameHome(manifest, log));
+
+    /// <summary>Why the leader must leave the manifest as it is, in words for operators; null if it need not.</summary>
+    /// <param name="isLost">Whether the manifest is damaged or missing.</param>
+    public static string? WhyStuck(RemoteManifest manifest, bool isLost, Agreement agreement, ReplicaView log) =>
+        manifest.Owner.Term.FencingEpoch > log.Owner.Term.FencingEpoch
+            ? $"its manifest was written with fencing epoch {manifest.Owner.Term.FencingEpoch}, and this cluster has {log.Owner.Term.FencingEpoch}. Nothing is uploaded or deleted"
+        : isLost && log.IsNew
+            ? "its manifest is damaged or missing, and this broker has no copy of it. Put an earlier version of the manifest back"
+        : agreement.Kind == AgreementKind.LacksHistory && StartOf(manifest, agreement, log) <= log.Start && !HasHistory(log.Kept, log)
+            ? $"its manifest lacks the offsets {log.Start} to {log.LocalStart - 1}, and this broker has no copy of it. Let another replica lead, or delete the records before {log.LocalStart}"
+        : null;
+
+    /// <summary>The log start that an earlier leader has written into the manifest. This replica may not have heard of it.</summary>
+    public static long StartOf(RemoteManifest manifest, Agreement agreement, ReplicaView log)
+    {
+        var start = manifest.StartOffset;
+        if (log.HasHistory)
+        {
+            return start >= log.LocalStart || Agreement.Reaches(manifest, log) ? Math.Min(start, log.LocalStart) : 0;
+        }
+
+        // After a truncation below the log start, the log has new records before the manifest's start.
+        var isSameLog = !manifest.Segments.IsEmpty || (manifest.EpochAt(start - 1) is >= 0 and var epoch && epoch == log.EpochAt(start - 1));
+        return agreement.Kind == AgreementKind.Agrees && isSameLog ? start : 0;
+    }
+
+    /// <summary>The manifest that agrees with the log. It is the same object if nothing has to change, and null if the leader must wait.</summary>
+    /// <param name="wasTruncated">Whether the log was truncated since this replica last wrote the manifest.</param>
+    public static RemoteManifest? Reconcile(RemoteManifest manifest, Agreement agreement, ReplicaView log, bool wasTruncated, Now now)
+    {
+        // A mirror gets the records again through its link. Until then, the store may have their only copy. And a new leader raises its start when it knows what is committed.
+        if ((agreement.Kind == AgreementKind.Ahead && !log.Owner.IsHome && !wasTruncated) || StartOf(manifest, agreement, log) > log.Start)
+        {
+            return null;
+        }
+
+        var next = agreement.Kind switch
+        {
+            AgreementKind.Agrees => manifest,
+            AgreementKind.LacksHistory => Abandon(manifest, log.Kept! with { Abandoned = manifest.Abandoned }, now),
+            _ when IsSameHome(manifest, log) => Abandon(manifest, manifest.Before(agreement.VerifiedEnd), now),
+            _ => manifest.Before(agreement.ForkOffset),
+        };
+        next = next.From(log.Start);
+        return next.Abandoned.Any(segment => segment.UntilMs <= now.WallMs) ? next with { Abandoned = next.Abandoned.RemoveAll(segment => segment.UntilMs <= now.WallMs) } : next;
+    }
+
+    /// <summary>Returns <paramref name="next"/>, in which the segments that only <paramref name="manifest"/> has are abandoned.</summary>
+    public static RemoteManifest Abandon(RemoteManifest manifest, RemoteManifest next, Now now)
+    {
+        var untilMs = now.WallMs + (long)AbandonedFor.TotalMilliseconds;
+        var all = next.Abandoned.Concat(manifest.Segments.Select(segment => new AbandonedSegment(segment.Name, untilMs)));
+        return next with { Abandoned = [.. all.Where(segment => next.Find(segment.Name) is null)] };
+    }
+
+    private static bool IsSameHome(RemoteManifest manifest, ReplicaView log) =>
+        manifest.Owner.IsHome && log.Owner.IsHome && manifest.Owner.Term.FencingEpoch == log.Owner.Term.FencingEpoch;
+
+    private static bool HasHistory(RemoteManifest? kept, ReplicaView log) => kept is not null && kept.StartOffset <= log.Start && Agreement.Reaches(kept, log);
+}

@@ -1,0 +1,67 @@
+using Broker.Core.Metadata;
+using Broker.Core.Tiering;
+
+namespace Broker.Node.Storage;
+
+/// <summary>
+/// The file that says that a log may start before its first segment, because the object store has the older records. Its name has the generation, and its content is a
+/// copy of the manifest. With that, a broker knows its log start while the store is down, and a leader can replace a damaged manifest. Immutable.
+/// </summary>
+/// <param name="Manifest">Null if the file is damaged.</param>
+/// <param name="IsStored">False if the file has an older manifest, because the disk was full.</param>
+internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, bool IsStored)
+{
+    /// <summary>Reads the file of the topic's present generation; null if there is none. Throws <see cref="IOException"/>.</summary>
+    public static RemoteHistory? Load(IStorage storage, string folder, LogSettings settings) =>
+        settings.Remote is { Generation: var generation } && storage.TryReadAll(PathOf(folder, generation)) is { } content
+            ? new(generation, RemoteManifest.TryRead(content), IsStored: false)
+            : null;
+
+    /// <summary>
+    /// Gives a log a newer manifest, durably. If the disk refuses that, an older file will do for now: local segments must be deletable when the disk is full. Throws
+    /// <see cref="IOException"/> if there is none.
+    /// </summary>
+    public static RemoteHistory Write(IStorage storage, SegmentedLog log, RemoteManifest manifest)
+    {
+        try
+        {
+            storage.ReplaceAll(PathOf(log.Folder, manifest.Log.Generation), manifest.ToBytes(), durable: true);
+            return new(manifest.Log.Generation, manifest, IsStored: true);
+        }
+        catch (IOException) when (log.History?.Generation == manifest.Log.Generation)
+        {
+            return new(manifest.Log.Generation, manifest, IsStored: false);
+        }
+    }
+
+    /// <summary>Call this before a log's first segment is deleted together with its records. Throws <see cref="IOException"/>.</summary>
+    public static void Delete(IStorage storage, SegmentedLog log)
+    {
+        if (log.History is { } history)
+        {
+            storage.DeleteFile(PathOf(log.Folder, history.Generation));
+            log.History = null;
+        }
+    }
+
+    /// <summary>The lowest offset at which the log may start. The store's manifest may have a higher one.</summary>
+    public long StartOf(SegmentedLog log) => Math.Min(Manifest?.StartOffset ?? 0, log.LocalStart);
+
+    /// <summary>Takes the leader epochs before the log's first segment from the manifest, because no local batch has them. Returns whether the log's epochs have changed.</summary>
+    public bool RestoreEpochs(SegmentedLog log, long logStart)
+    {
+        if (Manifest is null || Manifest.EndOffset < log.LocalStart)
+        {
+            return false;
+        }
+
+        var before = log.Epochs.Entries;
+        var first = log.NextOffset > log.LocalStart ? log.Epochs.At(log.LocalStart) : -1;
+        log.Epochs.Load(Manifest.Epochs.Where(entry => entry.StartOffset < log.LocalStart && (first < 0 || entry.Epoch <= first))
+            .Append(new(first, log.LocalStart)).Concat(before.Where(entry => entry.StartOffset > log.LocalStart && entry.StartOffset < log.NextOffset)));
+        log.Epochs.RaiseStart(logStart);
+        return !before.SequenceEqual(log.Epochs.Entries);
+    }
+
+    private static string PathOf(string folder, int generation) => LogNames.File(folder, generation, LogNames.RemoteHistorySuffix);
+}

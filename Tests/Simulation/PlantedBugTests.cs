@@ -8,6 +8,7 @@ using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
 using Tests.Simulation.Routing;
 using Tests.Simulation.Storage;
+using Tests.Simulation.Tiering;
 using QuorumBug = Consensus.PlantedBug;
 using ReplicationBug = Broker.Core.Replication.PlantedBug;
 using RoutingBug = Federation.Core.Routing.PlantedBug;
@@ -81,6 +82,11 @@ public class PlantedBugTests
         foreach (var bug in Enum.GetValues<CleaningBug>().Where(bug => bug != CleaningBug.None))
         {
             yield return ($"cleaner: {bug}", () => CleaningSimulationTests.FindBug(bug, firstSeed: 1));
+        }
+
+        foreach (var bug in TieringSimulationTests.BugNames)
+        {
+            yield return ($"tiered storage: {bug}", () => TieringSimulationTests.FindBug(bug, firstSeed: 1));
         }
 
         foreach (var bug in Enum.GetValues<StorageBug>().Where(bug => bug != StorageBug.None))

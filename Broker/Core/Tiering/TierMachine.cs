@@ -48,6 +48,7 @@ internal enum TierBug
 public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
 {
     private static readonly TimeSpan FreshFor = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan ListInterval = TimeSpan.FromDays(1);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
 
@@ -289,8 +290,8 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
             ?? Roll(log, expired, now)
             ?? (_isAgreed && Obstacle is null ? Maintain(log, now) : null)
 
-            // Nothing tells a follower that its leader has uploaded more.
-            ?? (!isOwner && (expired > 0 || mustKeep) && now.Monotonic - _confirmedAt >= interval ? new TierAction.Load() : null);
+            // Nothing tells a follower that its leader has uploaded more, or an idle leader that its manifest is damaged.
+            ?? (now.Monotonic - _confirmedAt >= (!isOwner && (expired > 0 || mustKeep) ? interval : CheckInterval) ? new TierAction.Load() : null);
     }
 
     private TierAction.Prepare? Prepare(ReplicaView log, Agreement agreement)

@@ -1,6 +1,7 @@
 using Broker.Core.Replication;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
 namespace Broker.Node.Partitions;
 
@@ -54,6 +55,24 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
             var highWatermark = Partition.HasReadWaiters ? machine.HighWatermark : long.MaxValue;
             return new FetchPosition(machine.Leader, machine.LeaderEpoch, log.NextOffset, log.Epochs.Latest, Log.StartOffset, highWatermark);
         }
+    }
+
+    /// <summary>Does what the leader's answer to a fetch asks for: appends, truncates, or continues at a later offset. After an error, the caller pauses and fetches again.</summary>
+    /// <param name="callsWaiter">Whether the waiter is called, once all records are on disk.</param>
+    public ErrorCode Take(in FetchPosition asked, FetchResponse.FetchableTopicResponse.PartitionData answer, ICommitWaiter? waiter, out bool callsWaiter)
+    {
+        var (error, diverging) = ((ErrorCode)answer.ErrorCode, answer.DivergingEpoch);
+        var appends = error == ErrorCode.None && diverging.EndOffset < 0;
+        error = error switch
+        {
+            ErrorCode.OffsetOutOfRange when answer.LogStartOffset > asked.Offset => RestartAtLeaderStart(asked.LeaderEpoch, answer.LogStartOffset),
+            ErrorCode.OffsetMovedToTieredStorage => Partition.History.SkipTo(new(asked.LeaderEpoch, diverging.EndOffset, diverging.Epoch)),
+            ErrorCode.None when appends => AppendFetched(answer.Records.Memory, asked.LeaderEpoch, asked.Offset, answer.HighWatermark, answer.LogStartOffset, waiter).Error,
+            ErrorCode.None => CutTo(asked.LeaderEpoch, diverging.Epoch, diverging.EndOffset),
+            _ => error,
+        };
+        callsWaiter = appends && error == ErrorCode.None;
+        return error;
     }
 
     /// <summary>Appends the records that the leader of this epoch sent, at the leader's offsets. Does nothing if this broker follows another leader now.</summary>

@@ -180,31 +180,14 @@ internal sealed partial class ReplicaFetcher
     private void Take(FollowedPartition followed, in FetchPosition asked, AnsweredPartition answer, SyncCount synced)
     {
         var partition = followed.Partition;
-        var error = (ErrorCode)answer.ErrorCode;
-        if (error == ErrorCode.OffsetOutOfRange && answer.LogStartOffset > asked.Offset)
+        synced.Add();
+        var error = partition.Following.Take(asked, answer, synced, out var callsWaiter);
+        if (!callsWaiter)
         {
-            error = partition.RestartAtLeaderStart(asked.LeaderEpoch, answer.LogStartOffset);
-        }
-        else if (error == ErrorCode.OffsetMovedToTieredStorage)
-        {
-            error = partition.History.SkipTo(new(asked.LeaderEpoch, answer.DivergingEpoch.EndOffset, answer.DivergingEpoch.Epoch));
-        }
-        else if (error == ErrorCode.None && answer.DivergingEpoch.EndOffset >= 0)
-        {
-            error = partition.CutTo(asked.LeaderEpoch, answer.DivergingEpoch.Epoch, answer.DivergingEpoch.EndOffset);
-        }
-        else if (error == ErrorCode.None)
-        {
-            synced.Add();
-            error = partition.AppendFetched(answer.Records.Memory, asked.LeaderEpoch, asked.Offset, answer.HighWatermark, answer.LogStartOffset, synced).Error;
-            if (error != ErrorCode.None)
-            {
-                synced.Remove();
-            }
-
-            _settings.Throttle?.Count(partition, _settings.NodeId, answer.Records.LengthBytes);
+            synced.Remove();
         }
 
+        _settings.Throttle?.Count(partition, _settings.NodeId, answer.Records.LengthBytes);
         if (error == ErrorCode.None)
         {
             followed.Failures = 0;

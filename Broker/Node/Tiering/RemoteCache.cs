@@ -24,19 +24,23 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
     private readonly Lock _lock = new();
     private readonly Dictionary<(PartitionTier Tier, SegmentName Name, int Position), Entry> _entries = [];
 
-    // Downloaded entries, the least recently used first. Chunks that a reader has read to their end, and failures, are in the second list.
-    private readonly LinkedList<Entry> _current = [];
-    private readonly LinkedList<Entry> _finished = [];
+    // Downloaded entries, the least recently used first: chunks in use; chunks that a reader has read to their end, and failures; indexes.
+    private readonly Entries _current = new();
+    private readonly Entries _finished = new();
+    private readonly Entries _indexes = new();
     private readonly ByteRate _rate = new();
-    private long _usedBytes;
-    private long _finishedBytes;
+
+    // Indexes have their own room. Otherwise chunks in use could keep out the index that their readers need, and the other way round.
+    private readonly long _indexCapacity = Math.Max(64 * 1024, capacityBytes / 8);
+    private readonly long _chunkCapacity = capacityBytes - (capacityBytes / 8);
+    private long _chunkBytes;
     private int _downloads;
 
     /// <summary>How far one reader may read ahead.</summary>
     public long MaxAheadBytes { get; } = Math.Min(64 * 1024 * 1024, capacityBytes / 4);
 
     /// <summary>The memory in use.</summary>
-    public long UsedBytes => Volatile.Read(ref _usedBytes);
+    public long UsedBytes => Volatile.Read(ref _chunkBytes) + _indexes.Bytes;
 
     /// <summary>Returns a segment's index, without its producer snapshots. If it is not here, returns null, and downloads it if there is room.</summary>
     public RemoteIndex? FindIndex(PartitionTier tier, SegmentName name, bool isAhead) => Find(tier, name, new(IndexPosition, 0, 0, 0, 0), isAhead, 0, holds: false)?.Index;
@@ -55,7 +59,7 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         lock (_lock)
         {
             var before = clock.Monotonic + -KeptFor;
-            foreach (var list in (LinkedList<Entry>[])[_finished, _current])
+            foreach (var list in (Entries[])[_finished, _current, _indexes])
             {
                 while (list.First?.Value is { } oldest && oldest.UsedAt < before)
                 {
@@ -87,20 +91,20 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
                     return null;
                 }
 
-                MoveTo(_current, entry, now);
+                MoveTo(entry.IsIndex ? _indexes : _current, entry, now);
                 entry.Holds += holds ? 1 : 0;
                 return entry;
             }
 
-            var bytes = EntryBytes + (chunk.Position == IndexPosition ? 0 : BufferPool.LengthFor(chunk.SizeBytes));
-            if (_downloads >= (isAhead ? MaxDownloads / 2 : MaxDownloads) || !MakeRoom(bytes, isAhead ? capacityBytes / 2 : capacityBytes, isNeeded: !isAhead, now)
-                || (chunk.SizeBytes > 0 && _rate.TryTake(chunk.SizeBytes, bytesPerSecond(), now) > TimeSpan.Zero))
+            var bytes = chunk.Position == IndexPosition ? 0 : EntryBytes + BufferPool.LengthFor(chunk.SizeBytes);
+            if (_downloads >= (isAhead ? MaxDownloads / 2 : MaxDownloads)
+                || (bytes > 0 && (!MakeRoom(bytes, isAhead, now) || _rate.TryTake(chunk.SizeBytes, bytesPerSecond(), now) > TimeSpan.Zero)))
             {
                 return null;
             }
 
             _entries[(tier, name, chunk.Position)] = entry = new(tier, name, chunk, aheadBytes) { Bytes = bytes };
-            _usedBytes += bytes;
+            _chunkBytes += bytes;
             _downloads++;
         }
 
@@ -108,21 +112,23 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         return null;
     }
 
-    /// <param name="limit">For everything but finished chunks.</param>
-    /// <param name="isNeeded">Whether a reader waits for it. Then an index always fits, and so does any chunk if there is no other.</param>
-    private bool MakeRoom(int bytes, long limit, bool isNeeded, Instant now)
+    private bool MakeRoom(int bytes, bool isAhead, Instant now)
     {
-        while (_usedBytes - _finishedBytes + bytes > limit && _current.First?.Value is { } oldest && now - oldest.UsedAt >= InUseFor)
+        var limit = isAhead ? _chunkCapacity / 2 : _chunkCapacity;
+        while (_chunkBytes - _finished.Bytes + bytes > limit && _current.First?.Value is { } oldest && now - oldest.UsedAt >= InUseFor)
         {
             Remove(oldest);
         }
 
-        while (_usedBytes + bytes > capacityBytes && _finished.First?.Value is { } oldest)
+        // A chunk that is larger than the cache must be readable too.
+        var busyBytes = _chunkBytes - _finished.Bytes;
+        var fits = busyBytes + bytes <= limit || (!isAhead && busyBytes == 0);
+        while (fits && _chunkBytes + bytes > _chunkCapacity && _finished.First?.Value is { } oldest)
         {
             Remove(oldest);
         }
 
-        return _usedBytes - _finishedBytes + bytes <= limit || (isNeeded && (bytes == EntryBytes || (bytes > capacityBytes / 2 && _usedBytes <= capacityBytes / 2)));
+        return fits;
     }
 
     private async Task DownloadAsync(Entry entry)
@@ -130,7 +136,7 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         var isDamaged = false;
         try
         {
-            if (entry.Chunk.Position == IndexPosition)
+            if (entry.IsIndex)
             {
                 entry.Index = await entry.Tier.Objects.ReadIndexAsync(entry.Name, stop).ConfigureAwait(false) with { ProducersBefore = [], ProducersAfter = [] };
             }
@@ -148,9 +154,14 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         lock (_lock)
         {
             var bytes = EntryBytes + (entry.Buffer?.Length ?? (32 * (entry.Index?.Chunks.Length + entry.Index?.Aborted.Length)) ?? 0);
-            (_usedBytes, entry.Bytes) = (_usedBytes + bytes - entry.Bytes, bytes);
+            (_chunkBytes, entry.Bytes) = (_chunkBytes + (entry.IsIndex ? 0 : bytes - entry.Bytes), bytes);
             _downloads--;
-            MoveTo(entry.HasFailed ? _finished : _current, entry, clock.Monotonic);
+            while (entry.IsIndex && _indexes.Bytes + bytes > _indexCapacity && _indexes.First?.Value is { } oldest)
+            {
+                Remove(oldest);
+            }
+
+            MoveTo(entry.IsIndex ? _indexes : entry.HasFailed ? _finished : _current, entry, clock.Monotonic);
             if (isDamaged && _entries.GetValueOrDefault((entry.Tier, entry.Name, IndexPosition)) is { HasFailed: false, Node.List: not null } index)
             {
                 // It may be from before a repair.
@@ -168,11 +179,16 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         }
     }
 
-    private void MoveTo(LinkedList<Entry>? list, Entry entry, Instant now)
+    private static void MoveTo(Entries? list, Entry entry, Instant now)
     {
-        _finishedBytes += (list == _finished ? entry.Bytes : 0) - (entry.Node.List == _finished ? entry.Bytes : 0);
-        entry.Node.List?.Remove(entry.Node);
+        if (entry.Node.List is Entries before)
+        {
+            before.Remove(entry.Node);
+            before.Bytes -= entry.Bytes;
+        }
+
         list?.AddLast(entry.Node);
+        list?.Bytes += entry.Bytes;
         entry.UsedAt = now;
     }
 
@@ -187,7 +203,7 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
     {
         if (--entry.Holds == 0)
         {
-            _usedBytes -= entry.Bytes;
+            _chunkBytes -= entry.IsIndex ? 0 : entry.Bytes;
             if (entry.Buffer is { } buffer)
             {
                 buffers.Return(buffer);
@@ -216,7 +232,7 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
             {
                 if (start + length == entry.Chunk.SizeBytes && entry.Node.List is not null)
                 {
-                    cache.MoveTo(cache._finished, entry, entry.UsedAt);
+                    MoveTo(cache._finished, entry, entry.UsedAt);
                 }
             }
         }
@@ -241,6 +257,11 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         }
     }
 
+    private sealed class Entries : LinkedList<Entry>
+    {
+        public long Bytes { get; set; }
+    }
+
     /// <summary>It is in no list while it is downloaded, and after it was evicted.</summary>
     internal sealed class Entry
     {
@@ -255,6 +276,8 @@ internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond,
         public long AheadBytes { get; }
 
         public LinkedListNode<Entry> Node { get; }
+
+        public bool IsIndex => Chunk.Position == IndexPosition;
 
         public int Bytes { get; set; }
 

@@ -62,6 +62,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
             },
         });
         ReadMetadata();
+        Partition.OpenOrNull();
         Tick(life);
     }
 
@@ -70,6 +71,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
     {
         IsUp = false;
         Disk = operations is { } count ? new CrashPoint(Disk, count).After(world.Random) : Disk;
+        world.Count("crash", this);
         world.OnCrash(this);
     }
 
@@ -90,8 +92,10 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
         }
     }
 
-    public override string ToString() => !IsUp ? $"broker {id} is down" : $"broker {id} ({Partition.Role} in {Partition.AssignedEpoch}): start {Partition.LogStartOffset}, "
-        + $"local {Partition.LocalStartOffset}, high watermark {Partition.HighWatermark}, end {Partition.LogEndOffset}, {Partition.History.Tier!.Status with { Manifest = null }}";
+    /// <summary>Has the log start, the local start, the high watermark and the end.</summary>
+    public override string ToString() => !IsUp || Partition.History.Tier?.Status is not { } status ? $"{id} is down"
+        : $"{id} {Partition.Role} in {Partition.AssignedEpoch} {Partition.LogStartOffset}/{Partition.LocalStartOffset}/{Partition.HighWatermark}/{Partition.LogEndOffset} "
+            + $"{status.Opening} {status.Failure}{status.Problem}";
 
     private void Tick(int life) => world.After(1 + world.Random.Next(TickMs), () => world.Run(this, life, () =>
     {
@@ -126,7 +130,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
             }
 
             _mayContinue = true;
-            world.Count(action.GetType().Name);
+            world.Count(action.GetType().Name, this);
             Change(() => _action = tier.PerformAsync(action, CancellationToken.None));
         }
     }

@@ -16,7 +16,7 @@ internal sealed class TieringFaults(TieringSimulation world)
     // What the topic's home has written while this cluster is a mirror, by base offset.
     private readonly Dictionary<long, byte[]> _homeBatches = [];
 
-    // A lost manifest is replaced from a replica's disk, so a run loses either that or all disks.
+    // A lost manifest is replaced from a replica's copy. So a run that loses manifests neither loses all disks, nor fills one, which would refuse a newer copy.
     private readonly bool _losesManifests = world.Random.Chance(0.3);
     private (CrashingDisk Disk, TopicImage Topic)? _backup;
     private (TieredBroker Broker, int Life, int Epoch)? _cutBy;
@@ -120,11 +120,13 @@ internal sealed class TieringFaults(TieringSimulation world)
             case 5:
                 store.DownUntilMs = world.NowMs + random.Next(6_000);
                 break;
-            case 6 when broker is { IsUp: true, Disk: var disk }:
+            case 6 when broker is { IsUp: true, Disk: var disk } && !_losesManifests:
+                world.Count("full disk", broker);
                 disk.IsFull = true;
                 world.After(random.Next(2_000), () => disk.IsFull = false);
                 break;
             case 7 when store.Objects.Keys.Where(key => _losesManifests || key != RemoteKeys.Manifest(TieringSimulation.LogId)).ToList() is { Count: > 0 } keys && isCalm:
+                world.Count("damage");
                 store.Damage(_losesManifests && random.Chance(0.5) ? keys[^1] : keys[random.Next(keys.Count)]);
                 break;
             case 8 when Controller.State is { Leader: >= 0, InSync: var inSync } && isCalm:
@@ -198,7 +200,7 @@ internal sealed class TieringFaults(TieringSimulation world)
     private bool TryCut(TieredBroker leader, long offset, long fencingEpoch)
     {
         var (partition, isDone) = (leader.Partition, false);
-        if (!partition.HasFollowers)
+        if (!partition.HasFollowers || partition.LogEndOffset <= offset)
         {
             leader.Change(() => isDone = partition.CutMirror(offset, fencingEpoch) is null);
         }
@@ -224,7 +226,6 @@ internal sealed class TieringFaults(TieringSimulation world)
 
     private void LoseCluster()
     {
-        world.Count("restore");
         _restoredEnd = world.Manifest is { } manifest && manifest.Owner == new RemoteOwner(manifest.Owner.Term with { FencingEpoch = Math.Max(1, Controller.Topic.FencingEpoch) }, true)
             && manifest.EndOffset <= world.Truth.End && (manifest.Segments.IsEmpty || manifest.EpochAt(manifest.EndOffset - 1) == world.Truth.EpochAt(manifest.EndOffset - 1))
             && Controller.Leader is { Partition: var leader } && leader.AssignedEpoch == manifest.Owner.Term.LeaderEpoch ? manifest.EndOffset : -1;
@@ -235,6 +236,7 @@ internal sealed class TieringFaults(TieringSimulation world)
             return;
         }
 
+        world.Count("restore");
         MayLoseRecords = true;
         foreach (var broker in world.Brokers)
         {

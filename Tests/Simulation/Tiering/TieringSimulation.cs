@@ -62,6 +62,9 @@ internal sealed class TieringSimulation : SimulatedWorld
     /// <summary>How often each kind of action and fault has happened.</summary>
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>Gets a line for each of them.</summary>
+    public Action<string>? Trace { get; init; }
+
     /// <summary>The store's manifest; null if it is missing or damaged.</summary>
     public RemoteManifest? Manifest => Store.Objects.GetValueOrDefault(RemoteKeys.Manifest(LogId)) is { } stored ? RemoteManifest.TryRead(stored.Content) : null;
 
@@ -88,7 +91,11 @@ internal sealed class TieringSimulation : SimulatedWorld
         }
     }
 
-    public void Count(string what) => Counts[what] = Counts.GetValueOrDefault(what) + 1;
+    public void Count(string what, TieredBroker? broker = null)
+    {
+        Counts[what] = Counts.GetValueOrDefault(what) + 1;
+        Trace?.Invoke($"{NowMs} {what}{(broker is null ? "" : $" on {broker.Id}")}. {this}");
+    }
 
     public void OnCrash(TieredBroker broker) => _faults.OnCrash(broker);
 
@@ -116,7 +123,7 @@ internal sealed class TieringSimulation : SimulatedWorld
         _allowedStart = Math.Max(_allowedStart, Truth.ExpiredBefore(Settings.RetentionBytes - uncommittedBytes, WallMs - (long?)Settings.RetentionAge?.TotalMilliseconds));
     }
 
-    public override string ToString() => $"True end {Truth.End}; store {Manifest?.StartOffset} to {Manifest?.EndOffset} by {Manifest?.Owner}; {string.Join("; ", (object[])Brokers)}";
+    public override string ToString() => $"True end {Truth.End}; store {Manifest?.StartOffset}-{Manifest?.EndOffset} by {Manifest?.Owner.Term.LeaderEpoch}; ISR {Controller.State.InSync}; {string.Join("; ", (object[])Brokers)}";
 
     protected override SimulatedProcess? ProcessAt(int address) => Brokers[address];
 

@@ -2,7 +2,7 @@ using Broker.Core.Tiering;
 
 namespace Tests.Simulation.Tiering;
 
-/// <summary>SEEDS sets the number of seeds (default 100), FROM_SEED the first one (default 1). SEED runs one seed alone.</summary>
+/// <summary>SEEDS sets the number of seeds (default 100), FROM_SEED the first one (default 1). SEED runs one seed alone, and prints its steps.</summary>
 public class TieringSimulationTests(ITestOutputHelper output)
 {
     private const int MaxSeedsPerBug = 5_000;
@@ -21,7 +21,7 @@ public class TieringSimulationTests(ITestOutputHelper output)
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);
         var result = SeedRuns.FindFailure(from, count, seed =>
         {
-            var simulation = new TieringSimulation(seed);
+            var simulation = new TieringSimulation(seed) { Trace = count == 1 ? output.WriteLine : null };
             try
             {
                 simulation.Run();

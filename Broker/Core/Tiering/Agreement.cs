@@ -52,8 +52,14 @@ public readonly record struct Agreement(AgreementKind Kind, long VerifiedEnd, lo
     }
 
     /// <summary>Whether a manifest has the last record of a replica's history.</summary>
-    public static bool Reaches(RemoteManifest manifest, ReplicaView log) =>
-        manifest.EndOffset >= log.LocalStart && manifest.EpochAt(log.LocalStart - 1) == log.EpochAt(log.LocalStart - 1);
+    public static bool Reaches(RemoteManifest manifest, ReplicaView log)
+    {
+        var (epoch, own) = (manifest.EpochAt(log.LocalStart - 1), log.EpochAt(log.LocalStart - 1));
+
+        // After a start from a disk that was too full for the last manifest, the replica may lack the newest epochs of its history.
+        var mayLackIt = !(log.Kept?.EndOffset >= log.LocalStart) && epoch > own && (log.End == log.LocalStart || epoch <= log.EpochAt(log.LocalStart));
+        return manifest.EndOffset >= log.LocalStart && (epoch == own || mayLackIt);
+    }
 
     private static bool EndsAlike(RemoteManifest manifest, RemoteSegment segment, ReplicaView log) =>
         manifest.EpochAt(segment.EndOffset - 1) == log.EpochAt(segment.EndOffset - 1)

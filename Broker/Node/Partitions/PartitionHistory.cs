@@ -182,6 +182,11 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
                     return;
                 }
 
+                if (Log.StartOffset < log.LocalStart && !(log.History?.Manifest?.EndOffset >= log.LocalStart))
+                {
+                    history.RestoreEpochs(log, Log.StartOffset);
+                }
+
                 log.History = history;
                 if (count <= 0)
                 {

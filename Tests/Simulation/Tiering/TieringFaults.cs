@@ -58,7 +58,7 @@ internal sealed class TieringFaults(TieringSimulation world)
         Controller.Fence(broker.Id);
         broker.IsCutOff = false;
         var life = broker.Life;
-        world.After(100 + world.Random.Next(3_000), () =>
+        world.After(100 + world.Random.Next(2_000), () =>
         {
             if (!broker.IsUp && broker.Life == life)
             {
@@ -87,7 +87,7 @@ internal sealed class TieringFaults(TieringSimulation world)
         }
     }
 
-    private void Next() => world.After(200 + world.Random.Next(2_500), () =>
+    private void Next() => world.After(100 + world.Random.Next(1_300), () =>
     {
         if (!_isOver)
         {
@@ -118,7 +118,7 @@ internal sealed class TieringFaults(TieringSimulation world)
                 CutOff(broker, pauses: random.Chance(0.5));
                 break;
             case 5:
-                store.DownUntilMs = world.NowMs + random.Next(6_000);
+                store.DownUntilMs = world.NowMs + random.Next(4_000);
                 break;
             case 6 when broker is { IsUp: true, Disk: var disk } && !_losesManifests:
                 world.Count("full disk", broker);

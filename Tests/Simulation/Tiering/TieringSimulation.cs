@@ -12,7 +12,7 @@ internal sealed class TieringSimulation : SimulatedWorld
     public static readonly Guid TopicId = new("38383838-3838-3838-3838-383838383838");
     public static readonly RemoteLogId LogId = new(TopicId, 0, 0);
 
-    private const int FaultsForMs = 25_000;
+    private const int FaultsForMs = 14_000;
 
     private readonly TieringFaults _faults;
 
@@ -33,8 +33,8 @@ internal sealed class TieringSimulation : SimulatedWorld
             SegmentAge = TimeSpan.FromSeconds(2 + Random.Next(30)),
             IndexIntervalBytes = 200,
             FileDeleteDelay = TimeSpan.FromSeconds(1),
-            RetentionAge = Random.Chance(0.2) ? TimeSpan.FromSeconds(10 + Random.Next(20)) : null,
-            RetentionBytes = Random.Chance(0.4) ? 3_000 + Random.Next(12_000) : null,
+            RetentionAge = Random.Chance(0.2) ? TimeSpan.FromSeconds(5 + Random.Next(15)) : null,
+            RetentionBytes = Random.Chance(0.4) ? 2_000 + Random.Next(8_000) : null,
             AllowsUncleanLeader = Brokers.Length > 1 && Random.Chance(0.2),
             Remote = new(0, Uploads: true, Random.Chance(0.3) ? TimeSpan.FromSeconds(2) : null, Random.Next(3) * 900),
         };
@@ -129,15 +129,11 @@ internal sealed class TieringSimulation : SimulatedWorld
 
     private void UseLog() => After(1 + Random.Next(120), () =>
     {
-        if (Controller.Leader is { Partition: var leader } && !_faults.IsCutting)
+        if (_produces && Controller.Leader is { Partition: var leader } && !_faults.IsCutting)
         {
-            if (_produces)
-            {
-                _faults.Append(leader, Truth.NewBatch(Random, WallMs), _allowedStart);
-                Allow(leader);
-            }
-
-            if (leader is { IsCaughtUp: true, LogStartOffset: var start, HighWatermark: var end } && start < end)
+            _faults.Append(leader, Truth.NewBatch(Random, WallMs), _allowedStart);
+            Allow(leader);
+            if (Random.Chance(0.5) && leader is { IsCaughtUp: true, LogStartOffset: var start, HighWatermark: var end } && start < end)
             {
                 Read(leader, start + Random.Next((int)(end - start)));
             }
@@ -149,11 +145,22 @@ internal sealed class TieringSimulation : SimulatedWorld
     private void Read(Partition leader, long offset)
     {
         var readsCommitted = Random.Chance(0.6);
-        Truth.Check(leader.Read(offset, Random.Next(600), Random.Chance(0.8), readsCommitted), offset, readsCommitted);
-        if (_produces && leader.Topic.Mirror is null && Random.Chance(0.005))
+
+        // The first read usually only begins a download.
+        ReadNow();
+        After(150, ReadNow);
+        if (leader.Topic.Mirror is null && Random.Chance(0.01))
         {
             _allowedStart = Math.Max(_allowedStart, offset);
             leader.DeleteRecordsBefore(offset);
+        }
+
+        void ReadNow()
+        {
+            if (Controller.Leader?.Partition == leader && leader.IsCaughtUp && !_faults.IsCutting)
+            {
+                Truth.Check(leader.Read(offset, Random.Next(600), Random.Chance(0.8), readsCommitted), offset, readsCommitted);
+            }
         }
     }
 

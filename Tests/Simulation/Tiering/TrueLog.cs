@@ -53,7 +53,15 @@ internal sealed class TrueLog
         }
     }
 
-    public void TruncateTo(long end) => _batches.RemoveAll(batch => batch.End > end);
+    /// <summary>A log that was restored without records continues at its log start, which may be within a batch.</summary>
+    public void TruncateTo(long end)
+    {
+        _batches.RemoveAll(batch => batch.Base >= end);
+        if (End > end)
+        {
+            _batches[^1] = _batches[^1] with { End = end };
+        }
+    }
 
     /// <summary>Where the batch with an offset begins.</summary>
     public long BatchStart(long offset) => offset >= End ? End : _batches[IndexOf(offset)].Base;
@@ -110,7 +118,7 @@ internal sealed class TrueLog
         return external?.Copy(0, external.LengthBytes) ?? [];
     }
 
-    private int IndexOf(long offset) => _batches.FindLastIndex(batch => batch.End <= offset) + 1;
+    private int IndexOf(long offset) => ~_batches.BinarySearch(null!, Comparer<Batch>.Create((batch, _) => batch.End <= offset ? -1 : 1));
 
     /// <param name="Commits">Null unless it is a marker.</param>
     private sealed record Batch(long Base, long End, int Epoch, long TimeMs, long Producer, bool? Commits, byte[] Bytes);

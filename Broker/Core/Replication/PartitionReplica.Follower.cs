@@ -58,7 +58,6 @@ public sealed partial class PartitionReplica
     /// <summary>The leader has deleted the records that this log needs next. This log was emptied, and now begins at the leader's log start.</summary>
     public void Restarted(long logStart)
     {
-        (_logEnd, DurableEnd) = (logStart, logStart);
-        HighWatermark = Math.Max(HighWatermark, logStart);
+        (_logEnd, DurableEnd, HighWatermark) = (logStart, logStart, logStart);
     }
 }

@@ -151,7 +151,8 @@ internal static class PartitionFetch
             return ErrorCode.UnknownLeaderEpoch;
         }
 
-        if (!partition.IsFollower && !found.IsCaughtUp)
+        // A follower must not compare its log with one that is about to continue after the object store's records.
+        if (partition.IsFollower ? found.History.IsEndUnknown : !found.IsCaughtUp)
         {
             return ErrorCode.OffsetNotAvailable;
         }

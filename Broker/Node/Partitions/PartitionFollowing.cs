@@ -1,7 +1,9 @@
 using Broker.Core.Replication;
+using Broker.Node.Storage;
 using Microsoft.Extensions.Logging;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 
 namespace Broker.Node.Partitions;
 
@@ -90,6 +92,13 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
         if (Partition.OpenOrNull() is not { } log)
         {
             return Partition.Unavailable();
+        }
+
+        // The log was emptied, and begins at the leader's log start. If that is within a batch, the log must begin where the batch does.
+        if (log.SizeBytes == 0 && !batches.IsEmpty && new RecordBatchHeader(batches.Span) is { BaseOffset: var first, NextOffset: var next } && first < fetchOffset && fetchOffset < next
+            && Restart(leaderEpoch, first, emptied => emptied is { SizeBytes: 0 } && emptied.NextOffset == fetchOffset) is not ErrorCode.None and var error)
+        {
+            return AppendOutcome.Refused(error);
         }
 
         AppendOutcome outcome;
@@ -183,15 +192,17 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     /// The leader has deleted the records that this log needs next: empties this log, which then begins at the leader's log start. Returns KAFKA_STORAGE_ERROR if
     /// the disk is full or fails. If it is full, the caller may try again.
     /// </summary>
-    public ErrorCode RestartAtLeaderStart(int leaderEpoch, long leaderLogStart)
+    public ErrorCode RestartAtLeaderStart(int leaderEpoch, long leaderLogStart) => Restart(leaderEpoch, leaderLogStart, log => leaderLogStart > log.NextOffset);
+
+    /// <param name="isNeeded">Checked under the lock.</param>
+    private ErrorCode Restart(int leaderEpoch, long offset, Func<SegmentedLog, bool> isNeeded)
     {
         FailedLog failed;
         lock (Log.FlushGate)
         {
             lock (Log.Gate)
             {
-                if (!Log.IsUsable || Log.Current is not { } log || Replication.State is not { } replica || !replica.Machine.Follows(leaderEpoch) ||
-                    leaderLogStart <= log.NextOffset)
+                if (!Log.IsUsable || Log.Current is not { } log || Replication.State is not { } replica || !replica.Machine.Follows(leaderEpoch) || !isNeeded(log))
                 {
                     return ErrorCode.None;
                 }
@@ -203,7 +214,9 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
 
                 try
                 {
-                    Partition.Copier.Restart(log, leaderLogStart);
+                    Services.Directory.LowerCheckpoints(Name, offset);
+                    Log.LowerStart(offset);
+                    Partition.Copier.Restart(log, offset);
                     return ErrorCode.None;
                 }
                 catch (Exception failure)

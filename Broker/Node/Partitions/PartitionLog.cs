@@ -230,8 +230,16 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     {
         // If the log begins at a lower offset now, the broker would load the old producers at its next start.
         ProducerSnapshots.DeleteAll(services.Storage, log.Folder, except: -1);
+
+        // After a crash, the old log needs its history. A new one that begins later must not seem to have one.
+        if (offset > log.LocalStart)
+        {
+            RemoteHistory.Delete(services.Storage, log);
+        }
+
+        var dropped = log.RestartAt(offset, services.WallMs);
         RemoteHistory.Delete(services.Storage, log);
-        Emptied(log, log.RestartAt(offset, services.WallMs), producers: null, snapshots: null);
+        Emptied(log, dropped, producers: null, snapshots: null);
     }
 
     /// <summary>

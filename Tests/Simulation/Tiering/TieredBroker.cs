@@ -99,6 +99,13 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
 
     private void Tick(int life) => world.After(1 + world.Random.Next(TickMs), () => world.Run(this, life, () =>
     {
+        // A full disk can fail a log. An operator restarts the broker then.
+        if (Partition.HasFailed)
+        {
+            Crash(operations: null);
+            return;
+        }
+
         if (!IsCutOff && !IsCurrent && world.Random.Chance(0.6))
         {
             ReadMetadata();

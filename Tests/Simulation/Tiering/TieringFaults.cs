@@ -50,11 +50,6 @@ internal sealed class TieringFaults(TieringSimulation world)
 
     public void OnCrash(TieredBroker broker)
     {
-        if (_isOver)
-        {
-            return;
-        }
-
         Controller.Fence(broker.Id);
         broker.IsCutOff = false;
         var life = broker.Life;

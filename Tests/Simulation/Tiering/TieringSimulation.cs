@@ -120,7 +120,7 @@ internal sealed class TieringSimulation : SimulatedWorld
     public void Allow(Partition leader)
     {
         var uncommittedBytes = Math.Max(0, leader.LogEndOffset - Truth.End) * TrueLog.MaxRecordBytes;
-        _allowedStart = Math.Max(_allowedStart, Truth.ExpiredBefore(Settings.RetentionBytes - uncommittedBytes, WallMs - (long?)Settings.RetentionAge?.TotalMilliseconds));
+        _allowedStart = Math.Max(_allowedStart, Truth.ExpiredBefore(_allowedStart, Settings.RetentionBytes - uncommittedBytes, WallMs - (long?)Settings.RetentionAge?.TotalMilliseconds));
     }
 
     public override string ToString() => $"True end {Truth.End}; store {Manifest?.StartOffset}-{Manifest?.EndOffset} by {Manifest?.Owner.Term.LeaderEpoch}; ISR {Controller.State.InSync}; {string.Join("; ", (object[])Brokers)}";
@@ -211,14 +211,22 @@ internal sealed class TieringSimulation : SimulatedWorld
         }, "the log cannot be read");
 
         var (start, timeMs) = (leader.LogStartOffset, Truth.MaxTime(0) - Random.Next(FaultsForMs));
-        var (byTime, max) = (RemoteTimeSearch.FindAsync(leader, timeMs, CancellationToken.None), RemoteTimeSearch.FindMaxAsync(leader, CancellationToken.None));
-        Await("S4", () => byTime.IsCompleted && max.IsCompleted, "a search by time does not end");
+        var byTime = Search(() => RemoteTimeSearch.FindAsync(leader, timeMs, CancellationToken.None));
+        var max = Search(() => RemoteTimeSearch.FindMaxAsync(leader, CancellationToken.None));
         if (leader.LogStartOffset == start)
         {
             var expected = Truth.FindByTime(timeMs, start, Truth.End);
-            Invariant.Require("S1", byTime.Result?.Offset == expected, $"the search for {timeMs} finds {byTime.Result} instead of {expected}");
-            Invariant.Require("S1", (max.Result?.TimestampMs ?? -1) >= Truth.MaxTime(start) || leader.Commits.End.MaxTimestamp < 0, $"{max.Result} has not the largest timestamp");
+            Invariant.Require("S1", byTime?.Offset == expected, $"the search for {timeMs} finds {byTime} instead of {expected}");
+            Invariant.Require("S1", (max?.TimestampMs ?? -1) >= Truth.MaxTime(start) || leader.Commits.End.MaxTimestamp < 0, $"{max} has not the largest timestamp");
         }
+    }
+
+    /// <summary>A search fails at a damaged object, and the client repeats it.</summary>
+    private OffsetAtTime? Search(Func<Task<OffsetAtTime?>> begin)
+    {
+        var search = begin();
+        Await("S4", () => (search = search.Exception?.InnerException is DamagedSegmentException ? begin() : search).IsCompleted, "a search by time does not end");
+        return search.GetAwaiter().GetResult();
     }
 
     private void DeleteTopic()
@@ -226,7 +234,7 @@ internal sealed class TieringSimulation : SimulatedWorld
         var (ledger, records) = (new ClusterLedger(), new List<ClusterRecord>());
         RemoteGenerations.Retire(TopicId, 0, records);
         records.ForEach(ledger.Apply);
-        Array.ForEach(Brokers, static broker => broker.Crash(operations: null));
+        Array.ForEach(Brokers, static broker => broker.PausedUntilMs = long.MaxValue);
         RunUntil(NowMs + 100);
         var deletion = RetiredObjects.DeleteAsync(Store.For(static completion => completion()), ledger.Image, CancellationToken.None);
         Await("S5", () => deletion.IsCompletedSuccessfully && Store.Objects.Count == 0, "objects of the deleted topic are left");

@@ -72,7 +72,7 @@ internal sealed class TrueLog
     public byte[] Read(long offset) => [.. _batches.Skip(IndexOf(offset)).Take(4).SelectMany(static batch => batch.Bytes)];
 
     /// <summary>The highest log start that the retention settings allow.</summary>
-    public long ExpiredBefore(long? retainedBytes, long? oldestMs)
+    public long ExpiredBefore(long start, long? retainedBytes, long? oldestMs)
     {
         var (bytes, bySize) = (0L, _batches.Count);
         while (bySize > 0 && bytes < (retainedBytes ?? long.MaxValue))
@@ -80,7 +80,7 @@ internal sealed class TrueLog
             bytes += _batches[--bySize].Bytes.Length;
         }
 
-        var kept = Math.Max(bySize, _batches.TakeWhile(batch => batch.TimeMs < oldestMs).Count());
+        var kept = Math.Max(bySize, _batches.TakeWhile(batch => batch.End <= start || batch.TimeMs < oldestMs).Count());
         return kept == _batches.Count ? End : _batches[kept].Base;
     }
 

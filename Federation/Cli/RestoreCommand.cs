@@ -63,7 +63,7 @@ internal static class RestoreCommand
     {
         foreach (var topic in report.Topics.Where(static topic => topic.Reason is not null))
         {
-            yield return $"{topic.Tenant}/{topic.Name}: {topic.Reason}";
+            yield return $"{(topic.Name.Length == 0 ? topic.Id : $"{topic.Tenant}/{topic.Name}")}: {topic.Reason}";
         }
 
         if (report.OtherOwner is { } owner)

@@ -73,6 +73,8 @@ public static class ApiList
         new GrantLeaseApi(node.Partitions, new ApiProofs(node.Options)),
         new NoteCopiesApi(node.Partitions, new ApiProofs(node.Options)),
         new DescribeHomesApi(node.Metadata, node.Partitions),
+        new DescribeBucketApi(node.Tiering, node.Metadata, new ApiProofs(node.Options), node.Options.Clock),
+        new RestoreLogsApi(node.Tiering, node.Metadata, node.Partitions, new ApiProofs(node.Options)),
         new DescribeRangesApi(node.CommitParts),
         new AppendCommitApi(node.CommitParts, new ApiProofs(node.Options)),
         new HoldRecordsApi(node.Bundles, new ApiProofs(node.Options)),

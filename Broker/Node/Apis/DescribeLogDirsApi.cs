@@ -1,5 +1,6 @@
 using Broker.Core.Replication;
 using Broker.Node.Partitions;
+using Broker.Node.Tiering;
 using Protocol.Wire.Messages;
 using Answered = Protocol.Wire.Messages.DescribeLogDirsResponse.DescribeLogDirsResult;
 
@@ -29,10 +30,17 @@ internal sealed class DescribeLogDirsApi(PartitionTable partitions) : Api<Descri
         return new(new DescribeLogDirsResponse { Results = [result] });
     }
 
-    private static Answered.DescribeLogDirsTopic.DescribeLogDirsPartition Describe(Partition partition) => new()
+    private static Answered.DescribeLogDirsTopic.DescribeLogDirsPartition Describe(Partition partition)
     {
-        PartitionIndex = partition.Index,
-        PartitionSize = partition.SizeBytes,
-        OffsetLag = Math.Max(0, partition.HighWatermark - partition.LogEndOffset),
-    };
+        // Read first: if local segments are deleted before the size is read, their bytes count too little for a moment instead of twice.
+        var remote = RemoteLogState.Of(partition);
+        return new()
+        {
+            PartitionIndex = partition.Index,
+            PartitionSize = partition.SizeBytes,
+            OffsetLag = Math.Max(0, partition.HighWatermark - partition.LogEndOffset),
+            RemoteBytes = remote?.RemoteBytes ?? 0,
+            OnlyRemoteBytes = remote?.OnlyRemoteBytes ?? 0,
+        };
+    }
 }

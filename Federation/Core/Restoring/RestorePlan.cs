@@ -94,7 +94,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)
             : own is not null && (topic is not null || own.Source != region.Name) ? (RestoreState.Present, null)
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
-            : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused, $"a manifest is damaged. {objects}")
+            : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,
+                $"a manifest is damaged or missing. Put an earlier version back, or give that partition up by deleting its objects. {objects}")
             : _leaving.Contains(stored.TopicId) || (topic is null && image.Topics.ContainsKey(stored.Name)) ? (RestoreState.Deleted, $"the topic was deleted. {objects}")
             : image.Tenants.Find(tenant) is { State: Tenancy.Accounts.TenantState.Deleted } ? (RestoreState.Deleted, $"its tenant was deleted. {objects}")
             : !isTenant(tenant) ? (RestoreState.Refused, $"there is no tenant {tenant}; create it first")

@@ -122,6 +122,8 @@ internal sealed class ClusterPart : IRegionPart
         BrokerProblemKind.DeadLetters => FindingKind.DeadLettersBlocked.About(FindingSubject.Topic(problem.Topic!), problem.Text),
         BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
+        BrokerProblemKind.RemoteStore => FindingKind.RemoteStoreFailing.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
+        BrokerProblemKind.RemoteLog => FindingKind.RemoteLogDamaged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}, {problem.Topic}, {problem.Text}"),
         _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
     };
 

@@ -152,13 +152,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
         var end = Math.Max(partition.LastStableOffset, 0);
 
         // Without records, everything up to the end was compacted away, unless the broker is still downloading it from tiered storage.
-        var isGap = partition.Records.LengthBytes == 0 && next < end;
-        if (isGap && offset < await OffsetAsync(session, EarliestLocalTimestamp, cancel))
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(MinPollMs), options.Clock.Provider, cancel);
-            isGap = false;
-        }
-
+        var isGap = partition.Records.LengthBytes == 0 && next < end && offset >= await OffsetAsync(session, EarliestLocalTimestamp, cancel);
         return new SchemaLogPage(records, isGap ? end : next, end) { LastEpoch = epoch };
     }
 

@@ -8,11 +8,12 @@ using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using SchemaRegistry.Service.Log;
 using Tests.Unit.Gateway;
 
 namespace Tests.Unit.Stores;
 
-/// <summary>Control's readers at a broker that has one record, and answers without it until a download has arrived.</summary>
+/// <summary>Our own readers at a broker that has one record, and answers without it until a download has arrived.</summary>
 public sealed class RemoteReaderTests : IAsyncDisposable
 {
     private readonly FakeBroker _broker = new() { Topics = [new() { Name = "demo.t", Partitions = [new() { LeaderId = 1 }] }] };
@@ -57,6 +58,17 @@ public sealed class RemoteReaderTests : IAsyncDisposable
         (_emptyAnswers, _localStart) = (int.MaxValue, 0);
         Assert.Empty((await ReadPageAsync(limit: null)).Records);
         Assert.Single(_broker.RequestsOf(ApiKey.Fetch));
+    }
+
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(0, 1)]
+    public async Task The_schema_registry_skips_a_gap_but_not_a_download(long localStart, long next)
+    {
+        _localStart = localStart;
+        await using var log = new KafkaSchemaLog(new() { Bootstrap = [$"127.0.0.1:{_broker.EndPoint.Port}"], Topic = "demo.t", TimeoutMs = 60_000 });
+        await log.OpenAsync(default);
+        Assert.Equal(next, (await log.ReadAsync(0, default)).Next);
     }
 
     public async ValueTask DisposeAsync()

@@ -274,3 +274,35 @@ groups:
         annotations:
           summary: "{{ $labels.region }} cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
           runbook: docs/runbooks/groups-not-measured.md
+  - name: tiered-storage
+    rules:
+      - alert: FederationRemoteStoreFailing
+        expr: min by (region) (broker_remote_store_up) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Brokers of {{ $labels.region }} cannot use their object store, so their disks fill; `fed status` says why, and how long they will last"
+          runbook: docs/runbooks/remote-store-failing.md
+      - alert: FederationRemoteStoreErrors
+        expr: |
+          sum by (region) (rate(broker_remote_errors_total[10m])) / sum by (region) (rate(broker_remote_requests_total[10m])) > 0.05
+          unless min by (region) (broker_remote_store_up) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls to the object store of {{ $labels.region }} fail"
+          runbook: docs/runbooks/remote-store-failing.md
+      - alert: FederationUploadsBehind
+        expr: max by (region) (broker_remote_copy_lag_seconds) > 1800
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Segments in {{ $labels.region }} have waited {{ $value | humanizeDuration }} for their upload"
+          runbook: docs/runbooks/remote-store-failing.md
+      - alert: FederationRemoteLogDamaged
+        expr: max by (region) (broker_remote_damaged_segments) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Objects in the store of {{ $labels.region }} are damaged and not repaired, and consumers wait at them; `fed status` names them"
+          runbook: docs/runbooks/remote-log-damaged.md

@@ -71,7 +71,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-7", "1")]
+    [InlineData("format-8", "1")]
     public async Task A_federation_is_stored(string format, string brokers)
     {
         await using var federation = NewFederation(brokers, "--set", "log.cleaner.backoff.ms=100");

@@ -22,6 +22,7 @@ internal sealed class StoredFederation(FederationProcess federation)
         await ForkAsync();
         await CreateTopicsAsync();
         await RemoveAsync();
+        await TierAsync();
         await WriteTransactionsAsync();
         await UseNewGroupTypesAsync();
         await RegisterSchemasAsync();
@@ -108,6 +109,30 @@ internal sealed class StoredFederation(FederationProcess federation)
         await FedAsync("tenant create reused --topic old");
         await FedAsync("tenant delete reused --yes");
         await FedAsync("tenant create reused");
+    }
+
+    /// <summary>
+    /// A topic with transactions whose records are only in the stores of both regions. It is in its second generation, because its first remote records were discarded. The
+    /// metadata also remembers a tiered topic that was deleted.
+    /// </summary>
+    private async Task TierAsync()
+    {
+        const string Settings = "--config remote.storage.enable=true local.retention.ms=1 file.delete.delay.ms=0";
+        await FedAsync($"topic create tiered-deleted --home eu {Settings}");
+        await FedAsync("topic delete tiered-deleted --yes");
+        await FedAsync($"topic create tiered --partitions 1 --home eu --mirror us {Settings}");
+        await FedAsync("topic alter tiered --config remote.storage.enable=false remote.log.delete.on.disable=true");
+        await FedAsync("topic alter tiered --config remote.storage.enable=true --delete-config remote.log.delete.on.disable");
+        Transact("eu", "tiered-app", "tiered");
+        Write(Client("eu"), "tiered");
+        var history = new History("tiered");
+        var end = await history.ListOffsetsAsync(federation.Gateway("eu"), timestamp: -1);
+        foreach (var region in federation.Regions)
+        {
+            await Wait.UntilAsync(
+                async () => (await history.ListOffsetsAsync(federation.Gateway(region), History.EarliestLocal)) is [> 0 and var start] && start >= end[0],
+                () => $"the tiered topic has not left the disk of {region}\n{federation.Output}");
+        }
     }
 
     /// <summary>Transactions in a mirrored topic, in a compacted one, and in a bundle that moves.</summary>

@@ -12,7 +12,7 @@ public sealed class LongestFirst : ITestCollectionOrderer
     private static readonly string[] Longest =
     [
         $".{nameof(RegionContainersTests)} ", nameof(TwoRegions), nameof(ApacheKafka), $".{nameof(DifferTests)} ", $".{nameof(BrokerFaultsTests)} ", $".{nameof(ClientTableTests)} ",
-        $".{nameof(TransfersTests)} ", nameof(TenantRegions),
+        $".{nameof(TransfersTests)} ", nameof(TenantRegions), $".{nameof(TieredStorageTests)} ",
     ];
 
     IReadOnlyCollection<TTestCollection> ITestCollectionOrderer.OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections) =>

@@ -91,7 +91,7 @@ internal static class PartitionFetch
             partition.HighWatermark = partition.LastStableOffset = partition.ReadableEnd = partition.PreferredReplica = -1;
 
             // A follower that lacks deleted records must know where the leader's log starts.
-            partition.LogStartOffset = partition is { Error: ErrorCode.OffsetOutOfRange, IsFollower: true, Found: { } found } ? found.LogStartOffset : -1;
+            partition.LogStartOffset = partition is { Error: ErrorCode.OffsetOutOfRange, IsFollower: true, Found: { } found } ? found.FollowersRange.Start : -1;
             if (partition.LogStartOffset >= 0)
             {
                 ReferToStore(partition, partition.Found!);

@@ -17,17 +17,18 @@ internal sealed class GroupNode : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("group-apis-").FullName;
     private readonly int _offsetsPartitions;
+    private readonly Func<BrokerOptions, BrokerOptions> _configure;
     private BrokerNode _node = null!;
 
-    private GroupNode(int offsetsPartitions) => _offsetsPartitions = offsetsPartitions;
+    private GroupNode(int offsetsPartitions, Func<BrokerOptions, BrokerOptions> configure) => (_offsetsPartitions, _configure) = (offsetsPartitions, configure);
 
     public BrokerNode Node => _node;
 
     public ClusterImage Image => _node.Metadata.Image;
 
-    public static async Task<GroupNode> StartAsync(int offsetsPartitions = 3)
+    public static async Task<GroupNode> StartAsync(int offsetsPartitions = 3, Func<BrokerOptions, BrokerOptions>? configure = null)
     {
-        var node = new GroupNode(offsetsPartitions);
+        var node = new GroupNode(offsetsPartitions, configure ?? (static options => options));
         await node.StartNodeAsync();
         return node;
     }
@@ -83,7 +84,7 @@ internal sealed class GroupNode : IAsyncDisposable
         return Read<TResponse>(sent.ToArray(), key, version);
     }
 
-    private async Task StartNodeAsync() => _node = await BrokerNode.StartAsync(new BrokerOptions
+    private async Task StartNodeAsync() => _node = await BrokerNode.StartAsync(_configure(new BrokerOptions
     {
         DataDirectory = _directory,
         Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, 0), "127.0.0.1", 0)],
@@ -97,7 +98,7 @@ internal sealed class GroupNode : IAsyncDisposable
             // Tests run the cleaner themselves.
             ["log.cleaner.backoff.ms"] = "3600000",
         },
-    });
+    }));
 
     private static TResponse Read<TResponse>(byte[] frame, ApiKey key, short version)
         where TResponse : class, IWireMessage<TResponse>, new()

@@ -1,0 +1,121 @@
+using Broker.Core.Metadata;
+using Broker.Core.Tiering;
+using Broker.Node;
+using Protocol.Wire;
+
+namespace Tests.Unit.Tiering;
+
+/// <summary>Kafka's semantics of tiered storage, on a whole broker.</summary>
+public class TieredLogTests
+{
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task All_kinds_of_offsets_are_found_in_both_tiers_also_after_a_restart()
+    {
+        await using var node = await TieredNode.StartAsync(configs: ("local.retention.bytes", "700000"));
+        await Wait.UntilAsync(async () => await node.ListOffsetAsync(-6) == 0, "the manifest is not read");
+        Assert.Equal(-1, await node.ListOffsetAsync(-5));
+        await node.ProduceAsync(7);
+        await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) == 5 && await node.ListOffsetAsync(-4) == 4);
+        await node.Broker.RestartAsync();
+        await Wait.UntilAsync(() => node.Partition.History.Tier!.Status.Opening == TierOpening.Settled);
+
+        (long Timestamp, long Offset)[] expected = [(-1, 7), (-2, 0), (-3, 6), (-4, 4), (-5, 5), (-6, 6), (0, 0), (node.TimeOf(3) - 1, 3), (node.TimeOf(4), 4), (node.TimeOf(7), -1)];
+        foreach (var (timestamp, offset) in expected)
+        {
+            Assert.Equal((timestamp, offset), (timestamp, await node.ListOffsetAsync(timestamp)));
+        }
+
+        Assert.Equal([0, 1, 2, 3, 4, 5, 6], await node.ConsumeAsync());
+    }
+
+    [Fact]
+    public async Task Deleted_records_leave_the_store_and_stay_deleted()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(6);
+        await node.UntilAllIsRemoteAsync();
+        Assert.Equal((ErrorCode.None, 3), node.Partition.DeleteRecordsBefore(3));
+        await Wait.UntilAsync(() => !node.Keys.Any(static key => key.Contains("/00000000000000000000-", StringComparison.Ordinal)), "the first segment stays");
+        await node.Broker.RestartAsync();
+        await Wait.UntilAsync(() => node.Partition.IsCaughtUp);
+
+        Assert.Equal((short)ErrorCode.OffsetOutOfRange, (await node.FetchAsync(2, 0))[0].ErrorCode);
+        Assert.Equal((3, 5), (await node.ListOffsetAsync(0), await node.ListOffsetAsync(-3)));
+        Assert.Equal([3, 4, 5], await node.ConsumeAsync());
+    }
+
+    [Fact]
+    public async Task Without_uploads_remote_records_stay_readable_and_retention_passes_over_both_tiers()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(2);
+        await node.UntilAllIsRemoteAsync();
+        await node.AlterAsync(ConfigResourceType.Topic, "t", ("remote.log.copy.disable", "true"), ("local.retention.bytes", "-2"));
+        await node.ProduceAsync(5);
+        Assert.Equal([0, 1, 2, 3, 4, 5, 6], await node.ConsumeAsync());
+
+        await node.AlterAsync(ConfigResourceType.Topic, "t", ("retention.bytes", "1000000"));
+        await Wait.UntilAsync(() => node.Partition.LogStartOffset == 4 && node.Keys.Count == 1, "retention does not reach the local segments");
+        Assert.InRange(node.Metric("broker_remote_copy_bytes_total"), 2 * TieredNode.RecordBytes, 3 * TieredNode.RecordBytes);
+    }
+
+    [Fact]
+    public async Task Turning_it_off_discards_the_remote_records_and_turning_it_on_begins_again()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(4);
+        await node.UntilAllIsRemoteAsync();
+        await node.AlterAsync(ConfigResourceType.Topic, "t", ("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true"));
+        Assert.Equal(4, node.Partition.LogStartOffset);
+
+        await node.ProduceAsync(2);
+        await node.AlterAsync(ConfigResourceType.Topic, "t", ("remote.storage.enable", "true"));
+        await node.UntilAllIsRemoteAsync();
+        var folder = RemoteKeys.Folder(new RemoteLogId(node.TopicId, Generation: 1, 0));
+        await Wait.UntilAsync(() => node.Keys.All(key => key.StartsWith(folder, StringComparison.Ordinal)), "the discarded objects stay");
+        await node.Broker.RestartAsync();
+        Assert.Equal([4, 5], await node.ConsumeAsync());
+    }
+
+    [Fact]
+    public async Task A_damaged_object_without_a_copy_is_reported_and_no_record_of_it_is_served()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(2);
+        await node.UntilAllIsRemoteAsync();
+        var key = node.Keys.Order(StringComparer.Ordinal).First(static key => key.EndsWith(".log", StringComparison.Ordinal));
+        var content = (await node.GetAsync(key, Cancel))!.Content;
+
+        // The checksum of a batch does not cover its offset.
+        await node.PutAsync(key, (byte[])[.. content[..7], 9, .. content[8..]], Cancel);
+        await Wait.UntilAsync(async () =>
+        {
+            var answer = (await node.FetchAsync(0, 20))[0];
+            Assert.Equal((0, 0), (answer.ErrorCode, answer.Records.LengthBytes));
+            return node.Broker.Node.Problems().Count > 0;
+        });
+        Assert.Equal((BrokerProblemKind.RemoteLog, "t"), node.Broker.Node.Problems().Select(static problem => (problem.Kind, problem.Topic)).Single());
+
+        await node.PutAsync(key, content, Cancel);
+        Assert.Equal([0, 1], await node.ConsumeAsync());
+        await Wait.UntilAsync(() => node.Broker.Node.Problems().Count == 0, "the problem stays");
+    }
+
+    [Fact]
+    public async Task Uploads_keep_to_their_limit()
+    {
+        await using var node = await TieredNode.StartAsync(configs: ("local.retention.bytes", "-2"));
+        await node.AlterAsync(ConfigResourceType.Broker, "", ("remote.log.manager.copy.max.bytes.per.second", "1"));
+        await node.ProduceAsync(7);
+
+        // The first segment is uploaded on credit, which takes days to pay for.
+        await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) >= 0);
+        Assert.Equal([0, 1, 2, 3, 4, 5, 6], await node.ConsumeAsync());
+        Assert.Equal(1, await node.ListOffsetAsync(-5));
+
+        await node.AlterAsync(ConfigResourceType.Broker, "", ("remote.log.manager.copy.max.bytes.per.second", "1000000000"));
+        await Wait.UntilAsync(async () => await node.ListOffsetAsync(-5) == 5);
+    }
+}

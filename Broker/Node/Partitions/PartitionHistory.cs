@@ -98,7 +98,7 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
                 try
                 {
                     log.EnsureFolder();
-                    log.History = Store(log, remote.Manifest);
+                    Use(log, Store(log, remote.Manifest.Before(remote.Offset)));
                     PrepareToContinue(log, remote);
                 }
                 catch (IOException refused)
@@ -146,7 +146,10 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
         Log.ContinueAt(log, remote.Offset, remote.Producers);
 
         // Until here, the old segments needed the old manifest.
-        log.History = isTruncation ? Store(log, remote.Manifest) : log.History;
+        if (isTruncation)
+        {
+            Use(log, Store(log, remote.Manifest.Before(remote.Offset)));
+        }
     }
 
     /// <summary>
@@ -168,7 +171,7 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
                 log.EnsureFolder();
             }
 
-            var history = Store(log, manifest);
+            var history = Store(log, manifest.Before(localStart));
             var count = Array.FindIndex(log.Segments, segment => segment.BaseOffset == localStart);
             if (count > 0)
             {
@@ -182,12 +185,7 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
                     return;
                 }
 
-                if (Log.StartOffset < log.LocalStart && !(log.History?.Manifest?.EndOffset >= log.LocalStart))
-                {
-                    history.RestoreEpochs(log, Log.StartOffset);
-                }
-
-                log.History = history;
+                Use(log, history);
                 if (count <= 0)
                 {
                     return;
@@ -227,6 +225,18 @@ internal sealed class PartitionHistory(Partition partition) : PartitionPart(part
         }
 
         return history;
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    private void Use(SegmentedLog log, RemoteHistory history)
+    {
+        // The broker has started with a file that was damaged or too old.
+        if (Log.StartOffset < log.LocalStart && !(log.History?.Manifest?.EndOffset >= log.LocalStart))
+        {
+            history.RestoreEpochs(log, Log.StartOffset);
+        }
+
+        log.History = history;
     }
 
     /// <summary>Snapshots are not synced otherwise, because the batches before them can replace them. This one will have none before it.</summary>

@@ -5,12 +5,15 @@ namespace Broker.Node.Storage;
 
 /// <summary>
 /// The file that says that a log may start before its first segment, because the object store has the older records. Its name has the generation, and its content is a
-/// copy of the manifest. With that, a broker knows its log start while the store is down, and a leader can replace a damaged manifest. Immutable.
+/// copy of the manifest up to that segment: later records may still be truncated. With that, a broker knows its log start while the store is down, and a leader can replace a damaged manifest. Immutable.
 /// </summary>
 /// <param name="Manifest">Null if the file is damaged.</param>
 /// <param name="IsStored">False if the file has an older manifest, because the disk was full.</param>
 internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, bool IsStored)
 {
+    /// <summary>Where the segments in the file end; 0 if it has none.</summary>
+    private long StoredEnd { get; init; } = Manifest is { Segments: [.., var last] } ? last.EndOffset : 0;
+
     /// <summary>Reads the file of the topic's present generation; null if there is none. Throws <see cref="IOException"/>.</summary>
     public static RemoteHistory? Load(IStorage storage, string folder, LogSettings settings) =>
         settings.Remote is { Generation: var generation } && storage.TryReadAll(PathOf(folder, generation)) is { } content
@@ -19,7 +22,7 @@ internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, b
 
     /// <summary>
     /// Gives a log a newer manifest, durably. If the disk refuses that, an older file will do for now: local segments must be deletable when the disk is full. Throws
-    /// <see cref="IOException"/> if there is none.
+    /// <see cref="IOException"/> if there is none, or if it has offsets that may have other records by now.
     /// </summary>
     public static RemoteHistory Write(IStorage storage, SegmentedLog log, RemoteManifest manifest)
     {
@@ -28,9 +31,9 @@ internal sealed record RemoteHistory(int Generation, RemoteManifest? Manifest, b
             storage.ReplaceAll(PathOf(log.Folder, manifest.Log.Generation), manifest.ToBytes(), durable: true);
             return new(manifest.Log.Generation, manifest, IsStored: true);
         }
-        catch (IOException) when (log.History?.Generation == manifest.Log.Generation)
+        catch (IOException) when (log.History is { } older && older.Generation == manifest.Log.Generation && older.StoredEnd <= log.LocalStart)
         {
-            return new(manifest.Log.Generation, manifest, IsStored: false);
+            return new(manifest.Log.Generation, manifest, IsStored: false) { StoredEnd = older.StoredEnd };
         }
     }
 

@@ -74,8 +74,14 @@ public partial class LogSettingsTests
         foreach (var definition in TopicConfigs.All)
         {
             var value = candidates.First(c => c != definition.Default && definition.TryParse(c, out _, out _));
-            var topic = new TopicImage(Guid.Empty, "t", 1, ImmutableSortedDictionary<string, string>.Empty.Add(definition.Name, value));
-            Assert.True(TopicConfigs.HasEffect(definition.Name) == (LogSettings.Of(topic, broker) != new LogSettings()), definition.Name);
+            var plain = new TopicImage(Guid.Empty, "t", 1, ImmutableSortedDictionary<string, string>.Empty);
+            var tiered = plain with { Configs = plain.Configs.Add(RemoteConfigs.Enable, "true") };
+            bool Changes(TopicImage topic) => LogSettings.Of(topic with { Configs = topic.Configs.SetItem(definition.Name, value) }, broker) != LogSettings.Of(topic, broker);
+
+            // The controller reads this one, and no log does.
+            var hasEffect = Changes(plain) || Changes(tiered) || definition.Name == "remote.log.delete.on.disable";
+            Assert.Equal(new LogSettings(), LogSettings.Of(plain, broker));
+            Assert.True(TopicConfigs.HasEffect(definition.Name) == hasEffect, definition.Name);
         }
 
         Assert.False(BrokerConfigs.HasEffect("num.io.threads"));

@@ -1,7 +1,6 @@
 using Broker.Core.Fetching;
 using Broker.Node.Fetching;
 using Protocol.Wire;
-using Protocol.Wire.Records;
 
 namespace Tests.Unit.Partitions;
 
@@ -13,8 +12,8 @@ public class FollowerStartTests
     {
         await using var pair = new ReplicaPair();
         pair.Elect(1, 1);
-        await PartitionWorld.AppendAsync(pair[1], ThreeRecords());
-        await PartitionWorld.AppendAsync(pair[1], ThreeRecords());
+        await PartitionWorld.AppendAsync(pair[1], PartitionWorld.Batch(3));
+        await PartitionWorld.AppendAsync(pair[1], PartitionWorld.Batch(3));
         Assert.Equal((ErrorCode.None, 4), pair[1].DeleteRecordsBefore(4));
 
         Assert.Equal(ErrorCode.None, pair[2].RestartAtLeaderStart(pair[2].NextFetch()!.Value.LeaderEpoch, 4));
@@ -31,9 +30,8 @@ public class FollowerStartTests
         pair.Elect(1, 1);
         foreach (var offset in (long[])[0, 3, 6])
         {
-            var (batch, committed) = (ThreeRecords(), new PartitionWorld.Committed());
-            RecordBatch.PatchOffsets(batch, offset, 0);
-            pair[1].AppendMirrored(batch, 1, sourceLogStartOffset: offset, committed);
+            var committed = new PartitionWorld.Committed();
+            pair[1].AppendMirrored(PartitionWorld.Batch(3, baseOffset: offset, leaderEpoch: 0), 1, sourceLogStartOffset: offset, committed);
             await committed.Task;
         }
 
@@ -45,16 +43,5 @@ public class FollowerStartTests
         PartitionFetch.Read(fetch, ref budget, 17);
 
         Assert.Equal((6, ErrorCode.OffsetOutOfRange, 3), (pair[1].LogStartOffset, fetch.Error, fetch.LogStartOffset));
-    }
-
-    private static byte[] ThreeRecords()
-    {
-        var batch = new RecordBatchBuilder();
-        for (var i = 0; i < 3; i++)
-        {
-            batch.Append(1_000_000, (byte[]?)null, new byte[1]);
-        }
-
-        return batch.Build();
     }
 }

@@ -26,7 +26,7 @@ public class RemoteHistoryTests
         var files = new OpenFiles(10);
         var log = new SegmentedLog(_disk, files, Folder, Guid.Empty, [new Segment(_disk, files, Folder, baseOffset: 10)]);
         log.History = RemoteHistory.Write(_disk, log, UpTo(storedEnd));
-        _disk.IsFull = true;
+        _disk.OnWrite = static (_, _) => 0;
 
         var failure = Record.Exception(() => Assert.False(RemoteHistory.Write(_disk, log, UpTo(30)).IsStored));
 

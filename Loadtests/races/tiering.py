@@ -3,23 +3,23 @@
 
   Loadtests/races/tiering.py [s3] [folder] [kafka]
 
-s3: our broker with SeaweedFS (`weed`) behind 100 ms of delay. folder: our broker with a folder. kafka: Apache Kafka with a folder. Default: all, one after the other.
+s3: our broker with a model of S3 that answers after 100 ms. folder: our broker with a folder. kafka: Apache Kafka with a folder. Default: all, one after the other.
 Build first with `dotnet build Federation.sln -c Release`. PEERS: the folder of the race tool. PORT: the first of 100 free ports (24100). GIGABYTES: the history (1.5).
 ROUNDS: the rounds after one to warm up (3). SECONDS_EACH: the length of a measurement of latency (4).
 """
+import base64
 import contextlib
-import fcntl
+import http.server
 import json
 import os
 import signal
-import socket
 import statistics
 import subprocess
 import sys
 import tempfile
 import threading
 import time
-import urllib.request
+import urllib.parse
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -47,38 +47,53 @@ def start(stack, folder, command, **variables):
     stack.callback(lambda: (process.kill(), process.wait()))
 
 
-def delay(stack, port, to):
-    """A proxy that delays the first bytes of each request."""
-    server = stack.enter_context(socket.create_server(("127.0.0.1", port), backlog=256))
-    stack.callback(server.shutdown, socket.SHUT_RDWR)
+class SlowBucket(http.server.BaseHTTPRequestHandler):
+    """As much of S3 as a broker needs, in memory, with a delay before each answer. A real server would take most of the processors from the broker."""
 
-    def copy(source, target, answered, is_request):
-        out, into = os.pipe()
-        fcntl.fcntl(into, fcntl.F_SETPIPE_SZ, 1 << 20)
-        with contextlib.suppress(OSError):
-            while count := os.splice(source.fileno(), into, 1 << 20):
-                if not is_request:
-                    answered.set()
-                elif answered.is_set():
-                    answered.clear()
-                    time.sleep(DELAY_SECONDS)
-                while count:
-                    count -= os.splice(out, target.fileno(), count)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
-        os.close(out)
-        os.close(into)
+    protocol_version, disable_nagle_algorithm = "HTTP/1.1", True
+    objects, lock = {}, threading.Lock()
 
-    def accept():
-        with contextlib.suppress(OSError):
-            while True:
-                client, upstream, answered = server.accept()[0], socket.create_connection(("127.0.0.1", to)), threading.Event()
-                answered.set()
-                for ends in (client, upstream, answered, True), (upstream, client, answered, False):
-                    ends[0].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                    threading.Thread(target=copy, args=ends, daemon=True).start()
+    def log_message(self, *_):
+        pass
 
-    threading.Thread(target=accept, daemon=True).start()
+    def answer(self, status, body=b"", **headers):
+        time.sleep(DELAY_SECONDS)
+        self.send_response(status)
+        for name, value in (headers | {"Content_Length": len(body)}).items():
+            self.send_header(name.replace("_", "-"), value)
+        self.end_headers()
+        self.wfile.write(body)
+
+    def do_GET(self):
+        path, _, query = self.path.partition("?")
+        if query:
+            asked = dict(urllib.parse.parse_qsl(query))
+            prefix = asked.get("prefix", "")
+            keys = [key for key in (path.removeprefix("/records/") for path in sorted(self.objects)) if key.startswith(prefix)]
+            folders = {key: key[:key.find("/", len(prefix)) + 1] if "delimiter" in asked else "" for key in keys}
+            names = dict.fromkeys(f"<CommonPrefixes><Prefix>{folder}</Prefix></CommonPrefixes>" if folder else f"<Contents><Key>{key}</Key></Contents>" for key, folder in folders.items())
+            return self.answer(200, f"<ListBucketResult><IsTruncated>false</IsTruncated>{''.join(names)}</ListBucketResult>".encode())
+        content, tag = self.objects.get(path, (None, None))
+        if content is None:
+            return self.answer(404, b"<Error><Code>NoSuchKey</Code></Error>")
+        if "Range" not in self.headers:
+            return self.answer(200, content, ETag=tag)
+        first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))
+        part = memoryview(content)[first:last + 1]
+        self.answer(206, part, ETag=tag, Content_Range=f"bytes {first}-{first + len(part) - 1}/{len(content)}")
+
+    def do_PUT(self):
+        content = self.rfile.read(int(self.headers["Content-Length"]))
+        tag = '"%s"' % base64.b64decode(self.headers["Content-MD5"]).hex()
+        with self.lock:
+            present = self.objects.get(self.path, (None, None))[1]
+            if holds := present is None if "If-None-Match" in self.headers else self.headers.get("If-Match", present) == present:
+                self.objects[self.path] = content, tag
+        self.answer(200, ETag=tag) if holds else self.answer(412, b"<Error><Code>PreconditionFailed</Code></Error>")
+
+    def do_DELETE(self):
+        self.objects.pop(self.path, None)
+        self.answer(204)
 
 
 def start_ours(stack, folder, *tiering):
@@ -95,17 +110,11 @@ def start_folder(stack, folder):
 
 
 def start_s3(stack, folder):
-    (folder / "weed").mkdir()
-    identity = {"name": "test", "credentials": [{"accessKey": "test", "secretKey": "dummy-secret"}], "actions": ["Admin", "Read", "Write", "List"]}
-    (folder / "s3.json").write_text(json.dumps({"identities": [identity]}))
-    ports = [f"-{part}.port{kind}={PORT + 20 + i + more}" for i, part in enumerate(["master", "volume", "filer", "s3"]) for kind, more in (("", 0), (".grpc", 4))]
-    start(stack, folder / "weed", ["weed", "server", f"-dir={folder / 'weed'}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.peers=none", "-master.electionTimeout=500ms",
-                                   "-master.heartbeatInterval=100ms", "-master.telemetry=false", "-volume.max=100", "-volume.minFreeSpace=0", "-s3", "-s3.port.iceberg=0",
-                                   f"-s3.config={folder / 's3.json'}", *ports])
-    first_file = urllib.request.Request(f"http://127.0.0.1:{PORT + 22}/buckets/records/ready", b"1", method="PUT")
-    until(lambda: socket.create_connection(("127.0.0.1", PORT + 23)).close() or urllib.request.build_opener(urllib.request.ProxyHandler({})).open(first_file, timeout=30),
-          "SeaweedFS has not started")
-    delay(stack, PORT + 30, PORT + 23)
+    server = stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", PORT + 30), SlowBucket))
+    server.socket.listen(256)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    server.handle_error = lambda *_: None  # The broker's connections end abruptly when it is killed.
+    stack.callback(lambda: (server.shutdown(), SlowBucket.objects.clear()))
     start_ours(stack, folder, "bucket=records", f"endpoint=http://127.0.0.1:{PORT + 30}")
 
 

@@ -3,8 +3,8 @@
 
   Loadtests/races/tiering.py [s3] [folder] [kafka]
 
-s3: our broker with a model of S3 that answers after 100 ms. folder: our broker with a folder. kafka: Apache Kafka with a folder. Default: all, one after the other.
-Build first with `dotnet build Federation.sln -c Release`. PEERS: the folder of the race tool. PORT: the first of 100 free ports (24100). GIGABYTES: the history (1.5).
+s3: our broker with a model of S3 that answers after 100 ms. folder: our broker with a folder. kafka: Apache Kafka with a folder. Default: all. They take turns in each round.
+Build first with `dotnet build Federation.sln -c Release`. PEERS: the folder of the race tool. PORT: the first of 300 free ports (24100). GIGABYTES: the history (1.5).
 ROUNDS: the rounds after one to warm up (3). SECONDS_EACH: the length of a measurement of latency (4).
 """
 import base64
@@ -96,29 +96,29 @@ class SlowBucket(http.server.BaseHTTPRequestHandler):
         self.answer(204)
 
 
-def start_ours(stack, folder, *tiering):
+def start_ours(stack, folder, port, *tiering):
     options = [word for setting in tiering for word in ("--tiering", setting)] + [word for setting in PROPERTIES[:2] for word in ("--set", setting)]
     program = ROOT / "artifacts/bin/Broker.Node/release/Broker.Node.dll"
-    start(stack, folder, ["dotnet", program, "--data", folder / "data", "--listen", f"127.0.0.1:{PORT}", "--flush", "os", *options],
+    start(stack, folder, ["dotnet", program, "--data", folder / "data", "--listen", f"127.0.0.1:{port}", "--flush", "os", *options],
           AWS_ACCESS_KEY_ID="test", AWS_SECRET_ACCESS_KEY="dummy-secret", AWS_EC2_METADATA_DISABLED="true")
     until(lambda: "READY" in (folder / "log").read_text(), "the broker has not started")
 
 
-def start_folder(stack, folder):
+def start_folder(stack, folder, port):
     (folder / "store").mkdir()
-    start_ours(stack, folder, f"folder={folder / 'store'}")
+    start_ours(stack, folder, port, f"folder={folder / 'store'}")
 
 
-def start_s3(stack, folder):
-    server = stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", PORT + 30), SlowBucket))
+def start_s3(stack, folder, port):
+    server = stack.enter_context(http.server.ThreadingHTTPServer(("127.0.0.1", port + 30), SlowBucket))
     server.socket.listen(256)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     server.handle_error = lambda *_: None  # The broker's connections end abruptly when it is killed.
     stack.callback(lambda: (server.shutdown(), SlowBucket.objects.clear()))
-    start_ours(stack, folder, "bucket=records", f"endpoint=http://127.0.0.1:{PORT + 30}")
+    start_ours(stack, folder, port, "bucket=records", f"endpoint=http://127.0.0.1:{port + 30}")
 
 
-def start_kafka(stack, folder):
+def start_kafka(stack, folder, port):
     kafka = PEERS / "../kafka"
     subprocess.run(["java", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", os.pathsep.join(map(str, (kafka / "libs").glob("*.jar"))),
                     "-d", folder / "classes", kafka / "FolderStorage.java"], check=True)
@@ -127,12 +127,12 @@ def start_kafka(stack, folder):
         f"rsm.config.dir={folder / 'store'}", "remote.log.metadata.manager.listener.name=PLAINTEXT", "rlmm.config.remote.log.metadata.topic.replication.factor=1",
         "rlmm.config.remote.log.metadata.topic.min.isr=1", "rlmm.config.remote.log.metadata.topic.num.partitions=1"]
     stack.callback(subprocess.run, [kafka / "bin/cluster", "down", folder / "data"], stdout=subprocess.DEVNULL)
-    subprocess.run([kafka / "bin/cluster", "up", folder / "data", "--port", str(PORT), *[word for setting in settings for word in ("--set", setting)]],
+    subprocess.run([kafka / "bin/cluster", "up", folder / "data", "--port", str(port), *[word for setting in settings for word in ("--set", setting)]],
                    check=True, stdout=subprocess.DEVNULL)
 
 
-def kload(command, topic, *options):
-    return subprocess.Popen([PEERS / "kload", command, "--bootstrap", f"127.0.0.1:{PORT}", "--topic", topic, "--json", "-", *map(str, options)], stdout=subprocess.PIPE)
+def kload(port, command, topic, *options):
+    return subprocess.Popen([PEERS / "kload", command, "--bootstrap", f"127.0.0.1:{port}", "--topic", topic, "--json", "-", *map(str, options)], stdout=subprocess.PIPE)
 
 
 def figures(process):
@@ -140,24 +140,22 @@ def figures(process):
     return json.loads(output) if process.returncode == 0 else sys.exit(f"tiering.py: {process.args[1]} has failed: {output.decode()}")
 
 
-def p99():
-    return figures(kload("latency", "other", "--create", "--rate", 1000, "--seconds", SECONDS, "--warmup", 1))["ack_p99_ms"]
+def p99(port):
+    return figures(kload(port, "latency", "other", "--create", "--rate", 1000, "--seconds", SECONDS, "--warmup", 1))["ack_p99_ms"]
 
 
-def measure(folder):
+def fill(folder, port):
     settings = f"remote.storage.enable=true,local.retention.bytes=1,retention.ms=-1,segment.bytes={SEGMENT_BYTES},file.delete.delay.ms=0"
-    figures(kload("produce", "history", "--create", "--topic-config", settings, "--gigabytes", GIGABYTES, "--seconds", LIMIT_SECONDS, "--warmup", 0))
+    figures(kload(port, "produce", "history", "--create", "--topic-config", settings, "--gigabytes", GIGABYTES, "--seconds", LIMIT_SECONDS, "--warmup", 0))
     until(lambda: sum(file.stat().st_size for file in (folder / "data").glob("**/history-0/*.log")) <= 2 * SEGMENT_BYTES, "the history was not uploaded")
-    os.sync()
-    rounds = []
-    for _ in range(ROUNDS + 1):
-        speed = figures(kload("fetch", "history", "--copy"))["mb_per_s"]
-        quiet = p99()
-        reader = kload("fetch", "history", "--copy", "--repeat", "--seconds", SECONDS + 2)
-        busy = p99()
-        rounds.append((speed, quiet, busy, figures(reader)["mb_per_s"]))
-        print("MB/s %.0f, p99 %.2f ms alone, %.2f ms beside %.0f MB/s" % rounds[-1], file=sys.stderr)
-    return [statistics.median(column) for column in zip(*rounds[1:])]
+
+
+def measure(title, port):
+    speed, alone = figures(kload(port, "fetch", "history", "--copy"))["mb_per_s"], p99(port)
+    reader = kload(port, "fetch", "history", "--copy", "--repeat", "--seconds", SECONDS + 2)
+    measured = speed, alone, p99(port), figures(reader)["mb_per_s"]
+    print("%s: %.0f MB/s; p99 %.2f ms alone, %.2f ms beside %.0f MB/s" % (title, *measured), file=sys.stderr)
+    return measured
 
 
 def main():
@@ -165,12 +163,17 @@ def main():
     if not set(sys.argv[1:]) <= set(subjects):
         sys.exit(__doc__)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(130))
+    ports = {}
+    with contextlib.ExitStack() as stack:
+        for title, begin in map(subjects.get, dict.fromkeys(sys.argv[1:] or subjects)):
+            folder, ports[title] = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tiering-"))), PORT + 100 * len(ports)
+            begin(stack, folder, ports[title])
+            fill(folder, ports[title])
+        os.sync()
+        rounds = [{title: measure(title, port) for title, port in ports.items()} for _ in range(ROUNDS + 1)][1:]
     print("| subject | history, MB/s | p99 of other writes alone, ms | while history is read, ms | at MB/s |\n|---|---:|---:|---:|---:|")
-    for title, begin in map(subjects.get, sys.argv[1:] or subjects):
-        with contextlib.ExitStack() as stack:
-            folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tiering-")))
-            begin(stack, folder)
-            print("| %s | %.0f | %.2f | %.2f | %.0f |" % (title, *measure(folder)), flush=True)
+    for title in ports:
+        print("| %s | %.0f | %.2f | %.2f | %.0f |" % (title, *map(statistics.median, zip(*(measured[title] for measured in rounds)))))
 
 
 main()

@@ -91,12 +91,12 @@ public sealed record RemoteManifest(
     /// <summary>Without the records before a log start. A manifest that then has no segments begins there, also if that is lower than its present start.</summary>
     public RemoteManifest From(long start)
     {
-        var segments = Segments[IndexOf(start)..];
-        if (segments.IsEmpty ? start == StartOffset : start <= StartOffset)
+        if (Segments.IsEmpty ? start == StartOffset : start <= StartOffset)
         {
             return this;
         }
 
+        var segments = Segments[IndexOf(start)..];
         var epochs = segments.IsEmpty && start != EndOffset ? [] : Epochs[Math.Max(0, Epochs.Count(entry => entry.StartOffset < start) - 1)..];
         return this with { StartOffset = start, Segments = segments, Epochs = epochs };
     }

@@ -25,7 +25,7 @@ internal sealed record RemoteLogState(bool IsLoaded, long LogStart, long LocalSt
         var (start, localStart, segments) = (partition.LogStartOffset, partition.LocalStartOffset, log.Segments);
         var end = Math.Max(localStart, Math.Min(manifest?.EndOffset ?? 0, partition.LogEndOffset));
         var (remoteBytes, onlyRemoteBytes, lagBytes, lagSinceMs) = (0L, 0L, 0L, (long?)null);
-        foreach (var remote in manifest?.Segments[manifest.IndexOf(start)..] ?? [])
+        foreach (var remote in manifest?.Segments.Skip(manifest.IndexOf(start)) ?? [])
         {
             remoteBytes += remote.SizeBytes;
             onlyRemoteBytes += start < localStart ? remote.SizeBytes - new LocalSegment(remote.BaseOffset, remote.EndOffset, remote.SizeBytes, 0).BytesFrom(localStart) : 0;

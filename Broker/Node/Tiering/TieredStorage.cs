@@ -172,6 +172,11 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         while (action is TierAction.Upload upload && DelayOf(upload) is { Ticks: > 0 } delay)
         {
             await Task.Delay(delay, Clock.Provider, stop).ConfigureAwait(false);
+            if (tier.Woken.IsCompleted)
+            {
+                // The replica may have something more urgent to do, or may not lead any more.
+                return;
+            }
         }
 
         await LimitAsync(action is TierAction.Upload { Bytes: > SmallUploadBytes } or TierAction.Repair ? _transfers : _actions, PerformOnceAsync, stop).ConfigureAwait(false);

@@ -128,15 +128,15 @@ internal static class CommandTree
     {
         lock (Parsing)
         {
-            return (_root ??= Build()).Parse(words);
+            return (_root ??= Build()).Parse(words, CommandWords.Parser);
         }
     }
 
     /// <summary>
-    /// The words to parse. For the parser, `fed help topic` and `fed version` are options. Words after # are a comment: an interactive zsh passes it on when a line is
-    /// copied from a document. In kcat's `-K:`, the colon is the option's value; the parser would drop it, and take the next word.
+    /// The words to parse. For the parser, `fed help topic` and `fed version` are options. In kcat's `-K:`, the colon is the option's value; the parser would drop it,
+    /// and take the next word.
     /// </summary>
-    private static string[] WordsOf(string[] args) => args.TakeWhile(static arg => arg != "#").ToArray() switch
+    private static string[] WordsOf(string[] args) => CommandWords.WithoutComment(args) switch
     {
         ["help", .. var command] => [.. command, "--help"],
         ["version"] => ["--version"],

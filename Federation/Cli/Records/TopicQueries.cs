@@ -47,7 +47,10 @@ internal sealed class TopicQueries : IDisposable
                 var found = _admin.GetMetadata(_topic, limit).Topics is [var one] ? one : throw new KafkaException(ErrorCode.Local_BadMsg);
                 return found.Partitions.Count > 0 ? found.Partitions.Count
                     : found.Error.Code == ErrorCode.UnknownTopicOrPart
-                        ? throw new CliException($"there is no topic {_topic} in {_access.Place}. See `fed topic list` and `fed topic create --help`.", ExitCode.NotFound)
+                        ? throw new CliException(
+                            $"there is no topic {_topic} in {_access.Place}. A topic is only in its home and its mirrors: if these are other regions, choose one with --region. "
+                            + "See `fed topic list` and `fed topic create --help`.",
+                            ExitCode.NotFound)
                     : throw KafkaErrors.Of($"topic {_topic}", found.Error);
             }
             catch (KafkaException e)

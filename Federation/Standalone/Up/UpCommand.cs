@@ -55,8 +55,7 @@ internal static class UpCommand
 
     private static readonly Option<bool> Verbose = new("--verbose") { Description = "More log lines" };
 
-    /// <summary>Parses a command line. Words after # are a comment: an interactive zsh passes it on when a line is copied from a document.</summary>
-    public static ParseResult Parse(string[] args) => Build().Parse(args.TakeWhile(static arg => arg != "#").ToArray());
+    public static ParseResult Parse(string[] args) => Build().Parse(CommandWords.WithoutComment(args), CommandWords.Parser);
 
     private static Command Build()
     {
@@ -93,8 +92,9 @@ internal static class UpCommand
             "fed up",
             process,
             parsed.GetValue(Verbose),
-            ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops",
-            $"{UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected)}{Environment.NewLine}console: {UpRegions.ConsoleUrl(options)}",
+            ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops"
+                + $"{Environment.NewLine}console: {UpRegions.ConsoleUrl(options)}",
+            UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected),
             cancel).ConfigureAwait(false);
     }
 

@@ -37,6 +37,9 @@ public sealed record FrontDoorOptions
     /// <summary>Returns why this process is not ready, or null if it is. If this is set, /health/live and /health/ready are answered here; null: the control API answers them.</summary>
     public Func<string?>? NotReadyReason { get; init; }
 
+    /// <summary>Whether this process has started. Until then, its registries may not listen yet, which is no reason for a warning.</summary>
+    public Func<bool> IsStarted { get; init; } = static () => true;
+
     /// <summary>Sets up TLS for connections to services with an https address; null: no service has one.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 

@@ -13,8 +13,7 @@ internal sealed partial class ProbeVerdict(IDestinationHealthUpdater health, Fro
 {
     public const string PolicyName = "registry-probes";
 
-    /// <summary>Failures in a row. Probes of one registry may end at the same time.</summary>
-    private readonly ConditionalWeakTable<DestinationState, StrongBox<int>> _failures = [];
+    private readonly ConditionalWeakTable<DestinationState, Failures> _failures = [];
 
     private readonly ILogger _logger = options.CreateLogger();
 
@@ -40,10 +39,9 @@ internal sealed partial class ProbeVerdict(IDestinationHealthUpdater health, Fro
     private DestinationHealth Judge(DestinationProbingResult result)
     {
         var before = result.Destination.Health.Active;
-        var failures = _failures.GetOrCreateValue(result.Destination);
         if (result.Response is { IsSuccessStatusCode: true })
         {
-            Interlocked.Exchange(ref failures.Value, 0);
+            _failures.Remove(result.Destination);
             if (before != DestinationHealth.Healthy)
             {
                 LogWell(_logger, result.Destination.DestinationId);
@@ -52,12 +50,13 @@ internal sealed partial class ProbeVerdict(IDestinationHealthUpdater health, Fro
             return DestinationHealth.Healthy;
         }
 
-        if (Interlocked.Increment(ref failures.Value) < options.ProbeFailures)
+        var failures = _failures.GetValue(result.Destination, static _ => new());
+        if (Interlocked.Increment(ref failures.Count) < options.ProbeFailures)
         {
             return before;
         }
 
-        if (before != DestinationHealth.Unhealthy)
+        if (options.IsStarted() && !Interlocked.Exchange(ref failures.IsLogged, true))
         {
             var reason = result.Response is { } answer ? $"it answers {(int)answer.StatusCode}" : result.Exception?.Message;
             LogUnwell(_logger, result.Destination.DestinationId, reason);
@@ -71,4 +70,11 @@ internal sealed partial class ProbeVerdict(IDestinationHealthUpdater health, Fro
 
     [LoggerMessage(11, LogLevel.Warning, "the schema registry of {Registry} is out: {Reason}")]
     private static partial void LogUnwell(ILogger logger, string registry, string? reason);
+
+    /// <summary>A registry's failures in a row. Its probes may end at the same time.</summary>
+    private sealed class Failures
+    {
+        public int Count;
+        public bool IsLogged;
+    }
 }

@@ -43,6 +43,7 @@ internal sealed class HttpPart : IRegionPart
             LocalControl = context.Options.Control?.Api.LocalUrl,
             LocalRegistry = context.Options.Registry?.Listener.LocalUrl,
             NotReadyReason = context.Options.Control is null ? whyNotReady : null,
+            IsStarted = context.Federation.IsStarted,
             SecureConnections = context.Federation.SecureConnections,
             Secret = context.Federation.Secret,
             TrustedHosts = context.Federation.TrustedHosts,

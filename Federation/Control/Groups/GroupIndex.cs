@@ -13,6 +13,9 @@ internal sealed class GroupIndex(GroupList list)
         .SelectMany(static group => group.Regions.SelectMany(static place => place.Details?.Topics ?? place.Positions.Select(static at => at.Topic)).Distinct().Select(topic => (topic, group)))
         .ToLookup(static found => found.topic, static found => found.group, StringComparer.Ordinal);
 
+    /// <summary>All groups, with all messages.</summary>
+    public GroupList All => list;
+
     /// <summary>All groups, sorted by tenant and name.</summary>
     public IReadOnlyList<GroupResource> Groups => list.Groups;
 

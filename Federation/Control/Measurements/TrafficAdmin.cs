@@ -10,8 +10,14 @@ internal sealed class TrafficAdmin(IFederationView ledger, ControlOptions option
     public async Task<TrafficOverview> OverviewAsync(Audience audience, bool withSamples, CancellationToken cancel)
     {
         var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.ReadRegion(audience, withSamples), cancel).ConfigureAwait(false);
-        return new([.. regions.Each(static answer => answer.Region)], [.. regions.All(static answer => answer.Links)], regions.Unknown);
+        var links = regions.All(static answer => answer.Links).Concat(UnknownLinks(ledger.Image, audience, [.. regions.Unknown.Select(static region => region.Region)]));
+        return new([.. regions.Each(static answer => answer.Region)], [.. links.DistinctBy(static link => (link.Source, link.Region))], regions.Unknown);
     }
+
+    /// <summary>A link is measured by the region of its mirrors. These are the links of the ledger into regions without measurements.</summary>
+    internal static IEnumerable<LinkTraffic> UnknownLinks(FederationImage image, Audience audience, IReadOnlyList<string> regions) => regions.SelectMany(region => image.Topics.Values
+        .Where(topic => topic.Mirrors.Any(mirror => mirror.Name == region) && audience.Sees(topic.Tenant.Name)).GroupBy(static topic => topic.Home.Name)
+        .Select(topics => new LinkTraffic(topics.Key, region, "unknown", topics.Sum(static topic => topic.Partitions), BytesPerSecond: null, LagMs: null, LagRecords: -1, Samples: null)));
 
     public async Task<TenantTrafficList> TenantsAsync(Audience audience, CancellationToken cancel)
     {

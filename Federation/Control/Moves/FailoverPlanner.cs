@@ -17,8 +17,9 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
 {
     /// <param name="region">The region that might be lost.</param>
     /// <param name="to">The new home for all topics; null: for each topic, the region with the most complete replica.</param>
+    /// <param name="acceptsRecent">Whether a long list of groups may come from a recent reading, instead of from the brokers.</param>
     /// <returns>The forecast, or the reason why the request is invalid.</returns>
-    public async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel)
+    public async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent = false)
     {
         foreach (var name in new[] { region, to ?? region })
         {
@@ -43,7 +44,9 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         });
         var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
-        var known = await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
+        var known = acceptsRecent
+            ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value.All
+            : await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
         var clients = report is { SilentSinceMs: null } ? report.Clients : null;
         var atRisk = await unadopted.ConfigureAwait(false);
         string[] unknown = clients is null
@@ -55,14 +58,16 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
                 : "all its transactions since the first one with a missing record"));
 
         // The offsets of a bundle's transactions are in its commit log, so the mirrors show older ones than a failover gives the groups.
-        var followed = known.Groups.Where(group => image.BundleOfId(group.Tenant, group.Name) is null).ToList();
+        var followed = known.Groups.Where(group => image.BundleOfId(group.Tenant, group.Name) is null)
+            .SelectMany(static group => group.Regions.SelectMany(static place => place.Positions).Select(static at => at.Topic).Distinct().Select(topic => (Topic: topic, Group: group)))
+            .ToLookup(static read => (read.Group.Tenant, read.Topic), static read => read.Group);
         return (null, new(
             lost.Name,
             [
                 .. topics.Select(forecast => Describe(forecast.Topic, forecast.To, forecast.Replicas, mirrors.Gateways.Of(forecast.Topic).Ends)),
                 .. atRisk.Select(static topic => new PlannedFailover(topic.Tenant, topic.Topic, To: null, Records: -1, LagMs: -1, [])),
             ],
-            [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed))],
+            [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed[(forecast.Topic.Tenant.Name, forecast.Topic.Name)]))],
             [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
             [.. unknown, .. cuts, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
     }
@@ -89,6 +94,7 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
     }
 
     /// <summary>The groups whose last commits in the lost region have not reached the new home.</summary>
+    /// <param name="groups">The tenant's groups with offsets for the topic.</param>
     internal static IEnumerable<PlannedGroup> Repeating(
         FederatedTopic topic, RegionId? to, IReadOnlyList<PartitionMirrorStatus> replicas, RegionId lost, IEnumerable<GroupResource> groups)
     {
@@ -97,7 +103,7 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
             yield break;
         }
 
-        foreach (var group in groups.Where(group => group.Tenant == topic.Tenant.Name))
+        foreach (var group in groups)
         {
             var there = PositionsIn(group, home.Name, topic.Name);
             var (again, isKnown) = (0L, true);

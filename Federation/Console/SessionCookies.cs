@@ -18,6 +18,10 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
     /// <summary>A pass is dropped this long before it expires, so that it does not expire during a request.</summary>
     private static readonly TimeSpan PassMargin = TimeSpan.FromMinutes(1);
 
+    /// <summary>Whether the browser uses TLS, to this process or to a proxy before it.</summary>
+    public bool IsEncrypted => context.Request.IsHttps || context.Request.Headers["X-Forwarded-Proto"] == "https"
+        || context.Request.Headers.Origin.ToString().StartsWith("https:", StringComparison.Ordinal);
+
     /// <summary>Null if the user has not signed in.</summary>
     public string? Token => seal.Open(context.Request.Cookies[TokenName], TokenName);
 
@@ -58,7 +62,6 @@ internal sealed class SessionCookies(HttpContext context, CookieSeal seal, TimeP
         HttpOnly = true,
         SameSite = SameSiteMode.Strict,
         MaxAge = maxAge,
-        Secure = context.Request.IsHttps || context.Request.Headers["X-Forwarded-Proto"] == "https"
-            || context.Request.Headers.Origin.ToString().StartsWith("https:", StringComparison.Ordinal),
+        Secure = IsEncrypted,
     };
 }

@@ -50,9 +50,14 @@ internal sealed class Visit(HttpContext context, ConsoleOptions options, Session
 
     public string Need(string name) => this[name] ?? throw ApiException.Invalid($"the address lacks the parameter {name}");
 
-    public long? Number(string name) => this[name] is not { } text ? null
+    /// <param name="label">What the user knows it as, if it is a field.</param>
+    public long? Number(string name, string? label = null) => this[name] is not { } text ? null
         : long.TryParse(text.Trim(), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
-        : throw ApiException.Invalid($"the parameter {name} is '{text}', which is not a whole number");
+        : throw ApiException.Invalid($"the {label ?? $"parameter {name}"} has to be a whole number from 0 to {long.MaxValue}, not '{text}'");
+
+    /// <summary>A page in a region's console. Null if its address is not known, or if the user would have to sign in there without the TLS that this page has.</summary>
+    public string? InConsoleOf(string region, string page) =>
+        options.AddressOf(region) is { } address && (address.Scheme == "https" || (address.Scheme == "http" && !cookies.IsEncrypted)) ? address.AbsoluteUri.TrimEnd('/') + page : null;
 
     public string[] Posted(string name) => IsPost ? [.. context.Request.Form[name].OfType<string>()] : [];
 

@@ -19,10 +19,16 @@ internal static class ConsoleRoute
         {
             Region = context.Region.Name,
             Apis = server.ServiceProvider.GetRequiredService<OwnPipeline>().ServeAsync,
+            AddressOf = name => context.Federation.Regions().FirstOrDefault(region => region.Region.Name == name) is { } found ? found.Https ?? found.Http : null,
             Secret = context.Federation.Secret,
             Time = context.Clock.Provider,
             Logger = context.Logger("console"),
         }).ServeAsync);
         server.Map(Path + "/{**rest}", request => site.Value(request));
+        server.MapGet("/", static request =>
+        {
+            request.Response.Redirect(Path);
+            return Task.CompletedTask;
+        });
     }
 }

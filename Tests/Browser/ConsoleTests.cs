@@ -191,6 +191,15 @@ public sealed class ConsoleTests(ConsoleFederation federation) : IClassFixture<C
         await tab.PressAsync("Continue");
         await Expect(tab.Records).ToContainTextAsync(["wanted second", "wanted first"]);
 
+        // The region fails one step.
+        var headers = new Dictionary<string, string> { ["Content-Security-Policy"] = "default-src 'none'" };
+        await tab.Page.RouteAsync(
+            static url => url.Contains("/part/records", StringComparison.Ordinal),
+            route => route.FulfillAsync(new() { Headers = headers, Body = "<div class='failure warn'>Not available now</div>" }), new() { Times = 1 });
+        await tab.SeeAsync("Not available now");
+        await federation.ProduceAsync(pass, "events", new { value = "wanted third" });
+        await Expect(tab.Records).ToHaveCountAsync(3);
+
         await tab.GoAsync("/console/topics/produce?tenant=tail&topic=events");
         await tab.PressAsync("Produce record");
         await tab.SeeAsync("Not allowed");

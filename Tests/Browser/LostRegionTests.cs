@@ -28,7 +28,7 @@ public sealed class LostRegionTests
         await tab.SeeAsync("Region ap does not answer");
         await Expect(tab.Page.Locator(".map .region.plain")).ToContainTextAsync("ap");
         await Expect(tab.Page.Locator("tr", new() { HasText = "ap → eu" })).ToContainTextAsync("unknown");
-        await Expect(tab.Page.Locator("tr", new() { HasText = "eu → ap" }).Locator(".good")).ToHaveCountAsync(0);
+        await Expect(tab.Page.Locator("tr", new() { HasText = "eu → ap" })).ToContainTextAsync("unknown");
         await tab.CheckAccessibilityAsync();
 
         await tab.GoAsync("/console/failover");
@@ -59,5 +59,7 @@ public sealed class LostRegionTests
 
         await federation.Regions["eu"].KillAsync();
         await Expect(tab.Page.Locator("#offline")).ToBeVisibleAsync();
+        await Expect(tab.Page.GetByText("Console of us")).ToHaveAttributeAsync("href", $"{federation.Regions.Url("us")}/console");
+        await Expect(tab.Page.GetByText("Console of us")).ToBeVisibleAsync();
     }
 }

@@ -90,7 +90,16 @@ internal static class DemoStory
                 new() { ResourceType = "topic", Name = "payments", Principal = "operator:anonymous", Operation = "read describeConfigs" },
             ],
         },
-        new("demo-fleet", "small", [new("positions", 4, PerSecond: 25, Drive) { HasMirrors = false, SchemaType = SchemaType.Json, Schemas = [Position], Group = "dispatch" }]),
+        new("demo-fleet", "small",
+        [
+            new("positions", 4, PerSecond: 25, Drive)
+            {
+                HasMirrors = false, SchemaType = SchemaType.Json, Schemas = [Position], Group = "dispatch",
+
+                // Only closed segments are uploaded, so they are short.
+                Configs = new() { ["remote.storage.enable"] = "true", ["segment.ms"] = "1m", ["local.retention.ms"] = "5m", ["retention.ms"] = "30d" },
+            },
+        ]),
     ];
 
     private static string OrderSchema(string more) => $$"""{"type":"record","name":"Order","namespace":"shop","fields":[{{OrderFields}}{{more}}]}""";

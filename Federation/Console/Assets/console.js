@@ -85,9 +85,17 @@ async function scan() {
             const step = find("#scan", part);
             if (!step) {
                 find(".scan-failure", root).replaceChildren(find(".failure", part));
-                return stopScan();
+                if (!isLive || !find(".failure.warn", root)) {
+                    return stopScan();
+                }
+
+                // A live tail outlasts a failover: it repeats a step that the region could not answer.
+                await pause(refreshMs);
+                own.signal.throwIfAborted();
+                continue;
             }
 
+            find(".scan-failure", root).replaceChildren();
             const rows = find(".rows", root);
             rows[isLive ? "prepend" : "append"](...find(".rows", step).children);
             [...rows.children].slice(isLive ? maxLiveRows : Infinity).forEach(row => row.open || row.remove());

@@ -19,6 +19,9 @@ internal sealed record Change(string Title, string Description, string Button, s
     /// <summary>The name that the user has to type first; null if the change needs no confirmation.</summary>
     public string? Confirmation { get; init; }
 
+    /// <summary>Whether an operator of some tenants would be refused.</summary>
+    public bool IsOfFederation { get; init; }
+
     /// <summary>The address of a part that shows the progress while the change runs; null if there is none.</summary>
     public string? Progress { get; init; }
 }

@@ -11,13 +11,17 @@ internal sealed record FedCommand
     /// <param name="verb">The words after `fed`.</param>
     public FedCommand(string verb, params IEnumerable<string> arguments) => (_verb, _arguments) = (verb, [.. arguments]);
 
+    /// <summary>The command that writes the file which this one needs; null if it needs none.</summary>
+    public string? Preparation { get; private init; }
+
     private string Options { get; init; } = "";
 
     private string Pipe { get; init; } = "";
 
     /// <summary>Adds an option, unless its value is null or empty.</summary>
-    public FedCommand With(string option, object? value) =>
-        Convert.ToString(value, CultureInfo.InvariantCulture) is { Length: > 0 } text ? this with { Options = $"{Options} {option} {Quote(text)}" } : this;
+    public FedCommand With(string option, object? value) => Convert.ToString(value, CultureInfo.InvariantCulture) is { Length: > 0 } text
+        ? this with { Options = $"{Options} {option}{(IsAmbiguous(text) && text is not ['-', >= '0' and <= '9', ..] ? '=' : ' ')}{Quote(text)}" }
+        : this;
 
     /// <summary>Adds an option once for each value.</summary>
     public FedCommand WithEach(string option, IEnumerable<string> values) => values.Aggregate(this, (command, value) => command.With(option, value));
@@ -25,17 +29,21 @@ internal sealed record FedCommand
     public FedCommand WithFlag(string option, bool isSet = true) => isSet ? this with { Options = $"{Options} {option}" } : this;
 
     /// <summary>Commands for records need a file with a credential, except for the tenant of the open listeners.</summary>
-    public FedCommand WithCredentialOf(string tenant) => With("--credential", tenant == Kernel.Ids.TenantId.Development.Name ? null : $"{tenant}.json");
+    public FedCommand WithCredentialOf(string tenant) => tenant == Kernel.Ids.TenantId.Development.Name ? this
+        : With("--credential", $"{tenant}.json") with { Preparation = $"{new FedCommand("credential create", "terminal").With("--tenant", tenant)} -o json > {Quote($"{tenant}.json")}" };
 
     /// <summary>Gives it a text as its standard input.</summary>
     public FedCommand WithInput(string text) => this with { Pipe = $"printf %s {Quote(text)} | " };
 
-    /// <summary>An argument that begins with a dash would be taken for an option, unless two dashes precede it.</summary>
+    /// <summary>After two dashes, all words are arguments.</summary>
     public override string ToString()
     {
         var arguments = string.Concat(_arguments.Select(static argument => $" {Quote(argument)}"));
-        return Array.Exists(_arguments, static argument => argument.StartsWith('-')) ? $"{Pipe}fed {_verb}{Options} --{arguments}" : $"{Pipe}fed {_verb}{arguments}{Options}";
+        return Array.Exists(_arguments, IsAmbiguous) ? $"{Pipe}fed {_verb}{Options} --{arguments}" : $"{Pipe}fed {_verb}{arguments}{Options}";
     }
+
+    /// <summary>Whether `fed` could take a word for an option, such as -x or /h, or for the start of a comment.</summary>
+    private static bool IsAmbiguous(string word) => word is ['-', ..] or "/h" or "/?" or "#";
 
     /// <summary>A terminal acts on control characters as soon as they are pasted, also within quotes. So they are written as escapes.</summary>
     private static string Quote(string text) =>

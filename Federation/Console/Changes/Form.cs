@@ -27,7 +27,10 @@ internal sealed class Form(Visit visit)
     /// <summary>The first reason why the change cannot be made with these values; null if there is none.</summary>
     public string? Mistake { get; private set; }
 
-    public void Refuse(string why) => Mistake ??= why;
+    /// <summary>Whether a value is refused. The command would then leave it out, and do something else than the user has asked for.</summary>
+    public bool IsRefused { get; private set; }
+
+    public void Refuse(string why) => (Mistake, IsRefused) = (Mistake ?? why, true);
 
     /// <summary>Null if it is empty.</summary>
     public string? Text(string name, string label, string? hint = null, string? example = null, bool isTrimmed = true) =>
@@ -40,7 +43,7 @@ internal sealed class Form(Visit visit)
         Fields[^1] = Fields[^1] with { IsRequired = true };
         if (text is null)
         {
-            Refuse($"the field {label} is empty");
+            Mistake ??= $"the field {label} is empty";
         }
 
         return text ?? name.ToUpperInvariant();
@@ -58,7 +61,7 @@ internal sealed class Form(Visit visit)
             return number;
         }
 
-        Refuse($"the field {label} has '{text}', which is not a whole number");
+        Refuse($"the field {label} needs a whole number from 0 to {int.MaxValue}, not '{text}'");
         return null;
     }
 
@@ -67,10 +70,10 @@ internal sealed class Form(Visit visit)
         Add(new(FieldKind.Area, name, label, [], hint, example))?.Replace("\r\n", "\n", StringComparison.Ordinal) ?? "";
 
     /// <summary>Lines of the form name=value.</summary>
-    public List<KeyValuePair<string, string>> Pairs(string name, string label, string hint, string example)
+    public List<KeyValuePair<string, string>> Pairs(string name, string label, string hint, string example, bool isTrimmed = true)
     {
-        var lines = Area(name, label, hint, example).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            .Select(static line => line.Split('=', 2, StringSplitOptions.TrimEntries)).ToList();
+        var lines = Area(name, label, hint, example).Split('\n').Where(static line => !string.IsNullOrWhiteSpace(line))
+            .Select(line => line.Split('=', 2, isTrimmed ? StringSplitOptions.TrimEntries : StringSplitOptions.None)).ToList();
         if (lines.Find(static line => line is not [{ Length: > 0 }, _]) is { } wrong)
         {
             Refuse($"the field {label} has the line '{string.Join('=', wrong)}'; write name=value");
@@ -122,6 +125,11 @@ internal sealed class Form(Visit visit)
         Fields.Add(new(FieldKind.Checks, name, label, visit.Posted(name), hint) { Options = [.. options.Select(static option => (option, option))] });
         return Fields[^1].Values;
     }
+
+    /// <summary>A refusal of an API, with this form's boxes instead of the flags of `fed`. What it repeats for each topic is said once, at the end.</summary>
+    public string InOwnWords(string message) => Fields.Where(static field => field.Kind == FieldKind.Check).Aggregate(
+        string.Join("; ", Enumerable.Reverse(message.Split("; ")).Distinct().Reverse()),
+        static (text, field) => text.Replace($"--{field.Name}", $"the box \"{field.Label}\"", StringComparison.Ordinal));
 
     private string? Add(Field field)
     {

@@ -13,7 +13,8 @@ internal static class GroupChanges
     {
         var (tenant, group) = (visit.Need("tenant"), visit.Need("group"));
         var to = form.Choice("to", "Reset to", [("earliest", "The start"), ("latest", "The end"), ("time", "A time"), ("offset", "An offset"), ("shift", "Shift by a number of offsets")]);
-        var text = form.Text("value", "Time, offset or number", "A time is 2027-01-31T08:00:00Z, or how long ago, as 2h. A negative number shifts back.");
+        var text = form.Text("value", "Time, offset or number", "A time is 2027-01-31 08:00:00 in UTC, or how long ago, as 2h. A negative number shifts back.");
+        text = to == "time" && text is not null ? Show.WithZone(text) : text;
         var topic = form.Text("topic", "Topic", "Empty: all topics that the group has offsets for.");
         var partition = form.Number("partition", "Partition", "Empty: all partitions.");
         var skips = SkipsUnreachable(form);

@@ -35,6 +35,7 @@ internal static class HomeChanges
         {
             Command = isFailover ? new FedCommand("failover").With("--region", region).With("--to", to).WithFlag("--accept-loss", accepts)
                 : new FedCommand("region drain", region).With("--to", to).WithFlag("--accept-wait", accepts),
+            IsOfFederation = true,
             Confirmation = region,
             Preview = async () =>
             {
@@ -67,7 +68,8 @@ internal static class HomeChanges
     {
         var (tenant, fork, verb) = (visit.Need("tenant"), visit.Need("fork"), isDiscarded ? "Discard" : "Reconcile");
         var description = isDiscarded ? "This deletes the records that the returned region has kept. It cannot be undone."
-            : "This appends the kept records to their topic, without those that producers have sent again.";
+            : "This appends the kept records to their topic, without those that producers have sent again. They then come after newer records, also of the same key, "
+                + "and consumers may get some of them twice. It cannot be undone.";
         return new($"{verb} {fork}", description, $"{verb} fork", Losses)
         {
             Command = new FedCommand($"moves {verb.ToLowerInvariant()}", fork).With("--tenant", tenant),

@@ -18,14 +18,18 @@ internal static class ProduceChange
 
         // If the topic has a schema, it is the default: its consumers could not read a plain text.
         var hasSchema = await api.TryGetAsync<int[]>($"/registry/subjects/{topic}-value/versions") is not null;
-        (string Name, string Label)[] formats = [("text", "Text, as it is"), ("json", "JSON"), ("schema", $"JSON, stored with the latest schema of {topic}-value"), (Tombstone, "Tombstone: no value")];
+        (string Name, string Label)[] formats = [("text", "Text, as it is"), ("json", "JSON, stored without white space"), ("schema", $"JSON, stored with the latest schema of {topic}-value"), (Tombstone, "Tombstone: no value")];
         var format = form.Choice("format", "Format", formats.OrderBy(option => hasSchema && option.Name != "schema"));
         var value = form.Area("value", "Value", example: """{"id": 4711}""");
-        var headers = form.Pairs("headers", "Headers", "One name=value on each line.", "source=console");
+        var headers = form.Pairs("headers", "Headers", "One name=value on each line. Spaces are kept.", "source=console", isTrimmed: false);
         var partition = form.Number("partition", "Partition", "Empty: the key chooses it.");
         if (format == Tombstone && (key is null || value.Length > 0))
         {
             form.Refuse("a tombstone needs a key, and has no value");
+        }
+        else if (format != "text" && value.Trim() == "null")
+        {
+            form.Refuse("the JSON value null would be stored as a tombstone. Choose the format Tombstone for that, or Text for these four letters");
         }
 
         var command = new FedCommand("produce", topic);
@@ -51,7 +55,7 @@ internal static class ProduceChange
                     {
                         Next = ("Show the record", Address.Record(tenant, topic, report.PartitionId, report.Offset)),
                     }
-                    : throw new ApiException(report.Status, $"{report.Message}{(report.MayBeWritten ? "; the record may be stored" : "")}");
+                    : throw new ApiException(report.Status, $"{report.Message?.Replace("value.data", "the value", StringComparison.Ordinal)}{(report.MayBeWritten ? "; the record may be stored" : "")}");
             },
         };
     }

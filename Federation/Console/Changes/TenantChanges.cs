@@ -29,6 +29,7 @@ internal static class TenantChanges
         {
             Command = new FedCommand("tenant create", name).With("--plan", plan).With("--regions", string.Join(',', regions)).WithEach("--topic", words)
                 .WithEach("--quota", TopicChanges.WordsOf(quotas)),
+            IsOfFederation = true,
             Progress = "/console/part/onboarding",
             Run = async () =>
             {
@@ -66,6 +67,7 @@ internal static class TenantChanges
         return new($"Set limits of {tenant}", "Rates and connections apply to all regions together. Storage, partitions and topics apply to each region.", "Set limits", Address.Tenant(tenant, "quotas"))
         {
             Command = new FedCommand("quota set", [tenant, .. TopicChanges.WordsOf(limits)]).With("--principal", principal).With("--client-id", client),
+            IsOfFederation = true,
             Run = async () => Outcome.Of(
                 await visit.Api.PostAsync<QuotaList>($"/v1/quotas", new SetQuotasBody { Tenant = tenant, Application = principal, Client = client, Limits = limits }), "The limits are set"),
         };
@@ -78,6 +80,7 @@ internal static class TenantChanges
         return new($"{label} {tenant}", description, $"{label} tenant", Address.Tenant(tenant))
         {
             Command = new FedCommand($"tenant {verb}", tenant),
+            IsOfFederation = true,
             Confirmation = isSuspended ? tenant : null,
             Run = async () => Outcome.Of(await visit.Api.PostAsync<TenantResource>($"/v1/tenants/{tenant}/{verb}"), $"Tenant {tenant} is {(isSuspended ? "suspended" : "active")}"),
         };

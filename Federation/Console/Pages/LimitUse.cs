@@ -1,4 +1,5 @@
 using Federation.WebConsole.Changes;
+using Federation.WebConsole.Parts;
 using Protocol.Contracts.Control;
 
 namespace Federation.WebConsole.Pages;
@@ -20,6 +21,9 @@ internal sealed record LimitUse(QuotaResource Quota, IReadOnlyList<QuotaUsageRes
     public string State => Regions.Any(static region => region.WaitMs > 0) || (PausedMs > 0 && Share >= NearlyAll) ? "throttled"
         : Share >= 1 && Quota.Dimension is "storage" or "partitions" or "topics" or "connections" or "new-connections" ? "reached"
         : "ok";
+
+    /// <summary>The limit, with bytes as other figures have them.</summary>
+    public string Allowed => Quota.Dimension switch { "storage" => Show.Bytes(Quota.Rate), "produce" or "fetch" => Show.ByteRate(Quota.Rate), _ => Quota.Limit };
 
     public string Scope => Quota switch
     {

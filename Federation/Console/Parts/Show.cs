@@ -46,10 +46,24 @@ internal static class Show
 
     public static string Time(DateTimeOffset time) => $"{Time(time.ToUnixTimeMilliseconds())} UTC";
 
+    /// <summary>Adds the zone to a time that the user has written as pages show it. Other texts stay as they are.</summary>
+    public static string WithZone(string text) =>
+        $"{text.Replace("UTC", "", StringComparison.Ordinal).Trim()}Z" is var zoned && Kernel.Moments.TryParse(zoned, DateTimeOffset.UnixEpoch, out _, out _) ? zoned : text;
+
+    /// <summary>A client's library. The region's own HTTP and gRPC services are Kafka clients for their callers.</summary>
+    public static string Library(string software, string version) => software switch
+    {
+        "" => "not named",
+        "federation-http" => "HTTP, such as this console",
+        "federation-grpc" => "gRPC",
+        _ => $"{software} {version}",
+    };
+
     /// <summary>A topic setting in a unit that is easy to read; null if its value needs none.</summary>
     public static string? Setting(string name, string? value) => (name.Split('.')[^1], long.TryParse(value, CultureInfo.InvariantCulture, out var number) ? number : (long?)null) switch
     {
         ("ms" or "bytes" or "messages", -1 or long.MaxValue) => "no limit",
+        ("ms" or "bytes", -2) when name.StartsWith("local.retention.", StringComparison.Ordinal) => $"the same as {name["local.".Length..]}",
         ("ms", > 0 and var ms) => Duration(ms),
         ("bytes", > 0 and var bytes) => Bytes(bytes),
         _ => null,
@@ -60,13 +74,12 @@ internal static class Show
         (text.Split(' ')[0] is "a" or "an" or "the" or "there" or "this" or "no" or "tenant" or "topic" or "group" or "region" or "partition" or "broker" or "type" or "only"
             ? char.ToUpperInvariant(text[0]) + text[1..] : text) + (text.EndsWith('.') || text.EndsWith(':') ? "" : ".");
 
-    /// <summary>Cuts a tenant's text, and replaces the characters that are invisible or that reorder what follows them.</summary>
+    /// <summary>Cuts a tenant's text, and writes the characters that are invisible or that reorder what follows them as escapes.</summary>
     public static string Visible(string text, int maxChars) => string.Concat(text.Take(maxChars).Select(static c => c switch
     {
-        '\n' or '\t' => c,
-        < ' ' => (char)(0x2400 + c),
-        (>= '\u007f' and <= '\u009f') or (>= '\u202a' and <= '\u202e') or (>= '\u2066' and <= '\u2069') => '\ufffd',
-        _ => c,
+        (< ' ' and not ('\n' or '\t')) or '\u007f' => $"\\x{(int)c:x2}",
+        (>= '\u0080' and <= '\u009f') or (>= '\u202a' and <= '\u202e') or (>= '\u2066' and <= '\u2069') => $"\\u{(int)c:x4}",
+        _ => $"{c}",
     })) + (text.Length > maxChars ? "…" : "");
 
     private static string Scaled(double value, string[] units, string gap)

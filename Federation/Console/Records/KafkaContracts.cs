@@ -5,7 +5,10 @@ namespace Federation.WebConsole.Records;
 // The JSON below /kafka, as far as the console uses it.
 
 /// <summary>A header of a record. Its value is in Base64 if it is not text.</summary>
-public sealed record ReadHeader(string Key, string? Value = null, string? ValueBase64 = null);
+public sealed record ReadHeader(string Key, string? Value = null, string? ValueBase64 = null)
+{
+    internal Payload Payload => new(null, Value, ValueBase64, null, null);
+}
 
 /// <summary>A record that was read with `format=json`.</summary>
 public sealed record ReadRecord(

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Federation.WebConsole.Parts;
 
@@ -7,11 +8,18 @@ namespace Federation.WebConsole.Records;
 /// <param name="Kind">The class in the style sheet; null for plain text.</param>
 public readonly record struct Token(string Text, string? Kind = null);
 
+/// <summary>What a search compares: a field, or a whole key, value or header.</summary>
+/// <param name="IsNumber">Whether it is a number in JSON.</param>
+internal readonly record struct FieldValue(string Text, bool IsNumber = false);
+
 /// <summary>A record's key or value: JSON, text, bytes or null. It is formatted here, because a browser's JSON would round large numbers. Pure.</summary>
 /// <param name="Error">Why its schema could not decode it.</param>
 internal sealed record Payload(JsonElement? Json, string? Text, string? Base64, int? SchemaId, string? Error)
 {
-    public string Format => SchemaId is { } id ? $"schema {id}" : Json is not null ? "JSON" : Text is not null ? "text" : Base64 is not null ? "bytes, in Base64" : "null";
+    public string Format => SchemaId is { } id ? $"schema {id}" : Json is not null ? "JSON" : Text is not null ? "text" : Base64 is not null ? "bytes" : "null";
+
+    /// <summary>Null unless it is neither JSON nor text.</summary>
+    public byte[]? Bytes => Base64 is null ? null : Convert.FromBase64String(Base64);
 
     /// <summary>The pieces of about the first characters. The last one has the kind "cut" if there are more.</summary>
     public List<Token> Tokens(int maxChars, bool isIndented)
@@ -24,7 +32,7 @@ internal sealed record Payload(JsonElement? Json, string? Text, string? Base64, 
         }
         else
         {
-            Add(Text ?? Base64 ?? "null", Text is not null ? null : Base64 is not null ? "bytes" : "null");
+            Add(Text ?? Escaped(maxChars + 1) ?? "null", Text is not null ? null : Base64 is not null ? "bytes" : "null");
         }
 
         return left < 0 ? [.. tokens, new("…", "cut")] : tokens;
@@ -68,10 +76,11 @@ internal sealed record Payload(JsonElement? Json, string? Text, string? Base64, 
         string NewLine(int depth) => isIndented ? "\n" + new string(' ', 2 * depth) : "";
     }
 
-    /// <summary>Whether it has a text, in upper or lower case. JSON is searched as it is stored, and with its strings unescaped.</summary>
+    /// <summary>Whether it has a text, in upper or lower case. JSON is searched as it is stored, and with its strings unescaped; bytes as UTF-8, and as they are shown.</summary>
     public bool Contains(string text)
     {
-        return Json is { } json ? json.GetRawText() is var raw && (Has(raw) || (raw.Contains('\\', StringComparison.Ordinal) && InStrings(json))) : Has(Text ?? Base64);
+        return Json is { } json ? json.GetRawText() is var raw && (Has(raw) || (raw.Contains('\\', StringComparison.Ordinal) && InStrings(json)))
+            : Has(Text ?? (Bytes is { } bytes ? Encoding.UTF8.GetString(bytes) : null)) || (text.Contains('\\', StringComparison.Ordinal) && Has(Escaped(int.MaxValue)));
 
         bool Has(string? whole) => whole?.Contains(text, StringComparison.OrdinalIgnoreCase) == true;
 
@@ -81,18 +90,22 @@ internal sealed record Payload(JsonElement? Json, string? Text, string? Base64, 
 
     /// <summary>The values of a field, as text. An array on the way stands for each of its items.</summary>
     /// <param name="path">The names of the members; none for the whole key or value.</param>
-    public IEnumerable<string> ValuesAt(string[] path)
+    public IEnumerable<FieldValue> ValuesAt(string[] path)
     {
-        return Json is { } json ? At(json, 0) : path.Length == 0 ? [Text ?? Base64 ?? "null"] : [];
+        return Json is { } json ? At(json, 0) : path.Length == 0 ? [new(Text ?? Escaped(int.MaxValue) ?? "null")] : [];
 
-        IEnumerable<string> At(JsonElement element, int depth) => element.ValueKind switch
+        IEnumerable<FieldValue> At(JsonElement element, int depth) => element.ValueKind switch
         {
             JsonValueKind.Array => element.EnumerateArray().SelectMany(item => At(item, depth)),
-            _ when depth == path.Length => [element.ValueKind == JsonValueKind.String ? element.GetString()! : element.GetRawText()],
+            _ when depth == path.Length => [new(element.ValueKind == JsonValueKind.String ? element.GetString()! : element.GetRawText(), element.ValueKind == JsonValueKind.Number)],
             JsonValueKind.Object when element.TryGetProperty(path[depth], out var member) => At(member, depth + 1),
             _ => [],
         };
     }
+
+    /// <summary>The first bytes, with escapes in hexadecimal for all but printable ASCII; null if it has none.</summary>
+    private string? Escaped(int maxBytes) =>
+        Bytes is { } bytes ? string.Concat(bytes.Take(maxBytes).Select(static one => one is >= 0x20 and < 0x7f and not 0x5c ? $"{(char)one}" : $"\\x{one:x2}")) : null;
 
     private static IEnumerable<(string? Name, JsonElement Value)> MembersOf(JsonElement element) => element.ValueKind switch
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Federation.WebConsole.Api;
 using Kernel;
@@ -24,39 +23,34 @@ internal static partial class RecordFilter
         {
             var part = Unquote(text);
             return part.Length == 0 ? null : record => record.KeyPayload.Contains(part) || record.ValuePayload.Contains(part)
-                || record.Headers.Any(header => header.Key.Contains(part, StringComparison.OrdinalIgnoreCase) || header.Value?.Contains(part, StringComparison.OrdinalIgnoreCase) == true);
+                || record.Headers.Any(header => header.Key.Contains(part, StringComparison.OrdinalIgnoreCase) || header.Payload.Contains(part));
         }
 
         var (field, sign, wanted) = (groups["field"].Value, groups["sign"].Value, Unquote(groups["wanted"].Value));
         var path = field.Length == 0 ? [] : field.Split('.');
-        Func<ReadRecord, IEnumerable<string>> values = groups["part"].Value switch
+        Func<ReadRecord, IEnumerable<FieldValue>> values = groups["part"].Value switch
         {
             "key" => record => record.KeyPayload.ValuesAt(path),
             "value" => record => record.ValuePayload.ValuesAt(path),
             _ when field.Length == 0 => throw ApiException.Invalid("a comparison with a header needs its name, as in header.trace = abc"),
-            _ => record => record.Headers.Where(header => header.Key == field).Select(static header => header.Value ?? header.ValueBase64 ?? "null"),
+            _ => record => record.Headers.Where(header => header.Key == field).SelectMany(static header => header.Payload.ValuesAt([])),
         };
-        return record => values(record).Any(value => Holds(value, sign, wanted));
+        var number = DecimalText.Parse(wanted);
+        return record => values(record).Any(value => Holds(value, sign, wanted, number));
     }
 
-    /// <summary>Equality is that of texts, so that the key 007 is not 7. Order is that of numbers if both sides are numbers.</summary>
-    private static bool Holds(string value, string sign, string wanted)
+    /// <summary>Only a number in JSON is equal to other spellings of it, so that the key 007 is not 7. Order is that of numbers if the user has written a number.</summary>
+    /// <param name="number">Null if the user has written none.</param>
+    private static bool Holds(FieldValue value, string sign, string wanted, DecimalText? number)
     {
         if (sign is "=" or "==" or "!=")
         {
-            return (value == wanted) == (sign != "!=");
+            return (value.Text == wanted || (value.IsNumber && number is not null && DecimalText.Parse(value.Text) == number)) == (sign != "!=");
         }
 
-        int? order = (NumberOf(value), NumberOf(wanted)) switch
-        {
-            ({ } left, { } right) => left.CompareTo(right),
-            (null, not null) => null,
-            _ => string.CompareOrdinal(value, wanted),
-        };
+        var order = number is { } right ? DecimalText.Parse(value.Text)?.CompareTo(right) : string.CompareOrdinal(value.Text, wanted);
         return sign switch { "<" => order < 0, "<=" => order <= 0, ">" => order > 0, _ => order >= 0 };
     }
-
-    private static decimal? NumberOf(string text) => decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     private static string Unquote(string text) => text is ['"', .. var inner, '"'] && !inner.Contains('"', StringComparison.Ordinal) ? inner : text;
 

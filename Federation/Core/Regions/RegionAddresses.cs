@@ -51,6 +51,9 @@ public sealed record RegionAddresses(RegionId Region)
     /// <summary>The HTTP address for the federation's own machines; null if they use <see cref="Http"/> too.</summary>
     public Uri? HttpInside { get; init; }
 
+    /// <summary>The HTTP address with TLS; null if there is none, or if an earlier version serves it.</summary>
+    public Uri? Https { get; init; }
+
     /// <summary>The control API itself, without the HTTP front end.</summary>
     public Uri? Control { get; init; }
 
@@ -88,6 +91,7 @@ public sealed record RegionAddresses(RegionId Region)
         Controller = Controller ?? other.Controller,
         Http = Http ?? other.Http,
         HttpInside = Http is null ? other.HttpInside : HttpInside,
+        Https = Https ?? other.Https,
         Control = Control ?? other.Control,
         Registry = Registry ?? other.Registry,
         Schemas = Schemas ?? other.Schemas,
@@ -102,7 +106,7 @@ public sealed record RegionAddresses(RegionId Region)
         {
             ("kafka", Kafka), ("broker", Broker), ("controller", Controller), ("http", Http?.OriginalString), ("control", Control?.OriginalString),
             ("sign-in", SignIn?.Address), ("sign-in-protocol", SignIn?.SecurityProtocol), ("sign-in-ca", SignIn?.Ca), ("sign-in-inside", SignIn?.Inside),
-            ("http-inside", HttpInside?.OriginalString),
+            ("http-inside", HttpInside?.OriginalString), ("https", Https?.OriginalString),
             ("registry", Registry?.OriginalString), ("schemas", Schemas?.AbsoluteUri), ("link", Link?.OriginalString), ("quota", Quota?.OriginalString), ("peers", Peers?.OriginalString),
         }.Where(static pair => pair.Value is not null).ToDictionary(static pair => pair.Name, static pair => pair.Value!, StringComparer.Ordinal);
 
@@ -128,7 +132,7 @@ public sealed record RegionAddresses(RegionId Region)
                     Inside = Text("sign-in-inside"), Bootstrap = string.Join(',', nodes.Select(static node => node.Addresses.GetValueOrDefault("sign-in")).OfType<string>().Distinct()),
                 }
                 : null,
-            HttpInside = Url("http-inside"),
+            HttpInside = Url("http-inside"), Https = Url("https"),
             Kafka = Text("kafka"), Broker = Text("broker"), Controller = Text("controller"), Http = Url("http"), Control = Url("control"), Registry = Url("registry"), Schemas = Url("schemas"), Link = Url("link"), Quota = Url("quota"), Peers = Url("peers"),
         };
     }

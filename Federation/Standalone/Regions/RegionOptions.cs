@@ -256,6 +256,7 @@ public sealed record RegionOptions
         Controller = Brokers.FirstOrDefault(static broker => broker.IsController)?.Listeners[0].Address,
         Http = Http?.Listener.Url,
         HttpInside = Http?.Listener.InsideAddress is { } inside ? new($"http://{inside}") : null,
+        Https = Http?.Https?.Url,
         Control = Control?.Api.Url,
         Registry = Registry?.Listener.Url,
         Schemas = Control?.Peers is { Security: not ListenerSecurity.Open } peers ? new(peers.Url, SchemaRelay.Prefix) : null,

@@ -56,6 +56,14 @@ public sealed class OpenAccessTests(BridgeWorld world)
     }
 
     [Fact]
+    public async Task The_http_address_leads_to_the_console()
+    {
+        using var browser = new HttpClient();
+        using var answer = await browser.GetAsync(new Uri($"http://127.0.0.1:{world.Port(8080)}"));
+        Assert.Equal((200, "/console"), ((int)answer.StatusCode, answer.RequestMessage!.RequestUri!.AbsolutePath));
+    }
+
+    [Fact]
     public async Task The_demonstration_can_be_run_twice()
     {
         Assert.Contains("1800 records written", (await FedAsync("demo", "--duration", "0")).Output, StringComparison.Ordinal);
@@ -68,6 +76,8 @@ public sealed class OpenAccessTests(BridgeWorld world)
         var stopped = (await world.Eu.GetAsync("/v1/groups/invoicing/lag?tenant=demo-shop")).Ok();
         Assert.InRange((long)stopped["lagRecords"]!, 299, long.MaxValue);
         Assert.Empty(Assert.IsType<JsonArray>((await world.Eu.GetAsync("/v1/topics/positions?tenant=demo-fleet")).Ok()["mirrors"]));
+
+        await Wait.UntilAsync(async () => (await world.Eu.GetAsync("/v1/traffic/topics?topic=demo-fleet/positions")).Ok()["topics"]!.AsArray().Any(static topic => (long)topic!["remoteBytes"]! > 0));
 
         // The other mistakes show only while the applications run.
         string[] found = ["producer-weak-acks", "topic-without-mirror", "group-stopped"];

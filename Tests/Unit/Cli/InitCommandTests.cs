@@ -128,6 +128,7 @@ public sealed class InitCommandTests : IDisposable
 
         // Tenants get this address for their schema clients.
         Assert.True(region.Http is null || HttpPart.AddressesOf(region).Http == (IPAddress.IsLoopback(region.Http.Https!.Bind.Address) ? region.Http.Listener : region.Http.Https).Url);
+        Assert.Equal(region.Http?.Https!.Url.OriginalString, HttpPart.AddressesOf(region).ToDictionary().GetValueOrDefault("https"));
         return options;
     }
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Kernel;
 using Protocol.Contracts.Control;
 
@@ -118,8 +119,69 @@ public sealed class ConsoleSiteTests
         var (response, html) = await _region.SendAsync("/console");
         Assert.Equal(200, response.StatusCode);
         Assert.Contains("Degraded", html, StringComparison.Ordinal);
-        Assert.Contains("eu → us", html, StringComparison.Ordinal);
-        Assert.All(["following", "777 B/s", "Nothing to report"], text => Assert.DoesNotContain(text, html, StringComparison.Ordinal));
+        Assert.Contains("us → eu", html, StringComparison.Ordinal);
+        Assert.All(["following", "777 B/s", "Nothing to report", "eu → us"], text => Assert.DoesNotContain(text, html, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task What_no_region_has_measured_is_not_shown_as_zero()
+    {
+        _region.Answers["/v1/tenants"] = static _ => new { tenants = new[] { new { name = "acme", state = "active", regions = Array.Empty<int>(), credentials = Array.Empty<int>(), topics = 1 } } };
+        _region.Answers["/v1/traffic/tenants"] = static _ => new TenantTrafficList([], [new("eu", "it does not answer")]);
+        var (_, tenants) = await _region.SendAsync("/console/tenants");
+        Assert.Contains("<td class=\"num\">unknown</td>", tenants, StringComparison.Ordinal);
+        Assert.DoesNotContain("0 B", tenants, StringComparison.Ordinal);
+
+        _region.Answers["/v1/status"] = static _ => new StatusResource("eu", [new("us", "unreachable", null, [], null, null, [])], null, []);
+        _region.Answers["/v1/moves"] = static _ => new MoveList([]);
+        _region.Answers["/v1/moves/plan"] = static _ => new FailoverPlan("us", [new("acme", "alone", null, -1, -1, []), new("acme", "_schemas", "eu", 0, 0, [])], [], [], ["its clients"]);
+        var (_, plan) = await _region.SendAsync("/console/failover");
+        Assert.Contains(
+            "Topics with a new home 0 and the schemas of 1 tenant Topics without one 1 would accept no writes Missing records whole topics in the others: 0 Records read again unknown",
+            Regex.Replace(plan, @"(<[^>]*>|\s)+", " "), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("ready", "https://us:8443", "https", "https://us:8443/console/topic?")]
+    [InlineData("ready", "http://us:8080", "http", "http://us:8080/console/topic?")]
+    [InlineData("ready", "http://us:8080", "https", null)]
+    [InlineData("unreachable", "https://us:8443", "https", "https://ap:8443/console/topic?")]
+    public async Task A_link_to_a_topic_elsewhere_keeps_tls_and_avoids_a_lost_region(string state, string home, string scheme, string? link)
+    {
+        (_region.Addresses["us"], _region.Addresses["ap"]) = (new(home), new("https://ap:8443"));
+        _region.Answers["/v1/status"] = _ => new StatusResource("eu", [new("us", state, null, [], null, null, [])], null, []);
+        _region.Answers["/v1/topics/t"] = static _ => new TopicResource { Tenant = "acme", Name = "t", Partitions = 1, Home = "us", Mirrors = ["ap"], FencingEpoch = 1, Configs = [], State = "ready" };
+        var (_, html) = await _region.SendAsync("/console/topic?tenant=acme&topic=t", null, ("X-Forwarded-Proto", scheme));
+        Assert.Contains("Its records are in", html, StringComparison.Ordinal);
+        Assert.Equal(link ?? "", Regex.Match(html, @"https?://[^""]*/console/topic\?").Value);
+    }
+
+    [Theory]
+    [InlineData("format=json&value=null", "would be stored as a tombstone")]
+    [InlineData("format=text&partition=99999999999", "from 0 to 2147483647")]
+    public async Task A_refused_record_is_not_written_and_has_no_command(string fields, string why)
+    {
+        var (response, html) = await _region.SendAsync("/console/topics/produce?tenant=acme&topic=t", $"step=run&{fields}");
+        Assert.Equal(400, response.StatusCode);
+        Assert.Contains(why, html, StringComparison.Ordinal);
+        Assert.DoesNotContain("fed produce", html, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_refusal_names_the_forms_box_once_instead_of_a_flag()
+    {
+        _region.Answers["/v1/status"] = static _ => new StatusResource("eu", [], null, []);
+        _region.Answers["/v1/moves"] = static _ => new Problem("Conflict", 409, "us keeps a; accept that with --accept-loss; us keeps b; accept that with --accept-loss");
+        var (_, html) = await _region.SendAsync("/console/failover/start?region=us", "step=run&confirmation=us");
+        Assert.Contains("us keeps a; us keeps b; accept that with the box \"Accept the loss of records\".", html, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_header_keeps_its_spaces_and_a_command_says_how_to_get_its_credential()
+    {
+        var (_, html) = await _region.SendAsync("/console/topics/produce?tenant=acme&topic=t", "step=command&headers=x%3D+y+%0D%0A");
+        Assert.Contains("--header 'x= y ' --credential acme.json", html, StringComparison.Ordinal);
+        Assert.Contains("fed credential create terminal --tenant acme -o json > acme.json", html, StringComparison.Ordinal);
     }
 
     [Theory]

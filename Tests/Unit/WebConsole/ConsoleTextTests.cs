@@ -22,6 +22,32 @@ public sealed class ConsoleTextTests
         Assert.Equal(["group", "delete", "--tenant", "a b", "--", .. values, ""], words);
     }
 
+    [Theory]
+    [InlineData("@g")]
+    [InlineData("#")]
+    [InlineData("/h")]
+    [InlineData("--tenant")]
+    public async Task Fed_reads_any_name_of_a_command_as_a_name(string name)
+    {
+        await using var server = await Cli.Fed.ServerAsync(500, "text/plain", "");
+        var command = new FedCommand("group describe", name).With("--tenant", name).With("--url", server.Url).ToString();
+        await Cli.Fed.RunAsync(command.Replace("'", "", StringComparison.Ordinal).Split(' ')[1..]);
+        Assert.StartsWith($"/v1/groups/{Uri.EscapeDataString(name)}?lag=true&tenant={Uri.EscapeDataString(name)}", Assert.Single(server.Requests).Target, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("2026-12-29 08:19:30", "2026-12-29 08:19:30Z")]
+    [InlineData("2026-12-29 08:19:30.123 UTC", "2026-12-29 08:19:30.123Z")]
+    [InlineData("2026-12-29T09:19+01:00", "2026-12-29T09:19+01:00")]
+    [InlineData("2h", "2h")]
+    public void A_time_without_a_zone_is_in_utc(string text, string expected) => Assert.Equal(expected, Show.WithZone(text));
+
+    [Theory]
+    [InlineData("POST", "/v1/tenants/acme/passes", "Open records and schemas")]
+    [InlineData("DELETE", "/V1/Topics/passes/", "Delete a topic")]
+    [InlineData("DELETE", "/v1/topics", "Another request")]
+    public void An_entry_of_the_audit_log_is_named_by_its_route(string method, string path, string words) => Assert.Equal(words, AuditWords.Of(method, path));
+
     [Fact]
     public void An_address_escapes_its_values_and_leaves_out_empty_ones() =>
         Assert.Equal("/v1/groups/a%2Fb%3Fc/reset?tenant=x%26y%3D&lag=true", Address.Of($"/v1/groups/{"a/b?c"}/reset?tenant={"x&y="}&topic={null}&lag={true}&all={false}"));
@@ -40,6 +66,7 @@ public sealed class ConsoleTextTests
     [Theory]
     [InlineData("retention.ms", "604800000", "7 days")]
     [InlineData("retention.bytes", "-1", "no limit")]
+    [InlineData("local.retention.ms", "-2", "the same as retention.ms")]
     [InlineData("segment.bytes", "1073741824", "1.1 GB")]
     [InlineData("cleanup.policy", "delete", null)]
     public void Settings_are_shown_with_units(string name, string value, string? shown) => Assert.Equal(shown, Show.Setting(name, value));

@@ -16,7 +16,7 @@ internal sealed class FakeRegion
 
     public FakeRegion()
     {
-        Options = new() { Region = "eu", Apis = AnswerAsync, Secret = "secret"u8.ToArray(), Time = Time, Logger = NullLogger.Instance };
+        Options = new() { Region = "eu", Apis = AnswerAsync, AddressOf = Addresses.GetValueOrDefault, Secret = "secret"u8.ToArray(), Time = Time, Logger = NullLogger.Instance };
         _site = new(Options);
         Answers["/v1/whoami"] = request => Token is null || request.Headers.Authorization == $"Bearer {Token}" ? new OperatorResource("alice", "admin", null, Token is not null, "write", "alice") : 401;
         Answers["/v1/tenants/acme/passes"] = _ => new RecordPassResource("acme", "alice", true, Time.GetUtcNow().AddMinutes(15), "Bearer pass");
@@ -31,6 +31,9 @@ internal sealed class FakeRegion
 
     /// <summary>By path: an answer to write as JSON, or a status.</summary>
     public Dictionary<string, Func<HttpRequest, object>> Answers { get; } = [];
+
+    /// <summary>The HTTP addresses of regions.</summary>
+    public Dictionary<string, Uri> Addresses { get; } = [];
 
     public List<HttpRequest> Requests { get; } = [];
 
@@ -58,7 +61,7 @@ internal sealed class FakeRegion
     {
         Requests.Add(context.Request);
         var answer = Answers.GetValueOrDefault(context.Request.Path.Value!)?.Invoke(context.Request) ?? 503;
-        context.Response.StatusCode = answer as int? ?? 200;
+        context.Response.StatusCode = (answer as Problem)?.Status ?? answer as int? ?? 200;
         return context.Response.WriteAsync(JsonSerializer.Serialize(answer is int status ? new Problem("Error", status, "the API says no") : answer, JsonSerializerOptions.Web));
     }
 }

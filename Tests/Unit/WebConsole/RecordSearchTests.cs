@@ -27,6 +27,37 @@ public sealed class RecordSearchTests
     [InlineData("\"key = 007\"", false)]
     public void A_search_is_a_text_or_a_comparison(string search, bool isFound) => Assert.Equal(isFound, RecordFilter.Parse(search)!(Order));
 
+    [Theory]
+    [InlineData("123456789012345678901234567890123456789", "value > 123456789012345678901234567890123456788", true)]
+    [InlineData("123456789012345678901234567890123456789", "value = 123456789012345678901234567890123456788", false)]
+    [InlineData("1e400", "value > 9007199254740992", true)]
+    [InlineData("-1e-400", "value < 0", true)]
+    [InlineData("42.0", "value = 42", true)]
+    [InlineData("4.2e1", "value != 42", false)]
+    [InlineData("\"42.0\"", "value = 42", false)]
+    public void Numbers_are_compared_with_all_their_digits(string json, string search, bool isFound) =>
+        Assert.Equal(isFound, RecordFilter.Parse(search)!(Order with { Value = JsonElement.Parse(json) }));
+
+    [Fact]
+    public void Numbers_have_the_order_of_their_values()
+    {
+        var numbers = Gen.Select(Gen.Int[-120, 120], Gen.Int[-3, 3], Gen.Bool, static (digits, power, isPlain) =>
+            decimal.Parse($"{digits}e{power}", System.Globalization.NumberStyles.Float) is var value && isPlain ? (Value: value, Text: $"{value}") : (Value: value, Text: $"{digits}e{power}"));
+        Gen.Select(numbers, numbers).Sample(static (a, b) => Math.Sign(DecimalText.Parse(a.Text)!.Value.CompareTo(DecimalText.Parse(b.Text)!.Value)) == a.Value.CompareTo(b.Value), iter: 5000);
+        AnyOf("-", "+", ".", "e", "0", "1", " ", "9223372036854775807").Array[0, 6].Select(static parts => string.Concat(parts)).Sample(
+            static text => DecimalText.Parse(text) is null || double.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out _), iter: 5000);
+    }
+
+    [Theory]
+    [InlineData("ABC", true)]
+    [InlineData(@"\xfe\x00a", true)]
+    [InlineData(@"value = \xff\xfe\x00abc", true)]
+    [InlineData(@"header.id = \xff", true)]
+    [InlineData("YWJj", false)]
+    [InlineData("xf", false)]
+    public void Bytes_are_searched_as_they_are_shown(string search, bool isFound) =>
+        Assert.Equal(isFound, RecordFilter.Parse(search)!(new(0, 0, 0, [new("id", ValueBase64: "/w==")], ValueBase64: "//4AYWJj")));
+
     [Fact]
     public void Any_search_works_or_is_refused() => AnyOf("key", "value", "header", ".", "id", "=", "!", "<", ">", "\"", " ", "1e999", "\ud800", "\n", new string('x', 300))
         .Array[0, 8].Sample(static parts => Assert.True(Record.Exception(() => { RecordFilter.Parse(string.Concat(parts))?.Invoke(Order); }) is null or ApiException), iter: 2000);
@@ -40,7 +71,8 @@ public sealed class RecordSearchTests
     {
         Assert.Equal("""{"id": 9007199254740993, "to": {"city": "Köln"}, "items": [{"n": 1}, {"n": 5}]}""", TextOf(Order.ValuePayload, 100));
         Assert.Equal("""{"id": 900…""", TextOf(Order.ValuePayload, 10));
-        Assert.Equal("a␛\ufffdb", TextOf(new(null, "a\u001b\u202eb", null, null, null), 4));
+        Assert.Equal(@"\xff\xfe\x00a…", TextOf(new(null, null, "//4AYWJj", null, null), 13));
+        Assert.Equal(@"a\x1b\u202eb", TextOf(new(null, "a\u001b\u202eb", null, null, null), 4));
 
         static string TextOf(Payload payload, int maxChars) => string.Concat(payload.Tokens(maxChars, isIndented: false).Select(static token => token.Text));
     }

@@ -1,0 +1,62 @@
+namespace Federation.WebConsole.Pages;
+
+/// <summary>Says in a few words what a request in the audit log has asked for. Pure.</summary>
+internal static class AuditWords
+{
+    /// <summary>Paths are below /v1, and * stands for a name.</summary>
+    private static readonly (string Method, string Path, string Words)[] Routes =
+    [
+        ("POST", "tenants/*/passes", "Open records and schemas"),
+        ("GET", "dead-letters", "List dead letters"),
+        ("GET", "dead-letters/*", "Read dead letters"),
+        ("POST", "dead-letters/*/read", "Read a dead letter"),
+        ("POST", "dead-letters/*/replay", "Replay dead letters"),
+        ("POST", "topics", "Create a topic"),
+        ("PATCH", "topics/*", "Change a topic"),
+        ("DELETE", "topics/*", "Delete a topic"),
+        ("DELETE", "topics/*/mirrors/*", "Remove a mirror"),
+        ("POST", "mirrors/verify", "Verify mirrors"),
+        ("POST", "bundles", "Create a bundle"),
+        ("PATCH", "bundles/*", "Change a bundle"),
+        ("DELETE", "bundles/*", "Delete a bundle"),
+        ("DELETE", "bundles/*/move", "Cancel a move"),
+        ("POST", "groups/*/reset", "Reset offsets"),
+        ("POST", "groups/*/park", "Park a record"),
+        ("POST", "groups/*/limits", "Set limits for lag"),
+        ("DELETE", "groups/*", "Delete a group"),
+        ("POST", "onboardings", "Onboard a tenant"),
+        ("POST", "apply", "Apply a description of tenants"),
+        ("POST", "tenants", "Create a tenant"),
+        ("DELETE", "tenants/*", "Delete a tenant"),
+        ("POST", "tenants/*/suspend", "Suspend a tenant"),
+        ("POST", "tenants/*/resume", "Resume a tenant"),
+        ("POST", "tenants/*/policies", "Set a policy"),
+        ("POST", "tenants/*/credentials", "Create a credential"),
+        ("POST", "tenants/*/credentials/*/rotate", "Rotate a password"),
+        ("DELETE", "tenants/*/credentials/*", "Revoke a credential"),
+        ("POST", "tenants/*/acls", "Add an ACL"),
+        ("POST", "tenants/*/acls/remove", "Remove an ACL"),
+        ("POST", "quotas", "Set limits"),
+        ("POST", "quotas/capacity", "Set the capacity"),
+        ("POST", "moves", "Move homes, or fail over"),
+        ("DELETE", "moves/*", "Cancel a move"),
+        ("DELETE", "moves/*/losses/*", "Close a loss report"),
+        ("POST", "forks/*/reconcile", "Reconcile a fork"),
+        ("DELETE", "forks/*", "Discard a fork"),
+        ("POST", "restore", "Restore topics"),
+        ("POST", "cluster/moves", "Move replicas"),
+        ("DELETE", "cluster/moves", "Cancel moves of replicas"),
+        ("POST", "cluster/leaders", "Elect leaders"),
+        ("DELETE", "nodes/*/*", "Remove a process"),
+        ("DELETE", "regions/*", "Remove a region"),
+    ];
+
+    public static string Of(string method, string path)
+    {
+        var segments = path.TrimEnd('/').Split('/');
+        return Array.Find(Routes, route => route.Method == method && Matches($"/v1/{route.Path}".Split('/'))).Words ?? "Another request";
+
+        bool Matches(string[] pattern) =>
+            pattern.Length == segments.Length && pattern.Zip(segments).All(static pair => pair.First == "*" || pair.First.Equals(pair.Second, StringComparison.OrdinalIgnoreCase));
+    }
+}

@@ -1,12 +1,8 @@
 using System.Diagnostics;
 using Confluent.Kafka;
-using Protocol.Transport;
-using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
-using Protocol.Wire.Records;
 using Tests.World.Harness;
 using Xunit;
-using WireError = Protocol.Wire.ErrorCode;
 
 namespace Tests.World;
 
@@ -125,39 +121,38 @@ public sealed class BrokersTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_leader_with_a_full_disk_refuses_writes_until_there_is_space()
+    public async Task A_leader_with_a_full_disk_hands_over_and_catches_up_when_there_is_space()
     {
         await using var volume = await LoopVolume.CreateAsync(megabytes: 256);
-        await using var trio = new BrokerTrio("full", "--set", "leader.imbalance.check.interval.seconds=2");
+        await using var trio = new BrokerTrio("full");
         Directory.CreateSymbolicLink(trio.FolderOf(1), Directory.CreateDirectory(Path.Combine(volume.MountPoint, "data")).FullName);
         await trio.StartAsync();
         await trio.CreateAsync(Topic, Partitions, minInSync: 2);
+        await trio.UntilInSyncAsync(Topic, 3);
+
+        // On a busy machine, the broker may have been fenced for a moment.
+        await Ask.OnceAsync<ElectLeadersRequest, ElectLeadersResponse>(trio[1].Host, trio[1].Port, new() { TopicPartitions = null, TimeoutMs = 30_000 }, 2);
         var partitions = await trio.UntilAsync(Topic, 3, static p => p.IsrNodes.Count == 3 && p.LeaderId == p.ReplicaNodes[0]);
         var partition = partitions.First(static p => p.LeaderId == 1).PartitionIndex;
 
-        // The test sends the requests itself, because client libraries retry after this error.
-        await using var client = await FrameClient.ConnectAsync(trio[1].Host, trio[1].Port, "test");
-        async Task<WireError> ProduceAsync()
-        {
-            var batch = new RecordBatchBuilder();
-            batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, new byte[100_000]);
-            var records = new ProduceRequest.TopicProduceData.PartitionProduceData { Index = partition, Records = new WireRecords(batch.Build()) };
-            using var reply = await client.CallAsync<ProduceRequest, ProduceResponse>(
-                new() { Acks = -1, TimeoutMs = 30_000, TopicData = [new() { Name = Topic, PartitionData = [records] }] }, 12);
-            return (WireError)reply.Message.Responses[0].PartitionResponses[0].ErrorCode;
-        }
-
-        // The leader may answer other errors first, for example while a replica leaves the ISR.
-        Task UntilAsync(WireError expected, string otherwise) => Wait.UntilAsync(async () => await ProduceAsync() == expected, Limit, () => $"{otherwise}:\n{trio.Output}");
-
-        await UntilAsync(WireError.None, "the broker accepts no records");
+        // The producer repeats a request after KAFKA_STORAGE_ERROR, until another broker leads.
+        using var producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig { BootstrapServers = trio.Bootstrap, EnableIdempotence = true }).Build();
+        Task ProduceAsync(int to) => producer.ProduceAsync(new TopicPartition(Topic, to), new() { Value = new byte[100_000] }).WaitAsync(Limit);
+        await Task.WhenAll(Enumerable.Range(0, Partitions).Select(ProduceAsync));
         volume.Fill();
-        await UntilAsync(WireError.KafkaStorageError, "the broker accepts records although its disk is full");
-        using var consumer = new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig { BootstrapServers = trio.Bootstrap, GroupId = "g" }).Build();
-        consumer.Assign(new TopicPartitionOffset(Topic, partition, 0));
-        Assert.Equal(100_000, consumer.Consume(Limit)?.Message.Value.Length);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await ProduceAsync(partition);
+                return trio.Output.Contains("refuses appends", StringComparison.Ordinal);
+            },
+            Limit,
+            () => $"the broker accepts records although its disk is full:\n{trio.Output}");
+        await ProduceAsync(partition);
+        await trio.UntilAsync(Topic, 3, p => p.PartitionIndex != partition || !p.IsrNodes.Contains(1));
 
         volume.Free();
-        await UntilAsync(WireError.None, "the broker accepts no records although its disk has space");
+        await trio.UntilInSyncAsync(Topic, 3);
+        await trio.CheckReplicasAsync(Topic, Partitions);
     }
 }

@@ -58,6 +58,9 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>Whether the disk refused the last write. Guarded by the lock.</summary>
     public bool IsRefused { get; set; }
 
+    /// <summary>Whether this broker has stopped leading while the disk refused records, and the disk has accepted none since.</summary>
+    public bool HasHandedOver { get; set; }
+
     public long StartOffset => Volatile.Read(ref _logStartOffset);
 
     /// <summary>The offset of the next record, as readers see it. See <see cref="PublishEnd"/>.</summary>
@@ -257,7 +260,7 @@ internal sealed class PartitionLog(Topic topic, TopicPartition name, int index, 
     /// <summary>Notes that the disk accepts writes.</summary>
     public void NoteAccepted()
     {
-        IsRefused = false;
+        (IsRefused, HasHandedOver) = (false, false);
         services.Refusals.OnTaken();
     }
 

@@ -46,7 +46,7 @@ internal sealed class PartitionReplication : PartitionPart
     public bool IsIsolated => _replica is { Machine.IsIsolated: true };
 
     /// <summary>
-    /// Whether this broker must leave the ISR, so that acks=all does not wait for it and another broker leads: the log failed, or a follower's disk refuses records.
+    /// Whether this broker must leave the ISR, so that acks=all does not wait for it and another broker leads: the log failed, or the disk refuses records.
     /// False if no other replica has every committed record.
     /// </summary>
     public bool MustLeave
@@ -56,7 +56,7 @@ internal sealed class PartitionReplication : PartitionPart
             lock (Log.Gate)
             {
                 // ObjectDisposedException: the broker stops, and has handed its partitions over.
-                return (Log.Failure is not (null or ObjectDisposedException) || (Log.IsRefused && _role == ReplicaRole.Follower)) && !Log.IsDeleted
+                return (Log.Failure is not (null or ObjectDisposedException) || (Log.IsRefused && (_role == ReplicaRole.Follower || MayHandOver))) && !Log.IsDeleted
                     && _assignment is { } assignment && assignment.InSync.Contains(Services.Options.NodeId)
                     && (assignment.InSync.Count > 1 || assignment.HasEligible);
             }
@@ -74,6 +74,12 @@ internal sealed class PartitionReplication : PartitionPart
             }
         }
     }
+
+    /// <summary>
+    /// Whether a leader whose disk refuses records may leave. The other replicas must be enough for acks=all. And it leaves only once until its disk accepts records again:
+    /// if all disks are full, it is soon back in the ISR, and the leaders would change without end. The caller holds the lock.
+    /// </summary>
+    private bool MayHandOver => !Log.HasHandedOver && _replica?.Machine is { Role: ReplicaRole.Leader } machine && machine.InSync.Count > machine.MinInSync;
 
     /// <summary>Raises the leader epoch after this broker was elected again.</summary>
     public void RaiseLeaderEpoch(int leaderEpoch) => _leaderEpoch = Math.Max(_leaderEpoch, leaderEpoch);
@@ -132,6 +138,8 @@ internal sealed class PartitionReplication : PartitionPart
             {
                 return false;
             }
+
+            Log.HasHandedOver |= Log.IsRefused && _role == ReplicaRole.Leader && assignment.Leader != nodeId;
 
             // The next append shows whether the disk still refuses records.
             Log.IsRefused = false;

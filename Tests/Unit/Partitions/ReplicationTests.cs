@@ -156,6 +156,28 @@ public class ReplicationTests
     }
 
     [Fact]
+    public async Task Leaders_with_full_disks_hand_over_only_once_and_only_if_enough_replicas_remain()
+    {
+        await using var pair = new ReplicaPair(minInSync: 2);
+        bool LeavesAfterRefusal(int leader)
+        {
+            pair.Elect(leader, 1, 2);
+            Assert.False(pair[leader].MustLeave);
+            pair.Disk(leader).OnWrite = static (_, _) => 0;
+            Assert.Equal(ErrorCode.KafkaStorageError, pair[leader].Append(PartitionWorld.Batch(), 13).Error);
+            return pair[leader].MustLeave;
+        }
+
+        Assert.False(LeavesAfterRefusal(1));
+        pair.MinInSync = 1;
+        Assert.Equal((true, true, false, false), (LeavesAfterRefusal(1), LeavesAfterRefusal(2), LeavesAfterRefusal(1), LeavesAfterRefusal(2)));
+
+        pair.Disk(2).OnWrite = null;
+        Assert.Equal(ErrorCode.None, pair[2].Append(PartitionWorld.Batch(), 13).Error);
+        Assert.True(LeavesAfterRefusal(2));
+    }
+
+    [Fact]
     public async Task A_follower_takes_over_the_gaps_of_a_compacted_log()
     {
         await using var pair = new ReplicaPair();

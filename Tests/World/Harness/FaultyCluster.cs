@@ -98,7 +98,7 @@ internal sealed class FaultyCluster : IAsyncDisposable
             _ => leaders.Find(id => id != controller),
         };
 
-        // A broker whose disk is slow or full keeps its partitions. Producers wait for it, or get a retriable error.
+        // A broker whose disk is slow keeps its partitions. One whose disk is full hands them over, but only once, and here it may be elected again before the next write.
         var keepsLeading = fault is Fault.SlowDisk or Fault.FullDisk;
         int[] others = [.. Enumerable.Range(0, Partitions).Where(p => !keepsLeading || leaders[p] != broker)];
 

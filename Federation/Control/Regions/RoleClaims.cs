@@ -23,22 +23,30 @@ public sealed partial class RoleClaims : IAsyncDisposable
     private readonly IControlLedger _ledger;
     private readonly Func<string, bool> _canServe;
     private readonly Func<Clock, IAsyncDisposable>? _startWork;
+    private readonly Func<IAsyncDisposable>? _startMonitors;
+    private readonly Func<bool> _isActive;
     private readonly Clock _clock;
     private readonly ILogger _logger;
     private readonly BackgroundLoop _loop;
     private (long Term, IAsyncDisposable Work)? _running;
+    private IAsyncDisposable? _monitors;
     private string? _logged;
 
     /// <param name="node">The name of this process.</param>
     /// <param name="canServe">Whether this process can do the work of a role now. Must not wait.</param>
     /// <param name="startWork">Starts the work, which has to call the cluster with the given clock; null if the process lacks the role control.</param>
-    public RoleClaims(RegionId region, string node, IControlLedger ledger, Func<string, bool> canServe, Func<Clock, IAsyncDisposable>? startWork, Clock clock, ILogger logger)
+    /// <param name="startMonitors">Starts work that only reads the cluster. It needs no lease, and so no control quorum: it runs until the ledger names another holder.</param>
+    public RoleClaims(
+        RegionId region, string node, IControlLedger ledger, Func<string, bool> canServe, Func<Clock, IAsyncDisposable>? startWork, Clock clock, ILogger logger,
+        Func<IAsyncDisposable>? startMonitors = null)
     {
+        (_startMonitors, _isActive) = (startMonitors, () => ActiveRoles.IsActive(ledger.Image, region.Name, ActiveRoles.Control, node));
         (_election, _ledger, _canServe, _startWork, _clock, _logger) = (new(region.Name, node), ledger, canServe, startWork, clock, logger);
         _loop = new("claiming the roles of this process", RoleElection.RenewEvery, clock, logger);
 
         // The only control process of a region works as soon as it has started.
         StartWork();
+        StartMonitors();
         ledger.Changed += _loop.Wake;
         _loop.Start(RunAsync);
     }
@@ -58,6 +66,7 @@ public sealed partial class RoleClaims : IAsyncDisposable
     {
         _ledger.Changed -= _loop.Wake;
         await _loop.DisposeAsync().ConfigureAwait(false);
+        await StopMonitorsAsync().ConfigureAwait(false);
         await StopWorkAsync().ConfigureAwait(false);
         if (_ledger.Trouble is null && _election.Release(_ledger.Image) is { } release)
         {
@@ -119,7 +128,18 @@ public sealed partial class RoleClaims : IAsyncDisposable
         {
             LogStarted();
         }
+
+        if (!_isActive())
+        {
+            await StopMonitorsAsync().ConfigureAwait(false);
+        }
+
+        StartMonitors();
     }
+
+    private void StartMonitors() => _monitors ??= _isActive() ? _startMonitors?.Invoke() : null;
+
+    private ValueTask StopMonitorsAsync() => Interlocked.Exchange(ref _monitors, null)?.DisposeAsync() ?? default;
 
     private bool StartWork()
     {

@@ -6,14 +6,16 @@ using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>Measures the region's groups, traffic, sizes and disks, and finds crash loops. Only the region's active control node runs it.</summary>
+/// <summary>Measures the region's groups, traffic, sizes and disks, and finds crash loops. Only the region's active control node runs it, also without a lease.</summary>
 internal sealed class MonitorsPart : IRegionPart
 {
     private readonly GroupMonitor _groups;
     private readonly RegionMonitor _region;
+    private readonly Action _onStopped;
 
-    public MonitorsPart(RegionContext context, LocalRegion region)
+    public MonitorsPart(RegionContext context, LocalRegion region, Action onStopped)
     {
+        _onStopped = onStopped;
         _groups = new(region, context.Ledger, context.Clock, context.Logger("groups"));
         _region = new(region, context.Ledger, _groups, context.Clock, context.Logger("measurements"));
     }
@@ -28,6 +30,7 @@ internal sealed class MonitorsPart : IRegionPart
 
     public async ValueTask DisposeAsync()
     {
+        _onStopped();
         await _region.DisposeAsync().ConfigureAwait(false);
         await _groups.DisposeAsync().ConfigureAwait(false);
     }

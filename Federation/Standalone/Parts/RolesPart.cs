@@ -8,15 +8,16 @@ using Hosting;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>Claims the roles that other processes of the region run too, and runs the reconcilers while this process is the region's active control node.</summary>
+/// <summary>Claims the roles that other processes of the region run too, and runs the reconcilers and the monitors while this process is the region's active control node.</summary>
 internal sealed class RolesPart : IRegionPart
 {
     private readonly RegionContext _context;
     private readonly RoleClaims _claims;
     private readonly QuotaPart? _quotas;
 
-    // The parts of the active control node that have findings or metrics.
+    // The reconcilers that have findings.
     private volatile IRegionPart[] _active = [];
+    private volatile MonitorsPart? _monitors;
 
     /// <param name="region">The region as this process reports it; null without the role control.</param>
     /// <param name="quotas">Has the allocator that this process uses while it is active.</param>
@@ -28,10 +29,11 @@ internal sealed class RolesPart : IRegionPart
         // The registry's start waits for the reconcilers, so these must not wait for the start.
         bool CanServe(string role) => reachesCluster() && (role == ActiveRoles.Control || context.Federation.IsStarted());
         _claims = new(
-            context.Region, context.NodeName, context.Ledger, CanServe, region is null ? null : clock => new Reconcilers(this, region, clock), context.Clock, context.Logger("control"));
+            context.Region, context.NodeName, context.Ledger, CanServe, region is null ? null : clock => new Reconcilers(this, region, clock), context.Clock, context.Logger("control"),
+            region is null ? null : () => _monitors = new(context, region, onStopped: () => _monitors = null));
     }
 
-    public IReadOnlyList<Finding> Findings() => [.. _active.SelectMany(static part => part.Findings())];
+    public IReadOnlyList<Finding> Findings() => [.. _active.SelectMany(static part => part.Findings()), .. _monitors?.Findings() ?? []];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -40,7 +42,7 @@ internal sealed class RolesPart : IRegionPart
             new MetricWriter(writer, labels).Write("federation_control_active", "gauge", "1 on the region's active control node, 0 on a standby.", _context.IsActive ? 1 : 0);
         }
 
-        Array.ForEach(_active, part => part.WriteMetrics(writer, labels));
+        _monitors?.WriteMetrics(writer, labels);
     }
 
     public ValueTask DisposeAsync() => _claims.DisposeAsync();
@@ -61,7 +63,7 @@ internal sealed class RolesPart : IRegionPart
             var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
             region.Activate(topics);
             part._quotas?.RestartAllocator();
-            part._active = [new HomesPart(context), new VerificationPart(part._context), new MonitorsPart(part._context, region)];
+            part._active = [new HomesPart(context), new VerificationPart(part._context)];
             _running =
             [
                 cluster,

@@ -59,6 +59,29 @@ public sealed class RoleClaimsTests
         Assert.Single(broker.RequestsOf(ApiKey.Metadata));
     }
 
+    [Fact]
+    public async Task Monitors_outlast_the_lease_and_end_when_another_process_has_the_role()
+    {
+        var (work, monitors, canServe) = (new Work(), new Work(), true);
+        await using var holder = new RoleClaims(new("eu"), "a", _ledger, _ => Volatile.Read(ref canServe), work.Start, new(_time), NullLogger.Instance, () => monitors.Start(Clock.System));
+        await Wait.UntilAsync(() => work.Clock is not null);
+
+        // It claims its role no more, as without a control quorum.
+        Volatile.Write(ref canServe, false);
+        await UntilEndedAsync(work);
+        Assert.Equal((true, false), (monitors.Clock is not null, monitors.HasEnded));
+
+        var claims = ActiveRoles.HolderOf(_ledger.Image, "eu", ActiveRoles.Control)!.Claims;
+        _ledger.Execute(new FederationCommand.ClaimRoles("eu", "b", new Dictionary<string, long> { [ActiveRoles.Control] = claims }));
+        await UntilEndedAsync(monitors);
+
+        Task UntilEndedAsync(Work running) => Wait.UntilAsync(() =>
+        {
+            _time.Advance(RoleElection.Lease);
+            return running.HasEnded;
+        });
+    }
+
     private RoleClaims Start(string node, Func<Clock, IAsyncDisposable> work) => new(new("eu"), node, _ledger, static _ => true, work, new(_time), NullLogger.Instance);
 
     private sealed class Work : IAsyncDisposable

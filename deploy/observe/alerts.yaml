@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer; if it is the region's only broker, topics with their home there accept no writes"
+          summary: "{{ $labels.instance }} does not answer; `fed status` in a region that runs says what that affects"
           runbook: docs/runbooks/region-down.md
       - alert: FederationGatewayWithoutCluster
         expr: federation_gateway_ready == 0
@@ -22,14 +22,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.region }} receives no changes of the control ledger: topics and tenants cannot be changed there; `fed status` says why"
+          summary: "{{ $labels.instance }} in {{ $labels.region }} receives no changes of the control ledger, so it cannot change topics and tenants; `fed status` says why"
           runbook: docs/runbooks/control-unavailable.md
       - alert: FederationRegionUnreachable
         expr: federation_region_reachable == 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.region }} does not reach {{ $labels.other }}; `fed status` says what that affects"
+          summary: "{{ $labels.instance }} in {{ $labels.region }} does not reach {{ $labels.other }}; `fed status` says what that affects"
           runbook: docs/runbooks/region-unreachable.md
       - alert: FederationLogFailed
         expr: broker_failed_logs > 0
@@ -73,18 +73,18 @@ groups:
           summary: "The mirror of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.destination }} has stopped; `fed mirror status` says why"
           runbook: docs/runbooks/mirror-failed.md
       - alert: FederationMirrorDisconnected
-        expr: federation_mirror_state == 0
+        expr: count without (partition) (federation_mirror_state == 0)
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.destination }} does not reach {{ $labels.source }}, the home of {{ $labels.topic }}"
+          summary: "{{ $labels.destination }} cannot read {{ $value }} partitions of {{ $labels.topic }} from {{ $labels.source }}; `fed status` says why"
           runbook: docs/runbooks/mirror-disconnected.md
       - alert: FederationMirrorBehind
-        expr: federation_mirror_lag_milliseconds > 60000
+        expr: federation_mirror_lag_milliseconds / 1000 > 60
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The mirror of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.destination }} is {{ $value | humanize }} ms behind its home"
+          summary: "The mirror of {{ $labels.topic }}-{{ $labels.partition }} in {{ $labels.destination }} is up to {{ $value | humanizeDuration }} behind its home"
           runbook: docs/runbooks/mirror-behind.md
       - alert: FederationCertificateExpires
         expr: federation_certificate_expires_seconds - time() < 7 * 86400
@@ -151,15 +151,23 @@ groups:
           runbook: docs/runbooks/connections-refused.md
   - name: federation-failures
     rules:
+      - alert: FederationDiskFull
+        expr: increase(broker_refused_appends_total[3m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} in {{ $labels.region }} refuses records; free space. If writes fail although other brokers have room, stop this one"
+          runbook: docs/runbooks/disk-nearly-full.md
+      # The last values bridge the seconds in which a standby takes over.
       - alert: FederationDiskNearlyFull
-        expr: max by (region, broker, directory) (1 - federation_disk_free_bytes / federation_disk_total_bytes) > 0.9
+        expr: max by (region, broker, directory) (1 - last_over_time(federation_disk_free_bytes[2m]) / last_over_time(federation_disk_total_bytes[2m])) > 0.9
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "The disk of broker {{ $labels.broker }} in {{ $labels.region }} is {{ $value | humanizePercentage }} full; at 100 % it refuses writes"
           runbook: docs/runbooks/disk-nearly-full.md
+      # Only the active control node measures. Without a control quorum, no standby can replace it.
       - alert: FederationDisksNotMeasured
-        expr: max by (region) (federation_cluster_sample_age_seconds) > 180
+        expr: group by (region) (federation_control_active) unless min by (region) (federation_cluster_sample_age_seconds) <= 180
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -268,7 +276,7 @@ groups:
           summary: "Members of group {{ $labels.group }} of {{ $labels.tenant }} in {{ $labels.region }} keep ending at the same offset; `fed status` shows the suspect records"
           runbook: docs/runbooks/group-crash-loop.md
       - alert: FederationGroupsNotMeasured
-        expr: max by (region) (federation_groups_sample_age_seconds) > 120
+        expr: group by (region) (federation_control_active) unless min by (region) (federation_groups_sample_age_seconds) <= 120
         for: 1m
         labels: {severity: warning}
         annotations:

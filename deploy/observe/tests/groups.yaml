@@ -161,9 +161,12 @@ tests:
               runbook: docs/runbooks/group-crash-loop.md
       - {alertname: FederationGroupCrashLoop, eval_time: 2m, exp_alerts: []}
 
-  - name: a region that measures nothing
+  - name: eu measures nothing, and ap has only a standby
     interval: 30s
     input_series:
+      - {series: 'federation_control_active{region="eu"}', values: 1x20}
+      - {series: 'federation_control_active{region="us"}', values: 1x20}
+      - {series: 'federation_control_active{region="ap"}', values: 0x20}
       - {series: 'federation_groups_sample_age_seconds{region="eu"}', values: 1+30x20}
       - {series: 'federation_groups_sample_age_seconds{region="us"}', values: 1+0x20}
     alert_rule_test:
@@ -173,4 +176,8 @@ tests:
           - exp_labels: {severity: warning, region: eu}
             exp_annotations:
               summary: "eu cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
+              runbook: docs/runbooks/groups-not-measured.md
+          - exp_labels: {severity: warning, region: ap}
+            exp_annotations:
+              summary: "ap cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
               runbook: docs/runbooks/groups-not-measured.md

@@ -14,7 +14,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: federation, instance: eu-1}
             exp_annotations:
-              summary: "eu-1 does not answer; if it is the region's only broker, topics with their home there accept no writes"
+              summary: "eu-1 does not answer; `fed status` in a region that runs says what that affects"
               runbook: docs/runbooks/region-down.md
 
   - name: a gateway without its cluster
@@ -35,16 +35,16 @@ tests:
   - name: a region without the ledger
     interval: 1m
     input_series:
-      - {series: 'federation_control_available{region="eu"}', values: 0x6}
+      - {series: 'federation_control_available{region="eu",instance="eu-1"}', values: 0x6}
       - {series: 'federation_control_available{region="ap"}', values: 1x6}
     alert_rule_test:
       - {alertname: FederationControlUnavailable, eval_time: 30s, exp_alerts: []}
       - alertname: FederationControlUnavailable
         eval_time: 1m
         exp_alerts:
-          - exp_labels: {severity: critical, region: eu}
+          - exp_labels: {severity: critical, region: eu, instance: eu-1}
             exp_annotations:
-              summary: "eu receives no changes of the control ledger: topics and tenants cannot be changed there; `fed status` says why"
+              summary: "eu-1 in eu receives no changes of the control ledger, so it cannot change topics and tenants; `fed status` says why"
               runbook: docs/runbooks/control-unavailable.md
 
   - name: one region without the ledger is no lost quorum
@@ -73,16 +73,16 @@ tests:
   - name: a region that is cut off
     interval: 1m
     input_series:
-      - {series: 'federation_region_reachable{region="eu",other="us"}', values: 0x7}
+      - {series: 'federation_region_reachable{region="eu",instance="eu-1",other="us"}', values: 0x7}
       - {series: 'federation_region_reachable{region="ap",other="us"}', values: 1x7}
     alert_rule_test:
       - {alertname: FederationRegionUnreachable, eval_time: 90s, exp_alerts: []}
       - alertname: FederationRegionUnreachable
         eval_time: 2m
         exp_alerts:
-          - exp_labels: {severity: critical, region: eu, other: us}
+          - exp_labels: {severity: critical, region: eu, instance: eu-1, other: us}
             exp_annotations:
-              summary: "eu does not reach us; `fed status` says what that affects"
+              summary: "eu-1 in eu does not reach us; `fed status` says what that affects"
               runbook: docs/runbooks/region-unreachable.md
 
   - name: failed logs
@@ -196,11 +196,27 @@ tests:
               summary: "Replicas of partitions that eu-1 leads have left their ISR 4 times in 30 minutes, although no broker has restarted"
               runbook: docs/runbooks/isr-flapping.md
 
-  - name: a disk at 95 %, and one at 85 %
+  - name: a disk that refuses records, and one that did so earlier
     interval: 1m
     input_series:
-      - {series: 'federation_disk_free_bytes{region="eu",broker="1",directory="logs"}', values: 5x9}
-      - {series: 'federation_disk_total_bytes{region="eu",broker="1",directory="logs"}', values: 100x9}
+      - {series: 'broker_refused_appends_total{region="eu",instance="eu-1"}', values: 0 0 7}
+      - {series: 'broker_refused_appends_total{region="eu",instance="eu-2"}', values: 7x2}
+    alert_rule_test:
+      - alertname: FederationDiskFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, region: eu, instance: eu-1}
+            exp_annotations:
+              summary: "The disk of eu-1 in eu refuses records; free space. If writes fail although other brokers have room, stop this one"
+              runbook: docs/runbooks/disk-nearly-full.md
+
+  - name: a disk at 95 % while a standby takes over, and one at 85 %
+    interval: 1m
+    input_series:
+      - {series: 'federation_disk_free_bytes{region="eu",instance="eu-1",broker="1",directory="logs"}', values: 5 5 5 stale}
+      - {series: 'federation_disk_total_bytes{region="eu",instance="eu-1",broker="1",directory="logs"}', values: 100 100 100 stale}
+      - {series: 'federation_disk_free_bytes{region="eu",instance="eu-2",broker="1",directory="logs"}', values: _ _ _ _ 5x5}
+      - {series: 'federation_disk_total_bytes{region="eu",instance="eu-2",broker="1",directory="logs"}', values: _ _ _ _ 100x5}
       - {series: 'federation_disk_free_bytes{region="eu",broker="2",directory="logs"}', values: 15x9}
       - {series: 'federation_disk_total_bytes{region="eu",broker="2",directory="logs"}', values: 100x9}
     alert_rule_test:
@@ -213,9 +229,12 @@ tests:
               summary: "The disk of broker 1 in eu is 95% full; at 100 % it refuses writes"
               runbook: docs/runbooks/disk-nearly-full.md
 
-  - name: disks that are not measured
+  - name: eu has an old sample of its disks, and us has only a standby
     interval: 1m
     input_series:
+      - {series: 'federation_control_active{region="eu"}', values: 1x7}
+      - {series: 'federation_control_active{region="us"}', values: 0x7}
+      - {series: 'federation_control_active{region="ap"}', values: 1x7}
       - {series: 'federation_cluster_sample_age_seconds{region="eu"}', values: 300x7}
       - {series: 'federation_cluster_sample_age_seconds{region="ap"}', values: 5x7}
     alert_rule_test:
@@ -226,6 +245,10 @@ tests:
           - exp_labels: {severity: warning, region: eu}
             exp_annotations:
               summary: "eu cannot measure its disks, so their alert does not fire; `fed status` says why"
+              runbook: docs/runbooks/disk-nearly-full.md
+          - exp_labels: {severity: warning, region: us}
+            exp_annotations:
+              summary: "us cannot measure its disks, so their alert does not fire; `fed status` says why"
               runbook: docs/runbooks/disk-nearly-full.md
 
   - name: a mirror that has stopped
@@ -247,15 +270,16 @@ tests:
     interval: 1m
     input_series:
       - {series: 'federation_mirror_state{region="us",topic="acme.orders",partition="0",source="eu",destination="us"}', values: 0x7}
+      - {series: 'federation_mirror_state{region="us",topic="acme.orders",partition="1",source="eu",destination="us"}', values: 0x7}
       - {series: 'federation_mirror_state{region="ap",topic="acme.orders",partition="0",source="eu",destination="us"}', values: 2x7}
     alert_rule_test:
       - {alertname: FederationMirrorDisconnected, eval_time: 90s, exp_alerts: []}
       - alertname: FederationMirrorDisconnected
         eval_time: 2m
         exp_alerts:
-          - exp_labels: {severity: warning, region: us, topic: acme.orders, partition: "0", source: eu, destination: us}
+          - exp_labels: {severity: warning, region: us, topic: acme.orders, source: eu, destination: us}
             exp_annotations:
-              summary: "us does not reach eu, the home of acme.orders"
+              summary: "us cannot read 2 partitions of acme.orders from eu; `fed status` says why"
               runbook: docs/runbooks/mirror-disconnected.md
 
   - name: a mirror that is behind
@@ -270,7 +294,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, region: us, topic: acme.orders, partition: "0", source: eu, destination: us}
             exp_annotations:
-              summary: "The mirror of acme.orders-0 in us is 90k ms behind its home"
+              summary: "The mirror of acme.orders-0 in us is up to 1m 30s behind its home"
               runbook: docs/runbooks/mirror-behind.md
 
   - name: a certificate that expires in a day, and one in 30 days

@@ -9,12 +9,10 @@ namespace Federation.Cli;
 /// <summary>`fed whoami` and `fed audit`: what an operator may do, and what operators have done.</summary>
 internal static class AccessCommands
 {
-    private const long MaxSinceSeconds = 100L * 365 * 24 * 3600;
-
     private static readonly Option<string?> Tenant = new("--tenant") { Description = "Only requests about this tenant" };
     private static readonly Option<string?> Operator = new("--operator") { Description = "Only requests of this operator" };
     private static readonly Option<string?> Search = new("--search") { Description = "Only requests whose method, path or details have this text" };
-    private static readonly Option<long?> Since = new("--since") { Description = "Only requests of this last period, as 2h or 7d", CustomParser = NumberOption.ReadSeconds };
+    private static readonly Option<string?> Since = new("--since") { Description = "Only requests since then: how long ago, as 2h or 7d, or a time, as 2027-01-31T08:00:00Z" };
     private static readonly Option<int> Limit = new("--limit") { Description = "At most so many, the newest ones", DefaultValueFactory = _ => 100, CustomParser = NumberOption.Read };
 
     public static Command BuildWhoAmI() => new Command("whoami", "The operator whose token or certificate `fed` uses").Does(async (client, parsed, format, cancel) =>
@@ -51,7 +49,9 @@ internal static class AccessCommands
     private static async Task<AuditList> ReadAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {
         var limit = parsed.GetValue(Limit) is > 0 and var count ? count : throw new CliException("--limit is a number from 1", ExitCode.Usage);
-        var since = parsed.GetValue(Since) is { } seconds ? TimeProvider.System.GetUtcNow().AddSeconds(-Math.Min(seconds, MaxSinceSeconds)) : (DateTimeOffset?)null;
+        var since = parsed.GetValue(Since) is not { } text ? (DateTimeOffset?)null
+            : Moments.TryParse(text, TimeProvider.System.GetUtcNow(), out var ms, out var why) ? DateTimeOffset.FromUnixTimeMilliseconds(ms)
+            : throw new CliException($"--since: {why}", ExitCode.Usage);
         var all = new AuditList([], Next: null, []);
         do
         {

@@ -22,7 +22,8 @@ internal static class Output
         Print(value, type, format, columns, rows, Console.Out);
 
     /// <param name="to">The output. Everything except Console.Out counts as redirected.</param>
-    public static void Print<T>(T value, JsonTypeInfo<T> type, string format, string[] columns, IEnumerable<string[]> rows, TextWriter to)
+    /// <param name="keepsTenant">Show the tenant column in a terminal even if all rows have the same tenant.</param>
+    public static void Print<T>(T value, JsonTypeInfo<T> type, string format, string[] columns, IEnumerable<string[]> rows, TextWriter to, bool keepsTenant = false)
     {
         if (format == Json)
         {
@@ -42,7 +43,7 @@ internal static class Output
             return;
         }
 
-        foreach (var line in ForTerminal(columns, [.. rows], AnsiConsole.Profile.Width))
+        foreach (var line in ForTerminal(columns, [.. rows], AnsiConsole.Profile.Width, keepsTenant))
         {
             to.WriteLine(line);
         }
@@ -52,10 +53,11 @@ internal static class Output
     /// Lays out a table for a terminal. Leaves out the tenant column if all rows have the same tenant. Prints errors, which are sentences, on lines of their
     /// own below the table.
     /// </summary>
-    internal static List<string> ForTerminal(string[] columns, IReadOnlyList<string[]> rows, int width)
+    internal static List<string> ForTerminal(string[] columns, IReadOnlyList<string[]> rows, int width, bool keepsTenant = false)
     {
         var hasErrors = columns[^1] == ErrorColumn;
-        var shown = Enumerable.Range(0, columns.Length - (hasErrors ? 1 : 0)).Where(at => columns[at] != TenantColumn || rows.DistinctBy(row => row[at]).Count() > 1).ToList();
+        var shown = Enumerable.Range(0, columns.Length - (hasErrors ? 1 : 0))
+            .Where(at => keepsTenant || columns[at] != TenantColumn || rows.DistinctBy(row => row[at]).Count() > 1).ToList();
         var lines = TextTable.Lines([.. shown.Select(at => columns[at])], [.. rows.Select(row => shown.Select(at => row[at]).ToArray())], width);
         if (hasErrors)
         {

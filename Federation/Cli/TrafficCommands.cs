@@ -12,14 +12,17 @@ internal static class TrafficCommands
 
     public static Command BuildTraffic()
     {
-        var topic = new Argument<string?>("topic") { Description = "Show this topic's partitions in each region", Arity = ArgumentArity.ZeroOrOne };
+        var topic = new Argument<string?>("topic") { Description = "Show this topic's partitions in each region. Write it as NAME or TENANT/NAME", Arity = ArgumentArity.ZeroOrOne };
         var tenant = new Option<string?>("--tenant") { Description = "The tenant (default: all tenants; for one topic, demo)" };
         var limit = new Option<int?>("--limit") { Description = "How many topics to show (default: 20)" };
         return new Command("traffic", "The busiest and the largest topics, with their rates in the last 30 seconds") { topic, tenant, limit }.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(topic) is { } name)
             {
-                return await ShowTopicAsync(client, parsed, name, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
+                var (whose, own) = name.Split('/', 2) is [var prefix, var rest] ? (prefix, rest) : (parsed.GetValue(tenant), name);
+                return whose != (parsed.GetValue(tenant) ?? whose)
+                    ? throw new CliException($"{name} and --tenant name different tenants", ExitCode.Usage)
+                    : await ShowTopicAsync(client, parsed, own, whose, cancel).ConfigureAwait(false);
             }
 
             var path = ControlClient.OfTenant($"/v1/traffic/topics{(parsed.GetValue(limit) is { } most ? $"?limit={most}" : "")}", parsed.GetValue(tenant));
@@ -27,7 +30,7 @@ internal static class TrafficCommands
             Output.Print(
                 list, TrafficJson.Default.TopicTrafficList, format, ["TENANT", "TOPIC", .. RateColumns],
                 list.Topics.Select(static string[] (one) => [one.Tenant, one.Name, .. Cells(one.Rate, one.SizeBytes, one.RemoteBytes)]), parsed.InvocationConfiguration.Output);
-            Output.SayIfEmpty(parsed, list.Topics, "No topic has been measured. A new one appears after a few seconds.");
+            Output.SayIfEmpty(parsed, list.Topics, $"No topic has been measured.{(list.Unknown is [] ? " A new one appears after a few seconds." : "")}");
             return SayUnknown(parsed, list.Unknown);
         });
     }
@@ -66,12 +69,11 @@ internal static class TrafficCommands
             }
             else
             {
-                // Other tables leave out a column TENANT that has one value. Here it is what the row is about.
                 Output.Print(
-                    report, TrafficJson.Default.UsageReport, format, ["NAME", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE"],
+                    report, TrafficJson.Default.UsageReport, format, ["TENANT", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE"],
                     report.Rows.Select(static string[] (row) =>
                         [row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut), Bytes(row.StoredBytes), Bytes(row.RemoteBytes)]),
-                    parsed.InvocationConfiguration.Output);
+                    parsed.InvocationConfiguration.Output, keepsTenant: true);
             }
 
             Output.SayIfEmpty(parsed, report.Rows, $"No usage was counted in {report.Month}. New traffic appears after a few seconds, and usage is kept for 400 days.");
@@ -96,7 +98,8 @@ internal static class TrafficCommands
         var (topic, _) = await client.GetAsync(ControlClient.OfTenant(path, tenant), TrafficJson.Default.TopicTrafficDetails, cancel).ConfigureAwait(false);
         if (topic is { Regions: [], Unknown: [] })
         {
-            throw new CliException($"no region has measured a topic {name} of tenant {topic.Tenant}. A new one appears after a few seconds", ExitCode.NotFound);
+            var hint = tenant is null ? "For another tenant, use --tenant. " : "";
+            throw new CliException($"no region has measured a topic {name} of tenant {topic.Tenant}. {hint}A new topic appears after a few seconds", ExitCode.NotFound);
         }
 
         Output.Print(

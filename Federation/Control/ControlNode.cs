@@ -84,7 +84,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     internal Usage.UsageReports Usage { get; } = new(options);
 
     /// <summary>Finds the usual mistakes.</summary>
-    public FederationDoctor Doctor => field ??= new(ledger, options, FindingsAsync);
+    public FederationDoctor Doctor => field ??= new(ledger, options, AllFindingsAsync);
 
     /// <summary>Moves of topics' homes between regions.</summary>
     public HomeMoves Moves => field ??= new(ledger, new PeerMirrors(options.PeerOf), options.Clock) { BundleTopics = BundleTopics };
@@ -132,9 +132,8 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
     public async Task<StatusResource> StatusAsync(RegionId seenFrom, QuorumResource? control, CancellationToken cancel, Func<string, bool>? isShown = null)
     {
-        var regions = options.Regions();
-        var reports = await Task.WhenAll(regions.Select(region => ExamineAsync(region.Region, cancel))).ConfigureAwait(false);
-        return FederationStatus.Describe(seenFrom.Name, [.. regions.Zip(reports)], control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs, isShown);
+        var regions = await ExamineAsync(cancel).ConfigureAwait(false);
+        return FederationStatus.Describe(seenFrom.Name, regions, control, (ledger as LedgerFollower)?.SilentNode, ledger.Image, options.Clock.WallMs, isShown);
     }
 
     /// <summary>The findings that `fed status` shows in a region.</summary>
@@ -462,6 +461,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         var reports = await Task.WhenAll(regions.Select(region => ReportAsync(region, cancel))).ConfigureAwait(false);
         return regions.Zip(reports).ToDictionary(static pair => pair.First, static pair => pair.Second);
     }
+
+    private async Task<IReadOnlyList<Core.Health.Finding>> AllFindingsAsync(CancellationToken cancel) => FederationStatus.Find(
+        await ExamineAsync(cancel).ConfigureAwait(false), Quorum.QuorumEndpoint.Describe(ledger as Quorum.QuorumLedger), (ledger as LedgerFollower)?.SilentNode, ledger.Image,
+        options.Clock.WallMs);
+
+    private Task<(RegionAddresses Addresses, RegionReport Report)[]> ExamineAsync(CancellationToken cancel) =>
+        Task.WhenAll(options.Regions().Select(async region => (region, await ExamineAsync(region.Region, cancel).ConfigureAwait(false))));
 
     /// <summary>A region's report, with the findings about its cluster and its other processes.</summary>
     private async Task<RegionReport> ExamineAsync(RegionId region, CancellationToken cancel)

@@ -131,6 +131,7 @@ public sealed class FederationHost : IAsyncDisposable
         var tls = _options.Tls is { } files ? new MachineTls(files, loggers.CreateLogger("tls")) : null;
         await CheckAloneAsync([_options.OwnControlNode, _options.Regions[0].Control?.Peers?.Url], tls, clock, cancel).ConfigureAwait(false);
         var audit = new AuditLog(_options.DataFolder, clock, loggers.CreateLogger("audit"));
+        Own(audit);
         var ledger = await LedgerAccess.OpenAsync(_options, tls, clock, loggers.CreateLogger("control"), cancel, audit).ConfigureAwait(false);
         _parts.Add(ledger);
         if (_options.Node is not null)

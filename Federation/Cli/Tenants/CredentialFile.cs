@@ -20,9 +20,13 @@ internal static class CredentialFile
             var length = await input.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false);
             return length <= MaxBytes ? FileText.Decode(bytes.AsSpan(0, length), file?.Name ?? "standard input") : throw NoCredential($"it has more than {MaxBytes} bytes");
         }
+        catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
+        {
+            throw new CliException($"there is no file {file}. `fed credential create … -o json` prints a credential: save that in it", ExitCode.Usage);
+        }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw NoCredential(e.Message);
+            throw new CliException($"the credential cannot be read: {e.Message}", ExitCode.Usage);
         }
     }
 

@@ -20,6 +20,9 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     /// <summary>The tenants whose operators may see the request in the audit log.</summary>
     public IReadOnlyCollection<string> Concerned => _concerned;
 
+    /// <summary>What the request has changed for each tenant, for the audit log; empty if its path and its body say that.</summary>
+    public ILookup<string, string> Changes { get; private set; } = Array.Empty<string>().ToLookup(static tenant => tenant);
+
     /// <summary>Why the operator sends the request, for the audit log; null if no reason was given.</summary>
     public string? Reason { get; set; }
 
@@ -58,6 +61,13 @@ internal sealed class Caller(Operator who, bool isSignedIn)
         Check(tenant);
         Note(tenant);
         return tenant;
+    }
+
+    /// <summary>Notes what a request has changed that can be about many tenants. Each of them sees its own changes in the audit log.</summary>
+    public void NoteChanges(IEnumerable<(string Tenant, string What)> changes)
+    {
+        Changes = changes.ToLookup(static change => change.Tenant, static change => change.What);
+        Changes.ToList().ForEach(tenant => Note(tenant.Key));
     }
 
     /// <summary>Lets a tenant's operators see this request in the audit log, unless the caller does not manage the tenant.</summary>

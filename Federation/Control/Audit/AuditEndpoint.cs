@@ -21,21 +21,28 @@ internal static class AuditEndpoint
         }
 
         app.MapMethods("/v1/audit", Reads.Methods, async (
-            Caller caller, string? tenant, string? @operator, string? search, DateTimeOffset? since, DateTimeOffset? before, int? limit, CancellationToken cancel) =>
+            Caller caller, string? tenant, string? @operator, string? search, string? since, string? before, int? limit, CancellationToken cancel) =>
         {
             var count = limit is < 1 or > Limits.MaxAuditPageEntries ? throw RefusedException.Invalid($"`limit` is 1 to {Limits.MaxAuditPageEntries}") : limit ?? DefaultEntries;
 
             // One more entry shows whether there is another page.
-            var query = new AuditQuery(count + 1) { Tenants = tenant is null ? caller.Operator.Tenants : [tenant], Operator = @operator, Search = search, Since = since, Before = before };
+            var now = options.Clock.Provider.GetUtcNow();
+            var query = new AuditQuery(count + 1)
+            {
+                Tenants = tenant is null ? caller.Operator.Tenants : [tenant], Operator = @operator, Search = search,
+                Since = Parameters.TimeOf(nameof(since), since, now), Before = Parameters.TimeOf(nameof(before), before, now),
+            };
             var asking = options.AuditPeers?.ReadAsync(query, cancel) ?? Task.FromResult<AuditList[]>([]);
             var (own, others) = (log.Read(query, cancel), await asking.ConfigureAwait(false));
             var entries = query.Newest(own.Concat(others.SelectMany(static answer => answer.Entries)));
 
             // A deleted tenant may have had the same name.
             var tenants = options.Control.Tenants.Ledger.Image.Tenants;
-            var shown = entries.Take(count).Where(entry => caller.SeesAll || entry.Time.ToUnixTimeMilliseconds() >= tenants.Find(entry.Tenant!)?.CreatedMs);
-            return Results.Json(
-                new AuditList([.. shown], entries.Count > count ? entries[count - 1].Time : null, [.. others.SelectMany(static answer => answer.Troubles)]), AccessJson.Default.AuditList);
+            var isGap = entries.Take(count).ToLookup(static entry => entry.Method == AuditQueue.Gap);
+            var shown = isGap[false].Where(entry => caller.SeesAll || entry.Time.ToUnixTimeMilliseconds() >= tenants.Find(entry.Tenant!)?.CreatedMs);
+            var problems = others.SelectMany(static answer => answer.Troubles)
+                .Concat(isGap[true].Select(static gap => $"entries of {gap.Region} are lost, because a disk refused them: {gap.Details}"));
+            return Results.Json(new AuditList([.. shown], entries.Count > count ? entries[count - 1].Time : null, [.. problems]), AccessJson.Default.AuditList);
         }).Produces<AuditList>().For(Scope.Filtered);
     }
 }

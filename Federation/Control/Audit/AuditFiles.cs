@@ -31,33 +31,39 @@ internal sealed class AuditFiles(string folder, int maxFiles, int maxFileBytes)
         }
     }
 
-    /// <summary>Returns when the entries are on the disk.</summary>
+    /// <summary>Returns when the entries are on the disk. After a failure, the same entries can be appended again.</summary>
     public void Append(IEnumerable<AuditEntry> entries)
     {
         Disk.CreateDirectory(folder);
         var numbers = Numbers();
-        var isNew = numbers.Count == 0 || new FileInfo(PathOf(numbers[0])).Length >= maxFileBytes;
-        var path = PathOf(numbers.FirstOrDefault() + (isNew ? 1 : 0));
-        using (var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite))
+        var path = PathOf(numbers.FirstOrDefault() + (numbers.Count == 0 || new FileInfo(PathOf(numbers[0])).Length >= maxFileBytes ? 1 : 0));
+        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
+        var length = RandomAccess.GetLength(file);
+        if (length == 0)
         {
-            var length = RandomAccess.GetLength(file);
-            Span<byte> last = [LineEnd];
-            RandomAccess.Read(file, last, Math.Max(0, length - 1));
-            List<byte> lines = last[0] == LineEnd ? [] : [LineEnd];
-            foreach (var entry in entries)
-            {
-                lines.AddRange([.. Write(entry), LineEnd]);
-            }
+            Numbers().Skip(maxFiles).Select(PathOf).ToList().ForEach(File.Delete);
+            Disk.SyncDirectory(folder);
+        }
 
-            Disk.AllowOnlyOwner(file);
+        Span<byte> last = [LineEnd];
+        RandomAccess.Read(file, last, Math.Max(0, length - 1));
+        List<byte> lines = last[0] == LineEnd ? [] : [LineEnd];
+        foreach (var entry in entries)
+        {
+            lines.AddRange([.. Write(entry), LineEnd]);
+        }
+
+        Disk.AllowOnlyOwner(file);
+        try
+        {
             RandomAccess.Write(file, lines.ToArray().AsSpan(), length);
             Disk.SyncData(file, path);
         }
-
-        if (isNew)
+        catch (IOException)
         {
-            numbers.Skip(maxFiles - 1).Select(PathOf).ToList().ForEach(File.Delete);
-            Disk.SyncDirectory(folder);
+            // A full disk may have taken some of the lines.
+            RandomAccess.SetLength(file, length);
+            throw;
         }
     }
 
@@ -65,7 +71,7 @@ internal sealed class AuditFiles(string folder, int maxFiles, int maxFileBytes)
     public List<AuditEntry> Read(AuditQuery query, CancellationToken cancel)
     {
         // Searching the bytes is much faster than parsing them.
-        var (found, names) = (new List<AuditEntry>(), query.Tenants?.Select(static tenant => Encoding.UTF8.GetBytes($"\"{tenant}\"")).ToArray());
+        var (found, names) = (new List<AuditEntry>(), query.Tenants?.Append(AuditQueue.Gap).Select(static name => Encoding.UTF8.GetBytes($"\"{name}\"")).ToArray());
         foreach (var number in Numbers().TakeWhile(_ => found.Count < query.Limit))
         {
             cancel.ThrowIfCancellationRequested();

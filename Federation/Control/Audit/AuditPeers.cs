@@ -21,8 +21,9 @@ public sealed class AuditPeers(IFederationView ledger, string own, Action<Socket
 
     /// <summary>The answer of each node. One that does not answer has no entries, and a message.</summary>
     public Task<AuditList[]> ReadAsync(AuditQuery query, CancellationToken cancel) => Task.WhenAll(ledger.Image.Nodes.Values
-        .Select(static node => (node.Key, Address: Uri.TryCreate(node.Addresses.GetValueOrDefault("peers"), UriKind.Absolute, out var address) ? address : null))
-        .Where(node => node.Key != own && node.Address is not null).Select(node => ReadAsync(node.Key, node.Address!, query, cancel)));
+        .Select(static node => (
+            node.Key, Name: $"process {node.Name} in {node.Region}", Address: Uri.TryCreate(node.Addresses.GetValueOrDefault("peers"), UriKind.Absolute, out var address) ? address : null))
+        .Where(node => node.Key != own && node.Address is not null).Select(node => ReadAsync(node.Name, node.Address!, query, cancel)));
 
     public void Dispose()
     {

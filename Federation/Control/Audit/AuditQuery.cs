@@ -18,10 +18,13 @@ public sealed record AuditQuery(int Limit)
     /// <summary>Exclusive.</summary>
     public DateTimeOffset? Before { get; init; }
 
-    internal bool Matches(AuditEntry entry) => !(entry.Time < Since) && !(entry.Time >= Before) && entry.Operator == (Operator ?? entry.Operator)
-        && (Tenants is null || (entry.Tenant is { } tenant && Tenants.Contains(tenant)))
-        && (Search is null || $"{entry.Method} {entry.Path} {entry.Details}".Contains(Search, StringComparison.OrdinalIgnoreCase));
+    /// <summary>Any of the entries that a gap stands for may have matched.</summary>
+    internal bool Matches(AuditEntry entry) => !(entry.Time < Since) && !(entry.Time >= Before) && (entry.Method == AuditQueue.Gap || IsAbout(entry));
 
     /// <summary>The newest of some entries.</summary>
     internal List<AuditEntry> Newest(IEnumerable<AuditEntry> entries) => [.. entries.OrderByDescending(static entry => entry.Time).Take(Limit)];
+
+    private bool IsAbout(AuditEntry entry) => entry.Operator == (Operator ?? entry.Operator)
+        && (Tenants is null || (entry.Tenant is { } tenant && Tenants.Contains(tenant)))
+        && (Search is null || $"{entry.Method} {entry.Path} {entry.Details}".Contains(Search, StringComparison.OrdinalIgnoreCase));
 }

@@ -47,7 +47,7 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
             if (!isNoted)
             {
                 isNoted = true;
-                var reason = caller.Reason is { } text ? $"reason=\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"" : "";
+                var reason = caller.Reason is { } text ? Describe("reason", text) : "";
                 var what = string.Join(' ', Describe(request.Query).Prepend(reason).Append(body).Where(static part => part.Length > 0));
                 Store(request, caller, what, context.Response.StatusCode, caller.SeesAll);
                 if (caller.IsSignedIn)
@@ -63,6 +63,8 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
     /// <summary>Stores a change that the operator may not make.</summary>
     public void NoteRefused(HttpContext context, Caller caller, int status) =>
         Store(context.Request, caller, string.Join(' ', Describe(context.Request.Query)), status, isOfFederation: false);
+
+    private static string Describe(string name, string text) => $"{name}=\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 
     private static IEnumerable<string> Describe(IQueryCollection parameters) =>
         LoggedParameters.Where(parameters.ContainsKey).Select(name => $"{name}=\"{JsonEncodedText.Encode(parameters[name].ToString())}\"");
@@ -100,7 +102,9 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
     }
 
     private void Store(HttpRequest request, Caller caller, string what, int status, bool isOfFederation) => options.Audit?.Append(
-        caller.Concerned.DefaultIfEmpty().Select(tenant => new AuditEntry(default, options.Region.Name, caller.Operator.Name, tenant, request.Method, request.Path.Value ?? "", what, status)),
+        caller.Concerned.DefaultIfEmpty().Select(tenant => new AuditEntry(
+            default, options.Region.Name, caller.Operator.Name, tenant, request.Method, request.Path.Value ?? "",
+            tenant is not null && caller.Changes.Contains(tenant) ? $"{Describe("changes", string.Join(", ", caller.Changes[tenant]))} {what}".TrimEnd() : what, status)),
         isOfFederation);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "{At:u} {Operator}: {Method} {Path} {What} answered {Status}")]

@@ -203,7 +203,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
         var partitions = await FactsAsync(calls, topics, cancel).ConfigureAwait(false);
         var moves = (partitions.Exists(p => p.IsUnderReplicated) ? await ReplicaMoves.ListAsync(calls, cancel).ConfigureAwait(false) : [])
             .ToDictionary(move => (move.Topic, move.Partition), move => move.Adding);
-        var findings = FindingSummary.Of(ClusterChecks.Of(
+        var findings = FindingSummary.WithEachTenant(ClusterChecks.Of(
             [.. described.Brokers.Select(b => new BrokerFacts(b.BrokerId, $"{b.Host}:{b.Port}", b.IsFenced))],
             partitions.ConvertAll(p => moves.TryGetValue((p.Topic, p.Index), out var adding) ? p with { Adding = adding } : p),
             isMirror));

@@ -91,7 +91,8 @@ public sealed class GroupMonitor : IAsyncDisposable
             var groups = all.FindAll(group => GroupRules.Split(group.Name) is var (tenant, name)
                 && image.Tenants.Find(tenant) is not null && MeasuredGroups.IsCurrentIn(image, _region.Region, tenant, name));
             var measured = MeasuredGroups.Choose(groups, image);
-            _last = new(_clock.Monotonic, measured, groups.Count - measured.Count + unreadable.Count, FindingSummary.Of(groups.Select(GroupChecks.Of).OfType<Finding>())) { All = groups };
+            var findings = FindingSummary.WithEachTenant(groups.Select(GroupChecks.Of).OfType<Finding>());
+            _last = new(_clock.Monotonic, measured, groups.Count - measured.Count + unreadable.Count, findings) { All = groups };
         }
         catch (IOException)
         {

@@ -9,16 +9,15 @@ namespace Federation.Control.Health;
 /// <summary>Passes the state of a federation to the health checks, and describes their findings for the API. Pure.</summary>
 internal static class FederationStatus
 {
+    /// <summary>The findings of all regions, before they are filtered and summarized.</summary>
     /// <param name="control">The control quorum; null if a single control node keeps the ledger.</param>
     /// <param name="silentNode">The address of the single control node if it does not answer; else null.</param>
     /// <param name="nowMs">Milliseconds since the Unix epoch.</param>
-    /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
-    public static StatusResource Describe(
-        string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs,
-        Func<string, bool>? isShown = null)
+    public static IReadOnlyList<Finding> Find(
+        IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs)
     {
         var unreachable = regions.Where(static region => region.Report.SilentSinceMs is not null).Select(static region => region.Addresses.Region.Name).ToList();
-        Finding[] all =
+        return
         [
             .. control is not null
                 ? ControlChecks.OfQuorum(control.Leader, [.. control.Nodes.Where(static node => node.Role != "observer").Select(static node => new VoterFacts(node.Name, node.SilentMs))], unreachable)
@@ -30,6 +29,15 @@ internal static class FederationStatus
                 .Select(finding => finding.In(region.Addresses.Region))),
             .. TopicChecks.Of(image, nowMs),
         ];
+    }
+
+    /// <summary>The state of the regions, with a summary of what <see cref="Find"/> returns.</summary>
+    /// <param name="isShown">For an operator of tenants: whether a tenant is one of them. Null: all findings are shown.</param>
+    public static StatusResource Describe(
+        string seenFrom, IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs,
+        Func<string, bool>? isShown = null)
+    {
+        var all = Find(regions, control, silentNode, image, nowMs);
         var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown));
         return new(
             seenFrom,

@@ -19,7 +19,7 @@ internal static class FindingCodec
     };
 
     /// <summary>A severity that this version does not know counts as critical.</summary>
-    public static IReadOnlyList<Finding> Read(FindingList list) => FindingSummary.Of(list.Findings.Select(static message =>
+    public static IReadOnlyList<Finding> Read(FindingList list) => FindingSummary.WithEachTenant(list.Findings.Select(static message =>
         new Finding(
             message.Code, Enum.IsDefined((Severity)message.Severity) ? (Severity)message.Severity : Severity.Critical, new(message.SubjectKind, message.SubjectName),
             message.Evidence, message.Remedy) { Partitions = message.Partitions, More = message.More, IsLikely = message.IsLikely }));

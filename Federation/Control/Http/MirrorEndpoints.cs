@@ -14,6 +14,9 @@ internal static class MirrorEndpoints
         app.MapMethods("/v1/mirrors", Reads.Methods, async (
             Caller caller, int? limit, int? offset, string? search, string? tenant, string? topic, string? source, string? region, string? state, CancellationToken cancel) =>
         {
+            var image = options.Control.Tenants.Ledger.Image;
+            (source, region) = (Parameters.RegionOf(source, image), Parameters.RegionOf(region, image));
+            state = Parameters.OneOf(nameof(state), state, "connecting", "catching-up", "following", "failed");
             var all = (await options.Control.ReadMirrorsAsync(cancel).ConfigureAwait(false)).Partitions(name => caller.Lists(name, tenant), hidesLinkErrors: !caller.SeesAll);
             var (items, page) = new ListQuery(limit, offset, search).Take(
                 all.Where(m => (m.Topic, m.Source, m.Region, m.State) == (topic ?? m.Topic, source ?? m.Source, region ?? m.Region, state ?? m.State)), static m => $"{m.Tenant}.{m.Topic}");

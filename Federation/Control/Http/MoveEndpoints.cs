@@ -24,13 +24,14 @@ internal static class MoveEndpoints
         }).Produces<FailoverPlan>().For(Scope.Federation);
         app.MapMethods("/v1/moves", Reads.Methods, (Caller caller, int? limit, int? offset, string? search, string? tenant, string? state, bool? evidence) =>
         {
+            state = Parameters.OneOf(nameof(state), state, "fencing", "draining", "promoting", "cancelling", "altering", "done");
             var (items, page) = new ListQuery(limit, offset, search).Take(
                 moves.List(tenant).Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)), static move => $"{move.Tenant}.{move.Topic}");
             return Results.Json(
                 ListOf(items, evidence) with { Forks = evidence == true ? Array.FindAll(forks.List(tenant), fork => caller.Sees(fork.Tenant)) : null, Page = page }, MoveJson.Default.MoveList);
         }).Produces<MoveList>().For(Scope.Filtered);
         app.MapPost("/v1/moves", (Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) =>
-            MoveAsync(moves, Allowed(control, caller, body), evidence, staying, cancel))
+            MoveAsync(moves, caller, Allowed(control, caller, body), evidence, staying, cancel))
             .ProducesChange<MoveList>().For(Scope.Filtered);
         app.MapDelete("/v1/moves/{topic}", (string topic, string? tenant, CancellationToken cancel) =>
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
@@ -53,6 +54,8 @@ internal static class MoveEndpoints
 
         new SelfService(control, caller, tenant!).CheckChange(topic: null, body.To);
         return body.Failover || body.AcceptLoss ? throw RefusedException.Forbidden("a failover gives up a region; ask an operator of the whole federation")
+            : body is { From: not null, Topics: null or [], Bundle: null }
+                ? throw RefusedException.Forbidden("only an operator of the whole federation drains a region; `fed topic move` and `fed bundle move` move your own homes")
             : body is { To: null } or { Topics: null or [], Bundle: null } ? throw RefusedException.Invalid("name the topics or the bundle, and the new home with --to")
             : body with { Tenant = tenant };
     }
@@ -74,7 +77,7 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while at least one move is in progress; 409 when all were refused.</summary>
-    private static async Task<IResult> MoveAsync(HomeMoves moves, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
+    private static async Task<IResult> MoveAsync(HomeMoves moves, Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel)
     {
         var (error, message, results) = await moves.MoveAsync(body, cancel).ConfigureAwait(false);
         if (error != Core.Homes.FederationError.None)
@@ -82,6 +85,7 @@ internal static class MoveEndpoints
             return Problems.Result(error, message);
         }
 
+        caller.NoteChanges(results.Where(static move => move.State != "refused").Select(static move => (move.Tenant, $"move {move.Topic} to {move.To}")));
         StayingTopic[] left = staying != true ? []
             : [.. moves.Staying(body).Select(static topic => new StayingTopic(topic.Tenant.Name, topic.Name)), .. await moves.LeftBehindAsync(results, cancel).ConfigureAwait(false)];
         return Array.TrueForAll(results, r => r.State == "refused")

@@ -49,7 +49,7 @@ internal static partial class Problems
         }
         catch (BadHttpRequestException e) when (!context.Response.HasStarted)
         {
-            var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}" : e.Message;
+            var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}" : Parameters.WhyNotBound(context) ?? e.Message;
             await WriteAsync(context, e.StatusCode, why).ConfigureAwait(false);
         }
         catch (Groups.RefusedException e) when (!context.Response.HasStarted)
@@ -70,6 +70,7 @@ internal static partial class Problems
     /// <summary>What the router refuses, it refuses without a word.</summary>
     private static string WhyUnrouted(HttpContext context) => context.Response.StatusCode switch
     {
+        StatusCodes.Status400BadRequest when Parameters.WhyNotBound(context) is { } why => why,
         StatusCodes.Status404NotFound => $"there is no {context.Request.Path}",
         StatusCodes.Status405MethodNotAllowed => $"{context.Request.Path} takes {context.Response.Headers.Allow}, not {context.Request.Method}",
         StatusCodes.Status415UnsupportedMediaType => "a body has to be application/json",

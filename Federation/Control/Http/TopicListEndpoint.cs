@@ -12,6 +12,7 @@ internal static class TopicListEndpoint
     public static void Map(WebApplication app, ControlNode control) => app.MapMethods("/v1/topics", Reads.Methods, async (
         Caller caller, int? limit, int? offset, string? search, string? tenant, string? region, bool? local, bool? groups, bool? schemaLogs, CancellationToken cancel) =>
     {
+        region = Parameters.RegionOf(region, control.Tenants.Ledger.Image);
         var reading = groups == true ? control.Groups.Recent.GetAsync(cancel) : null;
         var others = local != true ? new([])
             : limit is null ? await control.LocalTopics.ListAsync(tenant, cancel).ConfigureAwait(false)

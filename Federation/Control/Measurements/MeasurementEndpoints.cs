@@ -20,7 +20,8 @@ internal static class MeasurementEndpoints
     {
         var (traffic, json) = (options.Control.Traffic, TrafficJson.Default);
         Audience Existing(Caller caller, string? tenant) =>
-            tenant is null || options.IsTenant(tenant) ? AudienceOf(caller, tenant) : throw RefusedException.NotFound($"there is no tenant {tenant}");
+            tenant is null || options.IsTenant(tenant) ? AudienceOf(caller, tenant)
+            : throw RefusedException.NotFound($"there is no tenant {(TenantId.IsLegal(tenant) ? tenant : $"'{tenant}'")}");
 
         app.MapMethods("/v1/traffic", Reads.Methods, async (Caller caller, string? tenant, bool? samples, CancellationToken cancel) =>
             Results.Json(await traffic.OverviewAsync(Existing(caller, tenant), samples == true, cancel).ConfigureAwait(false), json.TrafficOverview))
@@ -45,7 +46,7 @@ internal static class MeasurementEndpoints
         app.MapMethods("/v1/brokers", Reads.Methods, async (CancellationToken cancel) => Results.Json(await traffic.BrokersAsync(cancel).ConfigureAwait(false), json.BrokerList))
             .Produces<BrokerList>().For(Scope.Federation);
         app.MapMethods("/v1/doctor", Reads.Methods, async (Caller caller, string? tenant, CancellationToken cancel) =>
-            Results.Json(await options.Control.Doctor.ExamineAsync(options.Region, Existing(caller, tenant), cancel).ConfigureAwait(false), json.DoctorReport))
+            Results.Json(await options.Control.Doctor.ExamineAsync(Existing(caller, tenant), cancel).ConfigureAwait(false), json.DoctorReport))
             .Produces<DoctorReport>().For(Scope.Filtered);
         app.MapMethods("/v1/usage", Reads.Methods, async (Caller caller, string? month, string? tenant, bool? total, bool? regions, string? format, CancellationToken cancel) =>
         {

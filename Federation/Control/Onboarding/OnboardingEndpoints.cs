@@ -58,7 +58,7 @@ internal static class OnboardingEndpoints
         app.MapPost("/v1/apply", async (Caller caller, ApplyBody body, CancellationToken cancel) =>
         {
             var result = await wishes.ApplyAsync(body, cancel).ConfigureAwait(false);
-            Array.ForEach(body.DryRun || result.Problems.Length > 0 ? [] : result.Changes, change => caller.Note(change.Tenant));
+            caller.NoteChanges(body.DryRun || result.Problems.Length > 0 ? [] : result.Changes.Select(static change => (change.Tenant, $"{change.Action} {change.What}")));
             return Results.Json(
                 result, ApplyJson.Default.ApplyResult, statusCode: result.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
         }).ProducesChange<ApplyResult>().For(Scope.Federation);

@@ -31,7 +31,7 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
     /// <summary>The findings that need an operator, as sentences.</summary>
     public IReadOnlyList<string> Troubles
     {
-        get => Finding.ToSentences(Findings);
+        get => Finding.ToSentences(FindingSummary.Of(Findings));
         init => Findings = Finding.FromSentences(value);
     }
 

@@ -129,7 +129,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     {
         var (before, mirrors) = (_ledger.Image, _link.Mirrors());
         var (findings, topics) = await _cluster.Inspector.ExamineAsync(cancel, name => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true).ConfigureAwait(false);
-        return FindingSummary.Of(
+        return FindingSummary.WithEachTenant(
         [
             .. findings,
             .. topics is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, topics, _ledger.Image),
@@ -224,7 +224,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => _groupSteps.RunAsync(call, cancel);
 
     public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
-        Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets)
+        Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })
         : Monitor?.AnswerAsync(call, cancel) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
@@ -265,6 +265,10 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         await Groups.DisposeAsync().ConfigureAwait(false);
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
+
+    private string? WhyUsageIsIncomplete() => Volatile.Read(ref _processes).UnheardGateways(_ledger.Image, Region, _link.Node, Clock.System.Monotonic).ToList() is [_, ..] nodes
+        ? $"the gateways of {string.Join(", ", nodes)} do not report, so their last traffic may be missing"
+        : null;
 
     private Finding WithForecast(Finding finding) => CapacityChecks.WithForecast(finding, Monitor?.Disks ?? []);
 

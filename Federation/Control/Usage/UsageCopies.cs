@@ -10,16 +10,19 @@ internal static class UsageCopies
     private const int SheetsPerCall = 20;
 
     /// <summary>Fetches the sheets of some days that the region has in a later version. They are not saved yet.</summary>
-    public static async Task FetchAsync(UsageFolder own, IRegionPeer region, DateOnly from, DateOnly to, CancellationToken cancel)
+    /// <returns>Why the region's own sheets may be incomplete; null if they are complete.</returns>
+    public static async Task<string?> FetchAsync(UsageFolder own, IRegionPeer region, DateOnly from, DateOnly to, CancellationToken cancel)
     {
-        var theirs = (await region.MeasureAsync(new MeasureCall.ListSheets(from, to), cancel).ConfigureAwait(false)).Versions;
-        foreach (var ids in Later(theirs, own.List(from, to)))
+        var theirs = await region.MeasureAsync(new MeasureCall.ListSheets(from, to), cancel).ConfigureAwait(false);
+        foreach (var ids in Later(theirs.Versions, own.List(from, to)))
         {
             foreach (var sheet in (await region.MeasureAsync(new MeasureCall.ReadSheets(ids), cancel).ConfigureAwait(false)).Sheets)
             {
                 own.Put(sheet);
             }
         }
+
+        return theirs.Problem;
     }
 
     /// <summary>Sends the sheets of some days that the region lacks, or has in an earlier version.</summary>

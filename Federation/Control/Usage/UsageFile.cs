@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Federation.Core.Usage;
@@ -10,7 +11,11 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
 {
     private const int PresentFormat = 1;
 
-    public static byte[] Write(UsageSheet sheet) => JsonSerializer.SerializeToUtf8Bytes(new(PresentFormat, sheet.Tenants), UsageFileJson.Default.UsageFile);
+    /// <summary>The CRC-32C of the names and numbers. A file without it is not checked.</summary>
+    public uint? Checksum { get; init; }
+
+    public static byte[] Write(UsageSheet sheet) =>
+        JsonSerializer.SerializeToUtf8Bytes(new(PresentFormat, sheet.Tenants) { Checksum = ChecksumOf(sheet) }, UsageFileJson.Default.UsageFile);
 
     /// <summary>Throws <see cref="InvalidDataException"/> and <see cref="IOException"/>.</summary>
     public static UsageSheet Read(Stream file, SheetVersion named)
@@ -20,7 +25,8 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
             var content = file.Length <= Limits.MaxUsageSheetBytes ? JsonSerializer.Deserialize(file, UsageFileJson.Default.UsageFile)
                 : throw new InvalidDataException($"it has more than {Limits.MaxUsageSheetBytes} bytes");
             return content is { Format: not PresentFormat } ? throw new InvalidDataException($"it has format {content.Format}, and this version reads format {PresentFormat}")
-                : content is not null && new UsageSheet(named.Id, named.Version, content.Tenants) is var sheet && sheet.IsLegal() ? sheet
+                : content is not null && new UsageSheet(named.Id, named.Version, content.Tenants) is var sheet && sheet.IsLegal()
+                    ? content.Checksum is null || content.Checksum == ChecksumOf(sheet) ? sheet : throw new InvalidDataException("its checksum is wrong")
                 : throw new InvalidDataException("it has an invalid name or number");
         }
         catch (JsonException e)
@@ -28,6 +34,11 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
             throw new InvalidDataException(e.Message, e);
         }
     }
+
+    private static uint ChecksumOf(UsageSheet sheet) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Concat(
+        from tenant in sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal)
+        let used = tenant.Value
+        select $"{tenant.Key} {used.BytesIn} {used.RecordsIn} {used.BytesOut} {used.StoredBytes} {used.RemoteBytes}\n")));
 }
 
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectRequiredConstructorParameters = true, AllowDuplicateProperties = false)]

@@ -46,6 +46,7 @@ public sealed class UsageKeeper : IAsyncDisposable
     private Instant _takenAt;
     private Instant? _copiedAt;
     private long _sentChanges;
+    private IRegionPeer? _control;
 
     /// <summary>Starts to collect.</summary>
     public UsageKeeper(UsageOptions options)
@@ -131,6 +132,12 @@ public sealed class UsageKeeper : IAsyncDisposable
 
     private async Task<TimeSpan> CopyAsync(CancellationToken cancel)
     {
+        // After a takeover, the new control node lacks what only the old one has got.
+        if (_options.PeerOf(_options.Region) is var control && control != _control)
+        {
+            (_control, _sentChanges) = (control, 0);
+        }
+
         var isDue = _copiedAt is not { } last || _options.Clock.Monotonic - last >= CopyInterval;
         if (isDue || _options.Folder.Changes != _sentChanges)
         {

@@ -22,11 +22,8 @@ internal sealed class UsageReports(ControlOptions options)
 
         // A damaged file is noticed when it is read. Then the copy of another region replaces it.
         days.ForEach(day => folder.SumOf(day));
-        var regions = await RegionAnswers.AskAsync(options, audience, async region =>
-        {
-            await UsageCopies.FetchAsync(folder, region, first, days[^1], cancel).ConfigureAwait(false);
-            return new();
-        }).ConfigureAwait(false);
+        var regions = await RegionAnswers.AskAsync(
+            options, audience, async region => new() { Problem = await UsageCopies.FetchAsync(folder, region, first, days[^1], cancel).ConfigureAwait(false) }).ConfigureAwait(false);
 
         var rows = days.SelectMany(day => RowsOf(folder.SumOf(day), isTotal ? name : day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)))
             .AggregateBy(static row => row.Key, TenantUsage.None, static (sum, row) => sum.Then(row.Value))

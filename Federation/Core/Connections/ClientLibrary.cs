@@ -15,6 +15,8 @@ public sealed class ClientLibrary
     private static readonly ClientLibrary KafkaJs = new("`idempotent: true` in `kafka.producer()`, and `acks: -1` in `send()`");
     private static readonly ClientLibrary Python = new("`enable_idempotence=True` and `acks='all'` in its constructor. Upgrade a version that lacks the first one");
     private static readonly ClientLibrary Other = new("the settings that Kafka's Java client calls `enable.idempotence=true` and `acks=all`");
+    private static readonly ClientLibrary Unnamed = new(
+        $"idempotence and acks=all. In KafkaJS, that is {KafkaJs.SafeProducer}. In Sarama, it is {Sarama.SafeProducer}. In kafka-python and aiokafka, it is {Python.SafeProducer}");
 
     private ClientLibrary(string safeProducer) => SafeProducer = safeProducer;
 
@@ -35,6 +37,7 @@ public sealed class ClientLibrary
         "" when clientId is "kafkajs" => KafkaJs,
         "" when clientId is "sarama" => Sarama,
         "" when clientId.StartsWith("kafka-python", StringComparison.Ordinal) || clientId.StartsWith("aiokafka", StringComparison.Ordinal) => Python,
+        "" => Unnamed,
         _ => Other,
     };
 }

@@ -56,7 +56,7 @@ public static class ConsumerChecks
                 $"See in the consumers' logs whether they hang, repeat a record or fail to commit. `fed group describe {arguments}` shows the partitions."),
             _ when topic is not null && group.Members >= topic.Value.Partitions && late.Count == partitions.Count => FindingKind.GroupNeedsPartitions.About(
                 subject,
-                $"{Named(subject)} falls behind in all partitions, although each has its own member: {waiting}",
+                $"{Named(subject)} falls behind wherever it reads, although it has a member for each partition: {waiting}",
                 $"Make the consumers faster, or run more members and {AddPartitions(topic.Value.Name, 2 * topic.Value.Partitions, facts)}"),
             _ => FindingKind.GroupFallingBehind.About(
                 subject,

@@ -29,16 +29,17 @@ public static class Doctor
         bool Sees(FindingSubject subject) => audience.Sees(subject, facts.Image);
         bool IsShown(string topic) => IsApplications(topic, facts.Image) && Sees(FindingSubject.Topic(topic));
         var groups = facts.Groups.Where(group => Sees(FindingSubject.Group(group.Name))).ToList();
-        return FindingSummary.Of(
+        var findings = FindingSummary.Of(
         [
             .. facts.Producers.Where(producer => IsShown(producer.Topic)).SelectMany(ProducerChecks.Of),
             .. facts.Hot.Where(hot => IsShown(hot.Partition.Topic)).Select(ProducerChecks.Of),
             .. groups.SelectMany(group => ConsumerChecks.Of(group, facts)),
-            .. RedundancyChecks.Of([.. facts.Cluster.Topics.Values.Where(topic => IsShown(topic.Name) && facts.IsHomeOf(topic.Name))], facts),
+            .. RedundancyChecks.Of([.. facts.Cluster.Topics.Values.Where(topic => IsShown(topic.Name) && facts.IsHomeOf(topic.Name))], facts, audience),
 
             // The health checks have the crash loops of all tenants, but only a summary of them.
             .. audience.Tenants is null ? CapacityChecks.Of(facts.Cluster.Brokers, facts.Disks) : groups.Select(GroupChecks.Of).OfType<Finding>(),
         ]);
+        return [.. findings.Select(finding => finding with { Remedy = finding.Remedy + WhoCanRemedy(finding, audience) })];
     }
 
     /// <summary>
@@ -71,4 +72,12 @@ public static class Doctor
     public static bool IsApplications(string clusterName, FederationImage image) => GroupRules.Split(clusterName) is var (tenant, name)
         && name != FederatedTopic.SchemaLogName && !Tenancy.TenantNames.IsInternalTopic(name) && !TopicFork.IsNameOfFork(name)
         && !image.Leaving.ContainsKey(clusterName) && image.Tenants.Find(tenant) is { State: not Tenancy.Accounts.TenantState.Deleted };
+
+    /// <summary>A further sentence if the audience may not run the remedy's commands; else empty.</summary>
+    private static string WhoCanRemedy(Finding finding, Audience audience) =>
+        audience.Tenants is not null && (finding.Code == FindingKind.TopicOneReplica.Code || finding.Code == FindingKind.ClusterOneBroker.Code)
+            ? " Only an operator of the whole federation can do that."
+        : audience.Principal is not null && finding.Code != FindingKind.HotKey.Code && finding.Remedy.Contains("`fed ", StringComparison.Ordinal)
+            ? " `fed` needs an operator's token for that, not a credential."
+        : "";
 }

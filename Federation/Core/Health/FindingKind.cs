@@ -32,7 +32,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind BrokerDown = new("broker-down", Severity.Warning, "Start the broker with its data folder.");
     public static readonly FindingKind BrokerStopped = new("broker-stopped", Severity.Critical, "Remove the cause, and start the broker's process again with its data folder.");
     public static readonly FindingKind BrokerDisk = new(
-        "broker-disk", Severity.Critical, "Free space on the broker's disk, enlarge it or repair it, without deleting files in the data folder. Restart the broker if the finding stays.");
+        "broker-disk",
+        Severity.Critical,
+        "Free space on the broker's disk, enlarge it or repair it, without deleting files in the data folder. Restart the broker if the finding stays. "
+        + "If writes fail meanwhile although the other brokers are in sync and have room, stop this one: they then lead its partitions.");
     public static readonly FindingKind BrokerMetadata = new(
         "broker-metadata", Severity.Critical, "Check that a majority of the cluster's controllers runs, that the broker reaches them, and that its disk is writable.");
     public static readonly FindingKind ReplicaDiverged = new(
@@ -143,7 +146,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "disk-nearly-full", Severity.Warning, "Enlarge the disk, lower the retention of large topics, which `fed traffic` shows, or add a broker. Delete no files in the data folder.");
     public static readonly FindingKind DiskFilling = DiskNearlyFull with { Code = "disk-filling", IsLikely = true };
 
-    // Traces and events.
+    // The audit log, traces and events.
+    public static readonly FindingKind AuditNotStored = new(
+        "audit-not-stored", Severity.Warning, "Free space on the disk of the process's data folder, or repair it. Do not stop the process before: the entries are only in its memory.");
     public static readonly FindingKind TracesNotExported = new(
         "traces-not-exported", Severity.Warning, "Start the collector or repair the network to it, or correct the settings `traces.otlp` and `traces.protocol`.");
     public static readonly FindingKind EventsNotPublished = new(

@@ -49,7 +49,8 @@ internal static class Phrases
     {
         >= 1e9 => $"{bytes / 1e9:0.#} GB",
         >= 1e6 => $"{bytes / 1e6:0.#} MB",
-        _ => $"{bytes / 1e3:0.#} kB",
+        >= 1e3 => $"{bytes / 1e3:0.#} kB",
+        _ => Count((long)bytes, "byte"),
     };
 
     /// <summary>A further sentence for advice about a failover, if only removed mirrors have the topic; else empty.</summary>

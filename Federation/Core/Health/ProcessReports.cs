@@ -29,6 +29,11 @@ public sealed record ProcessReports(Instant Started)
     public ProcessReports With(string node, IReadOnlyList<Finding>? findings, Instant now) =>
         this with { Last = Last.SetItem(node, (now, findings ?? Last.GetValueOrDefault(node).Findings ?? [])) };
 
+    /// <summary>The region's other processes with a gateway that have not reported lately, or not yet.</summary>
+    /// <param name="own">The name of the control node's process; null if it runs the whole federation.</param>
+    public IEnumerable<string> UnheardGateways(FederationImage image, RegionId region, string? own, Instant now) =>
+        GatewayAddresses.NodesOf(image, region).Where(node => own is not null && node != own && (!Last.TryGetValue(node, out var last) || now - last.At > MaxSilence));
+
     /// <summary>The findings of the processes that the ledger has for the region, and one for each that is silent.</summary>
     /// <param name="own">The name of the control node's process; null if it runs the whole federation.</param>
     public IEnumerable<Finding> Judge(FederationImage image, RegionId region, string? own, Instant now)

@@ -22,9 +22,9 @@ public static class ProducerChecks
             yield break;
         }
 
-        var software = counted.Software.Name.Length > 0 ? Shown($"{counted.Software.Name} {counted.Software.Version}") : "an unnamed library";
+        var software = counted.Software.Name.Length > 0 ? $" with {Shown($"{counted.Software.Name} {counted.Software.Version}")}" : "";
         var written = $"{Shown(counted.Principal)} has written {Count(counted.Records, "record")} to {Named(subject)}";
-        var client = $"The last write was {Roughly(producer.IdleSeconds)} ago, by the client '{Shown(counted.ClientId)}' with {software}";
+        var client = $"The last write was {Roughly(producer.IdleSeconds)} ago, by the client '{Shown(counted.ClientId)}'{software}";
         var remedy = $"Set {ClientLibrary.Of(counted.Software, counted.ClientId).SafeProducer}.";
         yield return counted.Acks switch
         {

@@ -11,20 +11,25 @@ public static class RedundancyChecks
     private const int UsualReplicas = 3;
 
     /// <param name="topics">Topics that clients write to in this region.</param>
-    public static IEnumerable<Finding> Of(IReadOnlyList<TopicSample> topics, DoctorFacts facts) =>
-        OfReplicas([.. topics.Where(static topic => topic.Partitions.Any(static partition => partition.Replicas.Count == 1))], facts.Cluster.Brokers.Count)
+    public static IEnumerable<Finding> Of(IReadOnlyList<TopicSample> topics, DoctorFacts facts, Audience audience)
+    {
+        var single = topics.Where(static topic => topic.Partitions.Any(static partition => partition.Replicas.Count == 1));
+        return (facts.Cluster.Brokers.Count is > 1 and var brokers ? single.Select(topic => OfReplicas(topic, brokers)) : OfOneBroker(single, facts, audience))
             .Concat(topics.Select(topic => OfMirrors(topic.Name, facts)).OfType<Finding>());
+    }
 
-    /// <summary>With one broker, all topics have the same cause and the same remedy. So a tenant gets one finding.</summary>
-    private static IEnumerable<Finding> OfReplicas(List<TopicSample> single, int brokers) => brokers > 1
-        ? single.Select(topic => FindingKind.TopicOneReplica.About(
-            FindingSubject.Topic(topic.Name),
-            $"{Named(FindingSubject.Topic(topic.Name))} has only one replica, so it is unavailable while its broker is down, and lost with that broker's disk",
-            $"Run `fed topic reassign {ArgumentsOf(topic.Name, "TOPIC")} --replicas {Math.Min(brokers, UsualReplicas)}` with this region's --url.")
-            with { Partitions = topic.Partitions.Count(static partition => partition.Replicas.Count == 1) })
-        : single.CountBy(static topic => topic.Tenant).Select(static tenant => FindingKind.ClusterOneBroker.About(
-            FindingSubject.Tenant(tenant.Key),
-            $"{Count(tenant.Value, "topic")} of {tenant.Key} {(tenant.Value == 1 ? "has" : "have")} only one replica, because the cluster has one broker"));
+    private static Finding OfReplicas(TopicSample topic, int brokers) => FindingKind.TopicOneReplica.About(
+        FindingSubject.Topic(topic.Name),
+        $"{Named(FindingSubject.Topic(topic.Name))} has only one replica, so it is unavailable while its broker is down, and lost with that broker's disk",
+        $"Run `fed topic reassign {ArgumentsOf(topic.Name, "TOPIC")} --replicas {Math.Min(brokers, UsualReplicas)}` with this region's --url.")
+        with { Partitions = topic.Partitions.Count(static partition => partition.Replicas.Count == 1) };
+
+    /// <summary>With one broker, all topics have the same cause and the same remedy. So the region has one finding, or each tenant of an audience that sees only some.</summary>
+    private static IEnumerable<Finding> OfOneBroker(IEnumerable<TopicSample> single, DoctorFacts facts, Audience audience) =>
+        single.CountBy(topic => audience.Tenants is null ? FindingSubject.OwnRegion : FindingSubject.Tenant(topic.Tenant)).Select(same => FindingKind.ClusterOneBroker.About(
+            same.Key,
+            $"{Count(same.Value, "topic")}{(audience.Tenants is null ? "" : $" of {same.Key.Name}")} {(same.Value == 1 ? "has" : "have")} only one replica, "
+            + $"because the cluster of {facts.Region} has one broker"));
 
     private static Finding? OfMirrors(string clusterName, DoctorFacts facts)
     {

@@ -11,6 +11,8 @@ public static class TenantFindings
         finding.Subject.Split().Tenant is { } tenant ? (isShown(tenant) ? finding with { More = 0 } : null)
         : finding.Code == FindingKind.RegionUnreachable.Code ? InGeneral(finding, $"{finding.Region} does not answer")
         : finding.Code == FindingKind.ControlUnavailable.Code ? InGeneral(finding, "topics and tenants cannot be changed, because control nodes do not answer")
+        : finding.Code == FindingKind.ClusterWithoutController.Code || finding.Code == FindingKind.ClusterUnreachable.Code
+            ? InGeneral(finding, $"brokers of {finding.Region} do not answer, so reads and writes may fail there")
         : null).OfType<Finding>();
 
     private static Finding InGeneral(Finding finding, string evidence) => finding with { Evidence = evidence, Remedy = Remedy, Partitions = 0, More = 0 };

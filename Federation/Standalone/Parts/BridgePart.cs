@@ -29,7 +29,7 @@ internal sealed class BridgePart : IRegionPart
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy($"{tenant}.{ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic}") is not null,
-            Examine = (audience, token) => context.Federation.Control.Doctor.ExamineAsync(context.Region, audience, token),
+            Examine = context.Federation.Control.Doctor.ExamineAsync,
             IsReady = () => gateway.IsReady,
             Clock = context.Clock,
             Logger = logger,

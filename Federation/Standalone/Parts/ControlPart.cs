@@ -94,6 +94,7 @@ internal sealed class ControlPart : IRegionPart
     public IReadOnlyList<Finding> Findings() =>
     [
         .. Trouble is { } problem ? [FindingKind.LedgerNotFollowed.About(FindingSubject.Control, problem)] : Array.Empty<Finding>(),
+        .. _context.Federation.Audit?.Problem is { } refusal ? [FindingKind.AuditNotStored.About(FindingSubject.OwnRegion, refusal)] : Array.Empty<Finding>(),
         .. _onboarder?.Findings() ?? [],
         .. _events?.Findings() ?? [],
     ];

@@ -171,9 +171,9 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public IReadOnlyList<AcknowledgedEnd> Acknowledged() => [.. Parts.OfType<GatewayPart>().SelectMany(static gateway => gateway.Acknowledged())];
 
-    public IReadOnlyList<Finding> Findings() => FindingSummary.Of(Parts.SelectMany(static part => part.Findings()));
+    public IReadOnlyList<Finding> Findings() => FindingSummary.WithEachTenant(Parts.SelectMany(static part => part.Findings()));
 
-    public IReadOnlyList<string> Troubles() => Finding.ToSentences(Findings());
+    public IReadOnlyList<string> Troubles() => Finding.ToSentences(FindingSummary.Of(Findings()));
 
     /// <summary>Writes the metrics of all parts.</summary>
     public void WriteMetrics(TextWriter writer)

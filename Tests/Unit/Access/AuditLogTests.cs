@@ -65,11 +65,48 @@ public sealed class AuditLogTests : IDisposable
     }
 
     [Fact]
-    public void A_disk_that_fails_does_not_stop_operators()
+    public void Entries_wait_in_memory_until_the_disk_takes_them()
     {
-        File.WriteAllText(Path.Combine(_folder, "audit_log"), "not a folder");
-        Open().Append([Entry(0)], isOfFederation: true);
-        Assert.Empty(Open().Read(new(9), CancellationToken.None));
+        var (log, blocker) = (Open(), Path.Combine(_folder, "audit_log"));
+        File.WriteAllText(blocker, "not a folder");
+        log.Append([Entry(0)], isOfFederation: true);
+        log.Append([Entry(1)], isOfFederation: false);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(["/1", "/0"], log.Read(new(9), CancellationToken.None).Select(static entry => entry.Path));
+        Assert.NotNull(log.Problem);
+
+        File.Delete(blocker);
+        _time.Advance(TimeSpan.FromMinutes(1));
+        Assert.Equal(["/1", "/0"], Open().Read(new(9), CancellationToken.None).Select(static entry => entry.Path));
+        Assert.Null(log.Problem);
+    }
+
+    [Fact]
+    public async Task Entries_that_memory_cannot_hold_leave_a_gap_that_every_query_reports()
+    {
+        var (log, blocker) = (Open(), Path.Combine(_folder, "audit_log"));
+        File.WriteAllText(blocker, "not a folder");
+        log.Append(Enumerable.Range(0, AuditLog.MaxWaiting + 3).Select(Entry), isOfFederation: true);
+        File.Delete(blocker);
+        log.Dispose();
+
+        await using var api = await Cli.ControlApi.StartAsync(audit: Open());
+        var run = await api.FedAsync($"audit --tenant acme --search /{AuditLog.MaxWaiting}");
+        Assert.Equal(8, run.Code);
+        Assert.Contains("entries of eu are lost, because a disk refused them: 3 from 2000-01-01 00:00:00Z to", run.Errors, StringComparison.Ordinal);
+        Assert.Equal($"/{AuditLog.MaxWaiting - 1}", Open().Read(new(2), CancellationToken.None)[1].Path);
+    }
+
+    [Fact]
+    public async Task An_entry_of_apply_says_what_has_changed_and_is_found_by_its_age()
+    {
+        await using var api = await Cli.ControlApi.StartAsync(audit: new(_folder, Clock.System, NullLogger.Instance));
+        using Bridge.Caller root = new($"{api.Url}", $"{api.Url}");
+        await root.ControlAsync("/v1/apply", new { tenants = new[] { new { name = "acme", quotas = new { produce = "1MB/s" } } } });
+        Assert.StartsWith("changes=\"add quota produce", (await root.GetAsync("/v1/audit?tenant=acme&since=1h")).Each("entries", "details"), StringComparison.Ordinal);
+        Assert.Equal("", (await root.GetAsync("/v1/audit?before=1h")).Each("entries", "details"));
+        (await root.GetAsync("/v1/audit?before=x")).IsRefused(400, "`before` is a time");
+        Assert.Equal(2, (await api.FedAsync("audit --since 5")).Code);
     }
 
     [Fact]
@@ -86,10 +123,11 @@ public sealed class AuditLogTests : IDisposable
             ledger.Execute(new FederationCommand.AnnounceNode("eu", node, new Dictionary<string, string> { ["peers"] = $"{server.Url}" }));
         }
 
-        using var peers = new AuditPeers(ledger, "eu/own", null, Clock.System);
+        // The calls have a time limit, which a busy machine must not reach.
+        using var peers = new AuditPeers(ledger, "eu/own", null, new(new FakeTimeProvider(DateTimeOffset.UtcNow.AddMinutes(1))));
         var answers = await peers.ReadAsync(new(9) { Tenants = ["acme"] }, CancellationToken.None);
         Assert.Equal(["/2", "/0"], answers.SelectMany(static answer => answer.Entries).Select(static entry => entry.Path));
-        Assert.StartsWith("the entries of eu/older are missing: it has an older version", Assert.Single(answers.SelectMany(static answer => answer.Troubles)), StringComparison.Ordinal);
+        Assert.StartsWith("the entries of process older in eu are missing: it has an older", Assert.Single(answers.SelectMany(static answer => answer.Troubles)), StringComparison.Ordinal);
     }
 
     private static AuditEntry Entry(int n) => new(default, "eu", "alice", n % 2 == 0 ? "acme" : "globex", "POST", $"/{n}", "name=\"acme\"", 200);

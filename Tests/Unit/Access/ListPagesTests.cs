@@ -49,6 +49,25 @@ public sealed class ListPagesTests : IDisposable
     }
 
     [Fact]
+    public async Task A_wrong_parameter_is_named_and_the_case_of_a_filter_makes_no_difference()
+    {
+        await using var api = await StartAsync(tenants: 1, each: 2);
+        using Bridge.Caller caller = new($"{api.Url}", $"{api.Url}");
+        (string Path, string Message)[] wrong =
+        [
+            ("topics?limit=x", "`limit` is a whole number"), ("topics?local=maybe", "`local` is true or false"), ("usage?total=1", "`total` is true or false"),
+            ("mirrors?state=nope", "following, failed"), ("moves?state=nope", "`state` is one of"), ("topics?region=nope", "there are eu, us"), ("mirrors?source=nope", "there are eu, us"),
+        ];
+        foreach (var (path, message) in wrong)
+        {
+            (await caller.GetAsync($"/v1/{path}")).IsRefused(400, message);
+        }
+
+        Assert.Equal("topic0 topic1", (await caller.GetAsync("/v1/topics?region=EU")).Each("topics", "name"));
+        Assert.Equal("topic0 topic1", (await caller.GetAsync("/v1/mirrors?source=EU&region=Us&state=Following")).Each("mirrors", "topic"));
+    }
+
+    [Fact]
     public async Task A_long_list_is_kept_and_read_again_in_the_background_and_a_short_one_is_not()
     {
         var (time, length) = (new FakeTimeProvider(), 1);

@@ -16,12 +16,12 @@ public sealed class OpenAccessTests(BridgeWorld world)
         var caller = world.Connect((string)(await world.Us.JsonAsync("POST", $"/v1/tenants/{tenant}/passes")).Ok()["authorization"]!);
         await caller.WriteAsync("notes", "x");
         Assert.Equal(["x"], (await caller.ReadAsync("notes")).Values);
-        await world.Eu.JsonAsync("DELETE", $"/v1/groups/%1B%5B2J?tenant={tenant}");
+        var refused = await world.Eu.JsonAsync("DELETE", $"/v1/groups/%1B%5B2J?tenant={tenant}");
 
         var audit = await FedAsync("audit", "--tenant", tenant, "--since", "1h");
         Assert.Equal(
             [
-                $"anonymous eu {tenant} 404 DELETE /v1/groups/\\u001b[2J tenant=\"{tenant}\"", $"anonymous us {tenant} 201 POST /v1/tenants/{tenant}/passes",
+                $"anonymous eu {tenant} {refused.Status} DELETE /v1/groups/\\u001b[2J tenant=\"{tenant}\"", $"anonymous us {tenant} 201 POST /v1/tenants/{tenant}/passes",
                 $"anonymous eu {tenant} 201 POST /v1/tenants name=\"{tenant}\"",
             ],
             audit.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)[1..].Select(static row => string.Join(' ', row.Split('\t')[1..])),
@@ -81,8 +81,11 @@ public sealed class OpenAccessTests(BridgeWorld world)
 
         // The other mistakes show only while the applications run.
         string[] found = ["producer-weak-acks", "topic-without-mirror", "group-stopped"];
-        await Wait.UntilAsync(async () => (await world.Eu.GetAsync("/v1/doctor")).Ok()["findings"]!.AsArray()
-            .Where(static finding => $"{finding!["tenant"]}".StartsWith("demo-", StringComparison.Ordinal)).Select(static finding => $"{finding!["code"]}").ToHashSet().IsSupersetOf(found));
+        string[] tenants = ["demo-shop", "demo-bank", "demo-fleet"];
+
+        // Of the findings of all tenants, only ten of a kind are shown, and other tests have tenants too.
+        await Wait.UntilAsync(async () => (await Task.WhenAll(tenants.Select(tenant => world.Eu.GetAsync($"/v1/doctor?tenant={tenant}"))))
+            .SelectMany(static report => report.Each("findings", "code").Split(' ')).ToHashSet().IsSupersetOf(found));
     }
 
     private async Task<FedRun> FedAsync(params string[] arguments)

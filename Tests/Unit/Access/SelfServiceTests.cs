@@ -45,7 +45,9 @@ public sealed class SelfServiceTests(OperatorWorld world)
         string[] topics = ["moving"];
         await alice.ControlAsync("/v1/topics", new { name = topics[0], home = "eu", mirrors = (string[])["us"] });
         (await alice.JsonAsync("POST", "/v1/moves", new { topics, from = "eu", to = "us", failover = true })).IsRefused(403, "a failover gives up a region");
-        (await alice.JsonAsync("POST", "/v1/moves", new { from = "eu", to = "us" })).IsRefused(400, "name the topics");
+        (await alice.JsonAsync("POST", "/v1/moves", new { from = "eu" })).IsRefused(403, "drains a region");
+        (await alice.JsonAsync("POST", "/v1/moves", new { to = "us" })).IsRefused(400, "name the topics");
         Assert.Equal("acme", (await alice.JsonAsync("POST", "/v1/moves", new { topics, to = "us", acceptWait = true })).Each("moves", "tenant"));
+        Assert.Equal("alice", (await alice.GetAsync("/v1/audit?search=move moving to us")).Each("entries", "operator"));
     }
 }

@@ -25,8 +25,14 @@ public sealed class TenantScopeTests(OperatorWorld world)
     {
         var (root, alice, nobody, served) = (world.As("root"), world.As("alice"), world.With(null), 0);
 
-        // Measurements begin some seconds after the start.
-        await Wait.UntilAsync(async () => (await root.GetAsync("/v1/doctor")).Text.Contains("hidden", StringComparison.Ordinal));
+        // There is something to hide, although measurements have it only after some seconds. AccessRulesTests has the moves and findings, which a healthy federation lacks.
+        foreach (var path in (string[])["topics", "groups", "tenants", "mirrors", "bundles", "quotas", "dead-letters", "audit?tenant=globex", "export", "traffic/tenants", "doctor"])
+        {
+            await Wait.UntilAsync(async () => (await root.GetAsync($"/v1/{path}")).Text.Contains("globex", StringComparison.Ordinal), $"{path} has nothing of globex");
+        }
+
+        // Her own refused requests name the other tenant. She gets no entry about it, whichever test has run before.
+        await alice.JsonAsync("POST", "/v1/topics?tenant=acme", new { tenant = "globex", name = "new" });
         var before = (await root.GetAsync("/v1/export?tenant=globex")).Text;
         foreach (var route in All())
         {
@@ -50,12 +56,6 @@ public sealed class TenantScopeTests(OperatorWorld world)
 
         Assert.InRange(served, 50, int.MaxValue);
         Assert.Equal(before, (await root.GetAsync("/v1/export?tenant=globex")).Text);
-
-        // There is something to hide. AccessRulesTests has the moves and findings, which a healthy federation lacks.
-        foreach (var path in (string[])["topics", "groups", "tenants", "mirrors", "bundles", "quotas", "dead-letters", "audit", "export", "traffic/tenants"])
-        {
-            Assert.Contains("globex", (await root.GetAsync($"/v1/{path}")).Text, StringComparison.Ordinal);
-        }
     }
 
     [Fact]
@@ -97,7 +97,8 @@ public sealed class TenantScopeTests(OperatorWorld world)
     public async Task Metrics_need_a_token_of_the_federation_only_at_the_address_for_tenants()
     {
         (await world.With(null).GetAsync("/metrics")).IsRefused(403, "the setting `metrics`");
-        Assert.Contains("globex", (await world.As("auditor").GetAsync("/metrics")).Text, StringComparison.Ordinal);
+        var auditor = world.As("auditor");
+        await Wait.UntilAsync(async () => (await auditor.GetAsync("/metrics")).Text.Contains("globex", StringComparison.Ordinal));
         Assert.Contains("globex", await world.With(null).Http.GetStringAsync($"http://127.0.0.1:{world.Port(8082)}/metrics"), StringComparison.Ordinal);
     }
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Control;
+using Federation.Control.Audit;
 using Federation.Control.Http;
 using Federation.Control.Onboarding;
 using Federation.Control.Quotas;
@@ -30,7 +31,8 @@ internal sealed class ControlApi : IAsyncDisposable
 
     /// <param name="image">What the ledger has before the regions join; null for nothing.</param>
     /// <param name="operators">Null if requests need no token.</param>
-    public static async Task<ControlApi> StartAsync(FederationImage? image = null, Operators? operators = null)
+    /// <param name="audit">Null for no audit log.</param>
+    public static async Task<ControlApi> StartAsync(FederationImage? image = null, Operators? operators = null, AuditLog? audit = null)
     {
         var api = new ControlApi(image ?? FederationImage.Empty);
         RegionAddresses[] regions = [.. api.Regions.Keys.Select(static name => new RegionAddresses(new(name)) { SignIn = new($"{name}:9093", "SASL_PLAINTEXT") })];
@@ -59,6 +61,7 @@ internal sealed class ControlApi : IAsyncDisposable
             Control = control,
             Onboarder = api._onboarder,
             Operators = operators,
+            Audit = audit,
             IsTenant = name => api.Ledger.Image.Tenants.Find(name) is not null,
             WriteMetrics = static _ => { },
             IsReady = static () => true,

@@ -122,6 +122,28 @@ public sealed class HealthCheckTests
         Assert.True(mirrors.SequenceEqual(read.Mirrors));
     }
 
+    [Theory]
+    [InlineData(2, 10)]
+    [InlineData(1000, 2)]
+    public void The_findings_of_other_tenants_do_not_hide_those_of_the_last_one_in_a_report(int tenants, int own)
+    {
+        List<Finding> all =
+        [
+            .. from tenant in Enumerable.Range(1001, tenants) from topic in Enumerable.Range(10, 20)
+               select FindingKind.PartitionsOffline.About(FindingSubject.Topic($"t{tenant}.{topic}"), new('e', 2000)),
+        ];
+        var bytes = PeerCodec.Write(new RegionReport([], new Dictionary<string, string?>(), FindingSummary.WithEachTenant(all))).ToByteArray();
+        Assert.InRange(bytes.Length, 0, 1_500_000);
+        var read = PeerCodec.Read(ReportReply.Parser.ParseFrom(bytes), "us").Findings;
+        Assert.Equal(own, TenantFindings.For(read, tenant => tenant == $"t{1000 + tenants}").Count());
+        Assert.Equal(FindingSummary.Of(all), FindingSummary.Of(read));
+    }
+
+    [Fact]
+    public void A_tenant_learns_that_a_cluster_has_no_controller() => Assert.Equal(
+        "brokers of eu do not answer, so reads and writes may fail there",
+        Assert.Single(TenantFindings.For([ClusterChecks.WithoutController([2, 3]).In(new("eu"))], static _ => true)).Evidence);
+
     [Fact]
     public void Older_regions_get_sentences_and_their_sentences_become_findings()
     {
@@ -183,6 +205,10 @@ public sealed class HealthCheckTests
         var image = FederationImage.Empty with { Nodes = nodes.ToImmutableSortedDictionary(node => node.Key, node => node, StringComparer.Ordinal) };
         var reports = new ProcessReports(default).With("quota", [FindingKind.QuotaStoreDown.About(FindingSubject.OwnRegion, "no answer")], default).With("quota", null, default);
         var limit = default(Instant) + ProcessReports.MaxSilence;
+        string Unheard(ProcessReports known, Instant now) => string.Concat(known.UnheardGateways(image, new("eu"), "control", now));
+        Assert.Equal(
+            ("gateway", "", "gateway"),
+            (Unheard(reports, default), Unheard(reports.With("gateway", null, default), limit), Unheard(reports.With("gateway", null, default), limit + TimeSpan.FromSeconds(1))));
         Assert.Equal("process quota: no answer", Assert.Single(reports.Judge(image, new("eu"), "control", default(Instant) + ProcessReports.MaxFindingsAge)).Evidence);
         Assert.Equal("process quota has not reported for 15 s", Assert.Single(reports.Judge(image, new("eu"), "control", limit)).Evidence);
         Assert.Equal(

@@ -19,6 +19,7 @@ public sealed class DoctorRulesTests
     [InlineData("confluent-kafka-dotnet", "", 1, "producer-weak-acks", "`Acks = Acks.All`")]
     [InlineData("sarama", "", 0, "producer-weak-acks", "sarama.WaitForAll")]
     [InlineData("", "kafkajs", -1, "producer-not-idempotent", "`idempotent: true`")]
+    [InlineData("", "shop", -1, "producer-not-idempotent", "In KafkaJS, that is `idempotent: true`")]
     [InlineData("other", "", 1, "producer-weak-acks", "that Kafka's Java client calls")]
     public void A_producer_gets_the_settings_of_its_library(string software, string clientId, short acks, string code, string setting)
     {
@@ -143,8 +144,20 @@ public sealed class DoctorRulesTests
         Assert.Equal(
             ["fed topic reassign orders --tenant acme --replicas 3", "fed topic alter alone --tenant acme --mirror us", "fed topic create local --home eu --mirror us --adopt"],
             Examine(Facts() with { Cluster = cluster }).Select(static finding => finding.Remedy.Split('`')[1]));
-        var single = Assert.Single(Examine(Facts() with { Cluster = ClusterAt(0, Topic("acme.orders", replicas: 1)) with { Brokers = [BrokerOf(1)] } }));
-        Assert.Equal(("cluster-one-broker", Severity.Notice), (single.Code, single.Severity));
+        var small = Facts() with { Cluster = ClusterAt(0, Topic("acme.orders", replicas: 1), Topic("near.t", replicas: 1)) with { Brokers = [BrokerOf(1)] } };
+        var single = Assert.Single(Examine(small));
+        Assert.Equal(("cluster-one-broker", Severity.Notice, "2 topics have only one replica, because the cluster of eu has one broker"), (single.Code, single.Severity, single.Evidence));
+        Assert.StartsWith("1 topic of acme has", Assert.Single(Doctor.Examine(small, new(["acme"]))).Evidence, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_remedy_says_so_if_its_reader_may_not_run_it()
+    {
+        var (facts, tenant) = (Facts() with { Cluster = ClusterAt(0, Topic("acme.local", replicas: 1)) }, new Audience(["acme"]));
+        IEnumerable<string> Ends(Audience audience) => Doctor.Examine(facts, audience).Select(static finding => finding.Remedy.Split(' ')[^1]);
+        Assert.Equal(["--url.", "--adopt`."], Ends(Audience.All));
+        Assert.Equal(["that.", "--adopt`."], Ends(tenant));
+        Assert.Equal(["that.", "credential."], Ends(tenant with { Principal = "User:app", Host = "10.0.0.1" }));
     }
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class MeasurementCommandsTests(RunningRegions regions) : IClassFix
         Assert.Equal(9, (await regions.FedAsync("doctor --check")).Code);
         Assert.Equal("risky", Assert.Single((await GetAsync("/v1/traffic/topics?topic=demo/risky,demo/absent", TrafficJson.Default.TopicTrafficList)).Topics).Name);
         Assert.Contains(await regions.RowsAsync("traffic"), static row => row.StartsWith("demo safe ", StringComparison.Ordinal));
-        Assert.Equal(2, (await regions.RowsAsync("traffic safe")).Length);
+        Assert.Equal(2, (await regions.RowsAsync("traffic demo/safe")).Length);
         Assert.Equal(["eu 1 running", "us 1 running"], (await regions.RowsAsync("cluster disks")).Select(static row => row[..12]));
         Assert.Matches(@"^\d{4}-\d\d,demo,,\d+,4,\d+,\d+,0$", Assert.Single(await regions.RowsAsync("usage --total --csv")));
         var overview = await GetAsync("/v1/traffic?samples=true", TrafficJson.Default.TrafficOverview);
@@ -53,7 +53,9 @@ public sealed class MeasurementCommandsTests(RunningRegions regions) : IClassFix
     [InlineData("usage --csv -o json", 2, "use one of them")]
     [InlineData("usage --tenant absent", 3, "there is no tenant absent")]
     [InlineData("doctor --tenant absent", 3, "there is no tenant absent")]
-    [InlineData("doctor --credential absent.json", 2, "absent.json")]
+    [InlineData("doctor --credential absent.json", 2, "there is no file absent.json")]
+    [InlineData("traffic demo/safe --tenant acme", 2, "different tenants")]
+    [InlineData("usage --tenant Demo", 3, "there is no tenant 'Demo'")]
     [InlineData("traffic --limit 0", 2, "1 to 1000 topics")]
     public Task Invalid_input_gets_a_clear_error(string line, int code, string message) => regions.RefusesAsync(line, code, message);
 

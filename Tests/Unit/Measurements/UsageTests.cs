@@ -81,19 +81,26 @@ public sealed class UsageTests : IDisposable
     }
 
     [Fact]
-    public void Any_file_is_either_a_legal_sheet_or_refused()
+    public void A_damaged_file_either_has_the_right_numbers_or_is_refused()
     {
         var (random, named) = (new Random(RandomSeed.Choose()), new SheetVersion(new(First, "eu", "a"), 1));
         var valid = UsageFile.Write(new(named.Id, 1, new Dictionary<string, TenantUsage> { ["acme"] = new(10, 20, 30, 40, 50) }));
         string[] texts = ["null", "{}", """{"format":2,"tenants":{}}""", """{"format":1,"tenants":null}""", """{"format":1,"tenants":{"acme":null}}""", """{"format":1,"tenants":{"acme":{}}}"""];
         Assert.All(texts, text => Assert.Throws<InvalidDataException>(() => UsageFile.Read(new MemoryStream(Encoding.UTF8.GetBytes(text)), named)));
+        var otherDigit = Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(valid).Replace(":10,", ":90,", StringComparison.Ordinal));
+        Assert.Throws<InvalidDataException>(() => UsageFile.Read(new MemoryStream(otherDigit), named));
         for (var run = 0; run < 300; run++)
         {
             var bytes = valid.ToArray();
             bytes[random.Next(bytes.Length)] = (byte)random.Next(256);
-            Assert.True(Record.Exception(() => Assert.True(UsageFile.Read(new MemoryStream(bytes), named).IsLegal())) is null or InvalidDataException);
+            Assert.True(Record.Exception(() => Assert.Equal(new(10, 20, 30, 40, 50), UsageFile.Read(new MemoryStream(bytes), named).Tenants["acme"])) is null or InvalidDataException);
         }
     }
+
+    [Fact]
+    public async Task A_region_whose_gateway_does_not_report_is_incomplete() => Assert.Equal(
+        new("us", "its measurements are not available at the moment"),
+        Assert.Single((await ReportAsync(Open(), false, false, new FakeRegion("us") { Measure = static _ => new() { Problem = "a gateway is down" } })).Unknown));
 
     [Fact]
     public void A_sheet_whose_names_are_no_file_names_is_not_stored()

@@ -1,14 +1,28 @@
 using Broker.Stores;
+using Hosting;
+using Kernel.Machines;
 
 namespace Broker.Node.Tiering;
 
 /// <summary>Counts the calls of a store, and moves them to the thread pool, so that an event loop may begin one. Thread-safe.</summary>
-/// <param name="onFailing">Called when several calls in a row have failed.</param>
-internal sealed class MeteredStore(IObjectStore store, RemoteCounters counters, Action onFailing) : IObjectStore
+internal sealed class MeteredStore(IObjectStore store, RemoteCounters counters, Clock clock) : IObjectStore
 {
-    private const int FailuresInARow = 3;
+    private readonly Lock _lock = new();
+    private int _running;
+    private bool _hasFailed;
+    private Instant _silentSince;
 
-    private int _failures;
+    /// <summary>For how long the store has had calls, and none has succeeded; zero after a success, and while it is idle after one.</summary>
+    public TimeSpan SilentFor
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _running > 0 || _hasFailed ? clock.Monotonic - _silentSince : TimeSpan.Zero;
+            }
+        }
+    }
 
     public Task<StoredObject?> GetAsync(string key, CancellationToken cancel) => CallAsync(() => store.GetAsync(key, cancel), cancel);
 
@@ -43,21 +57,31 @@ internal sealed class MeteredStore(IObjectStore store, RemoteCounters counters, 
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         cancel.ThrowIfCancellationRequested();
         Interlocked.Increment(ref counters.Requests);
+        lock (_lock)
+        {
+            _silentSince = _running++ > 0 || _hasFailed ? _silentSince : clock.Monotonic;
+        }
+
+        bool? hasFailed = null;
         try
         {
             var result = await call().ConfigureAwait(false);
-            Volatile.Write(ref _failures, 0);
+            hasFailed = false;
             return result;
         }
         catch (IOException)
         {
             Interlocked.Increment(ref counters.Errors);
-            if (Interlocked.Increment(ref _failures) == FailuresInARow)
-            {
-                onFailing();
-            }
-
+            hasFailed = true;
             throw;
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                _running--;
+                (_hasFailed, _silentSince) = (hasFailed ?? _hasFailed, hasFailed == false ? clock.Monotonic : _silentSince);
+            }
         }
     }
 }

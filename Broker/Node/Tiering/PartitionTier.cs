@@ -252,7 +252,11 @@ internal sealed class PartitionTier
         {
             var wrote = await new SegmentRepair(Partition, Objects, Services, repair, cancel).RunAsync().ConfigureAwait(false);
             Machine.Repaired(repair, wrote is null ? "neither the disk nor another region has its records" : null, isLost: wrote is null, Now);
-            if (wrote == true)
+            if (wrote is null && repair.Attempt == 0)
+            {
+                Logger.LogWarning("{Key} of {Partition} is damaged or missing, and no other copy can be read now", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
+            }
+            else if (wrote == true)
             {
                 Interlocked.Increment(ref Services.Counters.Repairs);
                 Logger.LogWarning("{Key} of {Partition} was damaged or missing, and is repaired", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);

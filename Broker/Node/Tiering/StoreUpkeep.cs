@@ -12,10 +12,16 @@ namespace Broker.Node.Tiering;
 /// A broker's regular work for the whole store: checks that it is fit and belongs to this cluster, and deletes the objects of deleted topics. While the check fails,
 /// partitions leave the store alone, so an outage costs one request at a time instead of one for each partition. Thread-safe.
 /// </summary>
-internal sealed partial class StoreUpkeep(MetadataStore metadata, int nodeId, Clock clock, ILogger logger)
+internal sealed partial class StoreUpkeep(MeteredStore store, MetadataStore metadata, int nodeId, Clock clock, ILogger logger)
 {
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMinutes(5);
+
+    /// <summary>A large upload may take longer. The check's small requests then show that the store works.</summary>
+    private static readonly TimeSpan CheckAfterSilence = TimeSpan.FromSeconds(2);
+
+    /// <summary>Requests to a store that hangs fail only after a longer time.</summary>
+    private static readonly TimeSpan ReportAfterSilence = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongestDeletionPause = TimeSpan.FromHours(1);
 
     private volatile TaskCompletionSource _usable = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,19 +31,19 @@ internal sealed partial class StoreUpkeep(MetadataStore metadata, int nodeId, Cl
     /// <summary>Completes when the last check has passed.</summary>
     public Task Usable => _usable.Task;
 
-    /// <summary>Why the last check has failed; null if it has not.</summary>
-    public string? Problem => _problem;
+    /// <summary>Why the last check has failed, or that the store hangs; null if it works.</summary>
+    public string? Problem => _problem ?? (store.SilentFor is var silence && silence >= ReportAfterSilence ? $"the store has not answered for {silence.TotalSeconds:0} s" : null);
 
     /// <summary>Repeats the check within a second.</summary>
     public void CheckSoon() => _mustCheck = true;
 
     /// <summary>Checks the store and releases idle memory, until it is cancelled.</summary>
-    public async Task CheckAsync(IObjectStore store, RemoteCache cache, CancellationToken stop)
+    public async Task CheckAsync(RemoteCache cache, CancellationToken stop)
     {
         var (checkedAt, trimmedAt) = (clock.Monotonic, clock.Monotonic);
         while (true)
         {
-            if (_mustCheck || _problem is not null || clock.Monotonic - checkedAt >= CheckInterval)
+            if (_mustCheck || _problem is not null || store.SilentFor >= CheckAfterSilence || clock.Monotonic - checkedAt >= CheckInterval)
             {
                 _mustCheck = false;
                 Note(await TryAsync(BucketCheck.RunAsync(store, metadata.Image.ClusterId, stop), stop).ConfigureAwait(false));
@@ -55,7 +61,7 @@ internal sealed partial class StoreUpkeep(MetadataStore metadata, int nodeId, Cl
     }
 
     /// <summary>On the active broker with the lowest id: deletes retired objects after each deletion, and then again after longer and longer pauses. Runs until it is cancelled.</summary>
-    public async Task DeleteRetiredAsync(IObjectStore store, CancellationToken stop)
+    public async Task DeleteRetiredAsync(CancellationToken stop)
     {
         var (known, pause, dueAt) = ((object?)null, Tick, default(Instant));
         while (true)

@@ -24,7 +24,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     private readonly BrokerOptions _options;
     private readonly MetadataStore _metadata;
     private readonly Func<PartitionTable> _partitions;
-    private readonly StoreUpkeep _upkeep;
+    private readonly StoreUpkeep? _upkeep;
     private readonly CancellationTokenSource _stopping = new();
     private readonly ConcurrentDictionary<Task, bool> _running = new();
     private readonly SemaphoreSlim _transfers = new(TransfersAtOnce);
@@ -35,7 +35,6 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     public TieredStorage(BrokerOptions options, MetadataStore metadata, Func<PartitionTable> partitions)
     {
         (_options, _metadata, _partitions) = (options, metadata, partitions);
-        _upkeep = new(metadata, options.NodeId, options.Clock, options.Logger);
         if (options.Tiering is not { } tiering)
         {
             return;
@@ -44,7 +43,9 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         var (counters, buffers, settings) = (new RemoteCounters(), new BufferPool(tiering.CacheBytes), metadata.Settings);
         var cache = new RemoteCache(tiering.CacheBytes, () => metadata.Settings.Long("remote.log.manager.fetch.max.bytes.per.second"), buffers, options.Clock, _stopping.Token);
         var intervalMs = Math.Min(settings.Long("remote.log.manager.task.interval.ms"), settings.Long("log.retention.check.interval.ms"));
-        Services = new(new MeteredStore(tiering.Store, counters, CheckSoon), cache, buffers, options.Clock, tier => Run(stop => RunAsync(tier, stop)), RaiseEpochAsync)
+        var store = new MeteredStore(tiering.Store, counters, options.Clock);
+        _upkeep = new(store, metadata, options.NodeId, options.Clock, options.Logger);
+        Services = new(store, cache, buffers, options.Clock, tier => Run(stop => RunAsync(tier, stop)), RaiseEpochAsync)
         {
             Interval = TimeSpan.FromMilliseconds(Math.Clamp(intervalMs, 50, 3_600_000)),
             ReadElsewhere = tiering.ReadElsewhere,
@@ -66,22 +67,22 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     /// <summary>Call this when the broker has the current metadata. Partitions use the store only after that, and after it has passed its check.</summary>
     public void Start()
     {
-        if (Services is { } services)
+        if (_upkeep is not null)
         {
-            Run(stop => _upkeep.CheckAsync(services.Store, services.Cache, stop));
-            Run(stop => _upkeep.DeleteRetiredAsync(services.Store, stop));
+            Run(stop => _upkeep.CheckAsync(Services!.Cache, stop));
+            Run(_upkeep.DeleteRetiredAsync);
         }
     }
 
     /// <inheritdoc cref="StoreUpkeep.CheckSoon"/>
-    public void CheckSoon() => _upkeep.CheckSoon();
+    public void CheckSoon() => _upkeep?.CheckSoon();
 
     /// <summary>At most one problem with the store, and one for each topic.</summary>
     public IEnumerable<BrokerProblem> Problems()
     {
         var replicas = Replicas.ToList();
         var statuses = replicas.Select(static partition => (Partition: partition, partition.History.Tier?.Status)).ToList();
-        var failure = Services is null
+        var failure = _upkeep is null
             ? replicas.Count > 0 ? $"it has a replica of the tiered topic {replicas[0].Topic.Name}, but no object store is configured" : null
             : _upkeep.Problem ?? statuses.Where(static of => of.Status?.Failure is not null).Select(static of => $"{of.Partition.Name}: {of.Status!.Failure}").FirstOrDefault();
         if (failure is not null)
@@ -111,7 +112,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         var led = replicas.Where(static partition => partition.IsLeader).Select(RemoteLogState.Of).OfType<RemoteLogState>().ToList();
         var statuses = replicas.Select(static partition => partition.History.Tier?.Status).OfType<TierStatus>().ToList();
         var lagMs = Clock.WallMs - led.Min(static state => state.LagSinceMs) ?? 0;
-        var isUp = _upkeep.Problem is null && !statuses.Exists(static status => status.Failure is not null);
+        var isUp = _upkeep!.Problem is null && !statuses.Exists(static status => status.Failure is not null);
         metrics.Write("broker_remote_store_up", "gauge", "1 while the object store works.", isUp ? 1 : 0);
         metrics.Write("broker_remote_log_bytes", "gauge", "Bytes in the object store.", led.Sum(static state => state.RemoteBytes));
         metrics.Write("broker_remote_copy_lag_bytes", "gauge", "Bytes of closed segments that wait for their upload.", led.Sum(static state => state.LagBytes));
@@ -144,7 +145,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     {
         while (!tier.IsOver)
         {
-            await _upkeep.Usable.WaitAsync(stop).ConfigureAwait(false);
+            await _upkeep!.Usable.WaitAsync(stop).ConfigureAwait(false);
             TierAction? action = null;
             try
             {

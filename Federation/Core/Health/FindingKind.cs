@@ -91,7 +91,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind TopicMissing = TopicUnavailable with { Code = "topic-missing" };
     public static readonly FindingKind TopicRemovalStuck = new("topic-removal-stuck", Severity.Warning, "Repair the region's cluster. The region then removes the topic by itself.");
     public static readonly FindingKind HomeChangeStuck = new(
-        "home-change-stuck", Severity.Critical, "Start all brokers of the region that have a replica of the topic, and the topic's home. The region then continues by itself.");
+        "home-change-stuck",
+        Severity.Critical,
+        "Start all brokers of the region that have a replica of the topic, and the topic's home. A tiered topic also needs the stores of both. The region then continues by itself.");
     public static readonly FindingKind MoveStuck = new("move-stuck", Severity.Critical, "See in `fed moves` what the move waits for.");
     public static readonly FindingKind LeaseEnded = new(
         "lease-ended", Severity.Critical, "Start a majority of the control nodes, or repair the network to them and to the region's brokers. The region then renews its lease.");

@@ -1,7 +1,10 @@
 using Broker.Core.Metadata;
 using Broker.Core.Tiering;
 using Broker.Node;
+using Broker.Node.Tiering;
+using Hosting;
 using Protocol.Wire;
+using Tests.Unit.Partitions;
 
 namespace Tests.Unit.Tiering;
 
@@ -101,6 +104,24 @@ public class TieredLogTests
         await node.PutAsync(key, content, Cancel);
         Assert.Equal([0, 1], await node.ConsumeAsync());
         await Wait.UntilAsync(() => node.Broker.Node.Problems().Count == 0, "the problem stays");
+    }
+
+    [Fact]
+    public async Task A_store_that_hangs_is_silent_from_its_first_call_on_until_one_succeeds()
+    {
+        await using var node = await TieredNode.StartAsync();
+        var (time, hang) = (new ManualTime(), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        using var store = new MeteredStore(node, new(), new Clock(time));
+        time.Now += TimeSpan.FromDays(1);
+        node.ReadGate = hang.Task;
+        var read = store.ReadAsync("none", 0, new byte[1], Cancel);
+        await Wait.UntilAsync(() => node.Reads.Contains("none"));
+        time.Now += TimeSpan.FromHours(1);
+        Assert.Equal(1, (int)store.SilentFor.TotalHours);
+
+        hang.SetResult();
+        await read;
+        Assert.Equal(TimeSpan.Zero, store.SilentFor);
     }
 
     [Fact]

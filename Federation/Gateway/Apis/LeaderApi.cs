@@ -98,7 +98,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     protected override ValueTask LookUpAsync(GatewayRequest r, TRequest request) =>
         r.LookUpTopicsAsync([.. Topics(request).Where(topic => !Knows(r, topic)).Select(topic => (Name(topic), Id(topic)))]);
 
-    /// <summary>Asks the homes for the leaders of topics. Producers repeat a request until the gateway knows them, but not all admin clients do.</summary>
+    /// <summary>Asks the homes for the leaders of topics. Not all admin clients repeat a request until the gateway knows them.</summary>
     protected static async ValueTask LookUpInHomesAsync(GatewayRequest r, IEnumerable<FederatedTopic> remote)
     {
         foreach (var topics in remote.GroupBy(static topic => topic.Home, static topic => topic.ClusterName).ToList())
@@ -227,7 +227,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
             return [(null, request)];
         }
 
-        Topics(request).ForEach(topic => cluster.Follow(Name(topic), Id(topic)));
+        Topics(request).ForEach(topic => _ = cluster.Follow(Name(topic), Id(topic)));
         return Split(cluster, any, request);
     }
 

@@ -38,7 +38,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     /// Writes also wait while the home of one of their topics moves. The operator's policies need the names of the topics, and can need a check of the records that takes long.
     /// </summary>
     protected override bool Knows(GatewayRequest r, ProduceRequest request) =>
-        base.Knows(r, request) && NextStep(r, request) is null && (!NeedsNames(r, request) || KnowsNames(r, request))
+        base.Knows(r, request) && NextStep(r, request) is null && FirstLookUps(r, request) is null && (!NeedsNames(r, request) || KnowsNames(r, request))
         && (!TopicPolicies.Exist(r) || ProducedRecords.TryCheck(r, request));
 
     protected override async ValueTask LookUpAsync(GatewayRequest r, ProduceRequest request)
@@ -54,6 +54,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
             await ProducedRecords.CheckAsync(r, request).ConfigureAwait(false);
         }
 
+        await Task.WhenAll(FirstLookUps(r, request) ?? []).ConfigureAwait(false);
         while (NextStep(r, request) is { } step)
         {
             await step.ConfigureAwait(false);
@@ -233,6 +234,28 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         }
 
         return null;
+    }
+
+    /// <summary>What to wait for if topics are forwarded for the first time; null for nothing. Without the leaders at the home, a client that does not retry would lose records.</summary>
+    private static List<Task>? FirstLookUps(GatewayRequest r, ProduceRequest request)
+    {
+        var homes = r.Connection.Homes;
+        if (homes.Topics is not { IsEmpty: false } remote)
+        {
+            return null;
+        }
+
+        List<Task>? lookUps = null;
+        foreach (var topic in request.TopicData)
+        {
+            var (name, id) = topic.TopicId == Guid.Empty ? (r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty) : ("", r.Tenant.TopicIds.ToCluster(topic.TopicId));
+            if (remote.HomeOf(name, id) is { } home && homes.Find(home)?.Follow(name, id) is { } lookUp)
+            {
+                (lookUps ??= []).Add(lookUp);
+            }
+        }
+
+        return lookUps;
     }
 
     // With acks=0, Kafka sends no answer and closes the connection on an error. To notice that upstream, the gateway sends an empty request after this one and

@@ -74,7 +74,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
         if (step.Move.To != options.Region)
         {
             // Connect to the new home in the meantime.
-            Find(step.Move.To)?.Follow(name, id);
+            _ = Find(step.Move.To)?.Follow(name, id);
         }
 
         return step.Ended;

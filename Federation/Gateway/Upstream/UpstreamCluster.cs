@@ -24,15 +24,19 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>How long to wait for a broker before the next one is asked, too. A healthy broker answers within milliseconds.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>How long the first writes to a topic wait for its leaders. Connecting to another region takes several round trips.</summary>
+    private static readonly TimeSpan FirstLookUpLimit = TimeSpan.FromSeconds(2);
+
     private readonly ConcurrentDictionary<BrokerAddress, UpstreamBroker> _brokers = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly ConcurrentDictionary<(string Name, Guid Id), bool> _followed = new();
+    private readonly ConcurrentDictionary<(string Name, Guid Id), TaskCompletionSource> _followed = new();
     private readonly Lock _gate = new();
     private volatile TaskCompletionSource _refresh = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile RouteTable _routes = RouteTable.Empty;
     private volatile ApiVersionTable? _apis;
     private volatile string? _trouble = "the cluster has not been reached yet";
+    private volatile bool _hasFailed;
     private Task _loop = Task.CompletedTask;
 
     /// <summary>The known brokers and leaders.</summary>
@@ -96,11 +100,23 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>
     /// Keeps a topic's leaders up to date, even if no client sends Metadata for it through this gateway. Finds the topic by name or, if that is empty, by id.
     /// </summary>
-    public void Follow(string name, Guid id)
+    /// <returns>A task that completes when the first look-up has ended or takes too long; null if there is nothing to wait for.</returns>
+    public Task? Follow(string name, Guid id)
     {
-        if (_followed.TryAdd((name, name.Length > 0 ? Guid.Empty : id), true))
+        var topic = (name, name.Length > 0 ? Guid.Empty : id);
+        if (!_followed.TryGetValue(topic, out var first))
         {
+            first = _followed.GetOrAdd(topic, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            _ = EndLaterAsync(first);
             Refresh();
+        }
+
+        return first.Task.IsCompleted || _hasFailed || CanRoute(topic) ? null : first.Task;
+
+        static async Task EndLaterAsync(TaskCompletionSource lookUp)
+        {
+            await lookUp.Task.WaitAsync(FirstLookUpLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            lookUp.TrySetResult();
         }
     }
 
@@ -168,6 +184,16 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         }
 
         return kept;
+    }
+
+    private bool CanRoute((string Name, Guid Id) topic) => _apis is not null && (_routes.IsSingle || _routes.Knows(topic.Name, topic.Id));
+
+    private void EndLookUps()
+    {
+        foreach (var (_, first) in _followed.Where(followed => _hasFailed || CanRoute(followed.Key)))
+        {
+            first.TrySetResult();
+        }
     }
 
     private UpstreamBroker BrokerAt(BrokerAddress address) => _brokers.GetOrAdd(address, static (a, owner) => owner.NewBroker(a), this);
@@ -263,7 +289,8 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
             if (topic.ErrorCode is (short)ErrorCode.UnknownTopicOrPartition or (short)ErrorCode.UnknownTopicId)
             {
                 // The topic was deleted. If it is so new that this broker does not know it yet, the next write to it follows it again.
-                _followed.TryRemove(string.IsNullOrEmpty(topic.Name) ? ("", topic.TopicId) : (topic.Name, Guid.Empty), out _);
+                _followed.TryRemove(string.IsNullOrEmpty(topic.Name) ? ("", topic.TopicId) : (topic.Name, Guid.Empty), out var first);
+                first?.TrySetResult();
             }
         }
 
@@ -277,6 +304,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
             Learn(answer);
             await CheckBrokersAsync().ConfigureAwait(false);
             Reachable();
+            EndLookUps();
             reached();
             await Task.WhenAny(client.Ended, _refresh.Task, Task.Delay(options.RefreshInterval, options.Clock.Provider, _stopping.Token)).ConfigureAwait(false);
             _stopping.Token.ThrowIfCancellationRequested();
@@ -370,7 +398,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     {
         if (_trouble is not null)
         {
-            _trouble = null;
+            (_trouble, _hasFailed) = (null, false);
             options.Logger.LogInformation("region {Region}: the cluster can be reached", options.Region);
         }
     }
@@ -382,6 +410,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
             options.Logger.LogWarning("region {Region}: the cluster cannot be reached: {Reason}", options.Region, reason);
         }
 
-        _trouble = reason;
+        (_trouble, _hasFailed) = (reason, true);
+        EndLookUps();
     }
 }

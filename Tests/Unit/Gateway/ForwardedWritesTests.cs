@@ -188,7 +188,7 @@ public sealed class ForwardedWritesTests
 
     /// <summary>Like real brokers, those of the home ignore the names in a Metadata request that has an id.</summary>
     [Fact]
-    public async Task The_leaders_at_the_home_are_found_if_some_clients_name_topics_and_others_use_ids()
+    public async Task The_first_write_reaches_the_leader_at_the_home_if_some_clients_name_topics_and_others_use_ids()
     {
         var ledger = new LedgerView(Accounts.Ledger());
         ledger.Do(new FederationCommand.CreateTopic("demo", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
@@ -206,8 +206,8 @@ public sealed class ForwardedWritesTests
         await using var broker = new FakeBroker();
         await using var door = await Door.OpenAsync(broker, directory: ledger, clusterOf: _ => [new DnsEndPoint("127.0.0.1", first.EndPoint.Port)]);
         await using var client = await door.ConnectAsync();
-        await Wait.UntilAsync(async () => await WriteByIdAsync(client, TopicId) == ErrorCode.None);
-        await Wait.UntilAsync(async () => await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 0) == ErrorCode.None);
+        Assert.Equal(ErrorCode.None, await WriteByIdAsync(client, TopicId));
+        Assert.Equal(ErrorCode.None, await ProduceOrderTests.WriteAsync(client, partition: 0, sequence: 0));
     }
 
     private static async Task<ErrorCode> WriteByIdAsync(Protocol.Transport.FrameClient client, Guid clusterId)

@@ -45,8 +45,8 @@ public class GoneTests
             Topics = [new() { Name = "demo.gone", ErrorCode = (short)ErrorCode.UnknownTopicOrPartition }, new() { Name = "demo.kept" }],
         };
         await using var cluster = new UpstreamCluster(Options(broker.EndPoint.Port), new GatewayMetrics());
-        cluster.Follow("demo.gone", Guid.Empty);
-        cluster.Follow("demo.kept", Guid.Empty);
+        _ = cluster.Follow("demo.gone", Guid.Empty);
+        _ = cluster.Follow("demo.kept", Guid.Empty);
         cluster.Start();
         await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.Metadata).Any(r => ((MetadataRequest)r.Message).Topics is [{ Name: "demo.kept" }]));
     }

@@ -68,6 +68,28 @@ public sealed class TieredStorageTests
     }
 
     [Fact(Explicit = true)]
+    public async Task Each_region_gets_its_objects_back_after_one_has_lost_its_bucket_and_the_other_its_disk()
+    {
+        await using var up = new FederationProcess(["eu", "us"]);
+        await up.StartAsync();
+        var (eu, us) = (History.Client(up.Gateway("eu")), History.Client(up.Gateway("us")));
+        History ofEu = new("of-eu"), ofUs = new("of-us");
+        await up.FedAsync(["topic", "create", "of-eu", "--home", "eu", "--mirror", "us", .. OnlyRemote]);
+        await up.FedAsync(["topic", "create", "of-us", "--home", "us", "--mirror", "eu", .. OnlyRemote]);
+        await Task.WhenAll(ofEu.WriteAsync(eu, 2500), ofUs.WriteAsync(us, 2500));
+        await Task.WhenAll(((string[])["eu", "us"]).SelectMany(region => ((History[])[ofEu, ofUs]).Select(topic => topic.UntilRemoteAsync(up.Gateway(region), () => up.Output))));
+        Assert.Equal(0, await up.StopAsync());
+        Directory.Delete(Path.Combine(up.DataFolder, "eu"), recursive: true);
+        Directory.Delete(Path.Combine(up.DataFolder, "tiered_storage", "us", "topics"), recursive: true);
+        await up.StartAsync();
+
+        // Only the bucket of the mirror has these records.
+        await Wait.UntilAsync(async () => (await up.FedAsync("restore", "of-us")).Contains("restored", StringComparison.Ordinal), () => $"the mirror is not restored\n{up.Output}");
+        await Task.WhenAll(ofEu.WriteAsync(eu, 10), ofUs.WriteAsync(us, 10));
+        await Task.WhenAll(ofEu.ReadAsync(eu), ofEu.ReadAsync(us), ofUs.ReadAsync(eu), ofUs.ReadAsync(us));
+    }
+
+    [Fact(Explicit = true)]
     public async Task Java_and_librdkafka_read_twenty_times_the_local_retention_while_leaders_and_the_store_are_killed()
     {
         await using var store = await SeaweedServer.StartAsync();

@@ -251,15 +251,15 @@ internal sealed class PartitionTier
         try
         {
             var wrote = await new SegmentRepair(Partition, Objects, Services, repair, cancel).RunAsync().ConfigureAwait(false);
-            Machine.Repaired(repair, wrote is null ? "neither the disk nor another region has its records" : null, isLost: wrote is null, Now);
+            Machine.Repaired(repair, wrote is null ? "no other copy of its records can be read" : null, isLost: wrote is null, Now);
             if (wrote is null && repair.Attempt == 0)
             {
-                Logger.LogWarning("{Key} of {Partition} is damaged or missing, and no other copy can be read now", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
+                Logger.LogWarning("{Key} of {Partition} or its index is damaged or missing, and no other copy can be read now", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
             }
             else if (wrote == true)
             {
                 Interlocked.Increment(ref Services.Counters.Repairs);
-                Logger.LogWarning("{Key} of {Partition} was damaged or missing, and is repaired", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
+                Logger.LogWarning("{Key} of {Partition} or its index was damaged or missing, and is repaired", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
             }
         }
         catch (IOException failure)
@@ -328,8 +328,8 @@ internal sealed class PartitionTier
 
         if (Machine.FirstDamaged is var (name, why))
         {
-            return $"{RemoteKeys.Records(Id, name)} or its index is damaged or missing, and consumers wait at it. It is not repaired yet: {why}. "
-                + $"Put the objects back, or delete the records before offset {Machine.Manifest?.Find(name)?.EndOffset}";
+            return $"{RemoteKeys.Records(Id, name)} or its index is damaged or missing, and consumers wait at it. It ends before offset {Machine.Manifest?.Find(name)?.EndOffset}, "
+                + $"and is not repaired yet: {why}. Put the objects back. If another region has lost its disks, run `fed restore` there";
         }
 
         return Partition.IsLeader && Machine.Manifest?.Abandoned is [var first, ..] abandoned

@@ -125,7 +125,8 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
         {
             try
             {
-                return step.Federated is { } topic ? await BeginFailoverAsync(step, topic, limited).ConfigureAwait(false) : await RestoreLocalAsync(step, limited).ConfigureAwait(false);
+                return await (step.Federated is not { } topic ? RestoreLocalAsync(step, limited)
+                    : topic.Home == region ? BeginFailoverAsync(step, topic, limited) : RestoreMirrorAsync(step, topic, limited)).ConfigureAwait(false);
             }
             catch (Exception e) when (BrokerFailure.Is(e) || limited.IsCancellationRequested)
             {
@@ -154,6 +155,11 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
         return reply.Topic is { Move.IsFailover: true } restoring && restoring.Home == region ? step with { State = RestoreState.Restoring }
             : step with { State = RestoreState.Refused, Reason = reply.Message ?? "the topic has changed meanwhile. Run `fed restore` again" };
     }
+
+    /// <summary>The mirror is then like one with an old disk: it compares its last records with the home's, and copies the later ones.</summary>
+    private async Task<RestoreStep> RestoreMirrorAsync(RestoreStep step, FederatedTopic topic, CancellationToken cancel) =>
+        await cluster.RestoreLogsAsync(topic, cancel).ConfigureAwait(false) is { Count: > 0 } ends && !RestorePlan.HasEmptyLogs(ends, step.Stored) ? step with { State = RestoreState.Restored }
+            : step with { State = RestoreState.Refused, Reason = $"its logs are not new, so they get their records only from {topic.Home}" };
 
     /// <summary>The failover in the last step aborts open transactions, and lets producers continue although their last records are missing.</summary>
     private async Task<RestoreStep> RestoreLocalAsync(RestoreStep step, CancellationToken cancel)

@@ -14,7 +14,7 @@ public sealed class OtherReplicas(RegionId region, IFederationView ledger, Func<
     /// <param name="attempt">Decides which region is asked first.</param>
     public async Task<ReadOnlyMemory<byte>> ReadAsync(Guid topicId, string name, int partition, long offset, int attempt, CancellationToken cancel)
     {
-        var others = EqualReplicas();
+        var others = RepairSources();
         IOException? failure = null;
         foreach (var other in others.Select((_, i) => others[(int)((uint)(attempt + i) % (uint)others.Count)]))
         {
@@ -24,7 +24,7 @@ public sealed class OtherReplicas(RegionId region, IFederationView ledger, Func<
                 var (records, _) = await peer.ReadRecordsAsync(name, partition, offset, cancel).ConfigureAwait(false);
 
                 // There may have been a failover meanwhile.
-                if (records.Length > 0 && EqualReplicas().Contains(other))
+                if (records.Length > 0 && RepairSources().Contains(other))
                 {
                     return records;
                 }
@@ -37,7 +37,7 @@ public sealed class OtherReplicas(RegionId region, IFederationView ledger, Func<
 
         return failure is null ? ReadOnlyMemory<byte>.Empty : throw failure;
 
-        IReadOnlyList<RegionId> EqualReplicas() =>
-            ledger.Image.Topics.GetValueOrDefault(name) is { } topic && topic.HomeId == topicId ? TieredTopics.EqualReplicas(topic, region) : [];
+        IReadOnlyList<RegionId> RepairSources() =>
+            ledger.Image.Topics.GetValueOrDefault(name) is { } topic && topic.HomeId == topicId ? TieredTopics.RepairSources(topic, region) : [];
     }
 }

@@ -15,7 +15,10 @@ public static class TieredTopics
     public static bool MayHaveRemoteRecords(FederatedTopic topic) =>
         IsOn(topic.Configs) || topic.Configs.Keys.Any(static name => name.StartsWith("local.retention.", StringComparison.Ordinal));
 
-    /// <summary>The other regions that have the same bytes at the same offsets as this one, the home first. A replica that still has to be cut may have other records.</summary>
-    public static IReadOnlyList<RegionId> EqualReplicas(FederatedTopic topic, RegionId region) => !topic.IsIn(region) || (topic.Home != region && topic.IsCutDue(region)) ? []
+    /// <summary>
+    /// The regions from which this one may repair its objects, the home first. A replica that still has to be cut is none, because it may have other records. But it needs repairs
+    /// itself to find out where to cut. Its broker refuses batches that are not those of its manifest.
+    /// </summary>
+    public static IReadOnlyList<RegionId> RepairSources(FederatedTopic topic, RegionId region) => !topic.IsIn(region) ? []
         : [.. topic.Mirrors.Where(mirror => !topic.IsCutDue(mirror)).Prepend(topic.Home).Where(other => other != region)];
 }

@@ -9,7 +9,7 @@ namespace Federation.Core.Restoring;
 /// <summary>What `fed restore` does with a topic.</summary>
 public enum RestoreState
 {
-    /// <summary>The cluster lacks it, and the bucket has its newest records.</summary>
+    /// <summary>The cluster lacks it, and the bucket has its newest records. Or it is a mirror with empty partitions, whose records the bucket has.</summary>
     Restorable,
 
     /// <summary>The region is rebuilding it.</summary>
@@ -83,6 +83,10 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
         ];
     }
 
+    /// <summary>Whether a replica has no records of a partition, and the bucket has some. A mirror stays so if its home cannot read its own first objects.</summary>
+    public static bool HasEmptyLogs(IReadOnlyList<long> ends, BucketTopic stored) =>
+        ends.Where((end, i) => end == 0 && stored.Partitions.ElementAtOrDefault(i) is { IsDamaged: false, EndOffset: > 0 }).Any();
+
     private IEnumerable<FederatedTopic> Homes() => _federated.Values.Where(topic => topic.Home == region);
 
     private RestoreStep Decide(BucketTopic stored, IReadOnlySet<string> names, IReadOnlyDictionary<RegionId, Dictionary<Guid, ReplicaState>> replicas)
@@ -92,6 +96,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
         // A topic that is not federated is a mirror of its own region only while its restore is unfinished.
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)
+            : topic?.Mirrors.Contains(region) == true && own?.Source == topic.Home.Name && HasEmptyLogs(own.Ends, stored) ? (RestoreState.Restorable, null)
             : own is not null && (topic is not null || own.Source != region.Name) ? (RestoreState.Present, null)
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
             : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,

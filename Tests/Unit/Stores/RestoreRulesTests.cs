@@ -58,6 +58,16 @@ public sealed class RestoreRulesTests
         Assert.Equal((RestoreState.Present, RestoreState.Present), (StateOf(Orders), StateOf(null)));
     }
 
+    [Theory]
+    [InlineData(0L, RestoreState.Restorable)]
+    [InlineData(1L, RestoreState.Present)]
+    [InlineData(-1L, RestoreState.Present)]
+    public void A_mirror_is_restored_only_while_it_has_no_records(long end, RestoreState expected)
+    {
+        _replicas[Eu][Id] = new(Id, "us", 1, [end]);
+        Assert.Equal(expected, StateOf(Orders with { Home = Us, Mirrors = [Eu] }));
+    }
+
     [Fact]
     public void An_interrupted_restore_continues()
     {
@@ -97,12 +107,12 @@ public sealed class RestoreRulesTests
         Assert.StartsWith("us has records that eu lacks", Gather(TimeSpan.FromHours(1)).Failure?.Message, StringComparison.Ordinal);
 
     [Fact]
-    public void Objects_are_repaired_only_between_replicas_that_have_no_fork()
+    public void Objects_are_repaired_only_from_replicas_that_have_no_fork()
     {
         var topic = Orders with { Mirrors = [Us, Ap], Cuts = [new(Ap, 2, [5])] };
-        Assert.Equal([Us], TieredTopics.EqualReplicas(topic, Eu));
-        Assert.Equal([Eu], TieredTopics.EqualReplicas(topic, Us));
-        Assert.Empty(TieredTopics.EqualReplicas(topic, Ap));
+        Assert.Equal([Us], TieredTopics.RepairSources(topic, Eu));
+        Assert.Equal([Eu], TieredTopics.RepairSources(topic, Us));
+        Assert.Equal([Eu, Us], TieredTopics.RepairSources(topic, Ap));
     }
 
     [Fact]

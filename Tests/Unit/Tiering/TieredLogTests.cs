@@ -107,6 +107,16 @@ public class TieredLogTests
     }
 
     [Fact]
+    public async Task A_search_by_time_waits_for_the_repair_of_an_index()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(2);
+        await node.UntilAllIsRemoteAsync();
+        await node.DeleteAsync([node.Keys.Order(StringComparer.Ordinal).First(static key => key.EndsWith(".index", StringComparison.Ordinal))], Cancel);
+        Assert.Equal(0, await node.ListOffsetAsync(node.TimeOf(0)));
+    }
+
+    [Fact]
     public async Task A_store_that_hangs_is_silent_from_its_first_call_on_until_one_succeeds()
     {
         await using var node = await TieredNode.StartAsync();

@@ -68,7 +68,7 @@ public sealed class TieredStorageTests
     }
 
     [Fact(Explicit = true)]
-    public async Task Each_region_gets_its_objects_back_after_one_has_lost_its_bucket_and_the_other_its_disk()
+    public async Task Each_region_gets_its_objects_back_after_one_has_lost_objects_and_the_other_its_disk()
     {
         await using var up = new FederationProcess(["eu", "us"]);
         await up.StartAsync();
@@ -80,13 +80,53 @@ public sealed class TieredStorageTests
         await Task.WhenAll(((string[])["eu", "us"]).SelectMany(region => ((History[])[ofEu, ofUs]).Select(topic => topic.UntilRemoteAsync(up.Gateway(region), () => up.Output))));
         Assert.Equal(0, await up.StopAsync());
         Directory.Delete(Path.Combine(up.DataFolder, "eu"), recursive: true);
-        Directory.Delete(Path.Combine(up.DataFolder, "tiered_storage", "us", "topics"), recursive: true);
+
+        // The first segments stay, so the new mirror gets some records before it stops.
+        Directory.GetFiles(Path.Combine(up.DataFolder, "tiered_storage", "us", "topics"), "0*", SearchOption.AllDirectories)
+            .Where(static file => !Path.GetFileName(file).StartsWith(new string('0', 20), StringComparison.Ordinal)).ToList().ForEach(File.Delete);
         await up.StartAsync();
 
         // Only the bucket of the mirror has these records.
-        await Wait.UntilAsync(async () => (await up.FedAsync("restore", "of-us")).Contains("restored", StringComparison.Ordinal), () => $"the mirror is not restored\n{up.Output}");
+        await Wait.UntilAsync(() => Task.FromResult(Regex.IsMatch(up.Output, @"of demo\.of-us-0 or its index is damaged")), () => $"the mirror does not reach the gap\n{up.Output}");
+        Assert.Contains("restored", await up.FedAsync("restore", "of-us"), StringComparison.Ordinal);
         await Task.WhenAll(ofEu.WriteAsync(eu, 10), ofUs.WriteAsync(us, 10));
         await Task.WhenAll(ofEu.ReadAsync(eu), ofEu.ReadAsync(us), ofUs.ReadAsync(eu), ofUs.ReadAsync(us));
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_disk_from_before_a_restore_continues_after_the_bucket_and_missing_objects_at_the_end_are_reported()
+    {
+        await using var up = new FederationProcess(["eu", "us"]);
+        await up.StartAsync();
+        var (eu, disk, old) = (History.Client(up.Gateway("eu")), Path.Combine(up.DataFolder, "eu"), Path.Combine(up.DataFolder, "old"));
+        var solo = new History("solo");
+        await up.FedAsync(["topic", "create", "solo", .. OnlyRemote]);
+        await WriteAndStopAsync();
+        Directory.Move(disk, old);
+        await up.StartAsync();
+        await up.FedAsync("restore", "solo");
+        await WriteAndStopAsync();
+        Directory.Delete(disk, recursive: true);
+        Directory.Move(old, disk);
+        await up.StartAsync();
+        await Wait.UntilAsync(() => Task.FromResult(up.Output.Contains("in its bucket, at the offsets 3000", StringComparison.Ordinal)), () => $"the old disk counts\n{up.Output}");
+        await solo.ReadAsync(eu);
+        await WriteAndStopAsync();
+
+        Directory.Delete(disk, recursive: true);
+        var newest = Directory.GetFiles(Path.Combine(up.DataFolder, "tiered_storage", "eu"), "*.log", SearchOption.AllDirectories).Max(StringComparer.Ordinal)!;
+        Array.ForEach([newest, Path.ChangeExtension(newest, "index")], File.Delete);
+        await up.StartAsync();
+        var report = JsonSerializer.Deserialize(await up.FedAsync("restore", "solo", "-o", "json"), RestoreJson.Default.RestoreReport)!;
+        var end = long.Parse(Path.GetFileName(newest)[..20], CultureInfo.InvariantCulture);
+        Assert.Equal((end, end), (report.Topics[0].Partitions[0].EndOffset, Assert.Single(await solo.ListOffsetsAsync(up.Gateway("eu"), -1))));
+
+        async Task WriteAndStopAsync()
+        {
+            await solo.WriteAsync(eu, 1500);
+            await solo.UntilRemoteAsync(up.Gateway("eu"), () => up.Output);
+            Assert.Equal(0, await up.StopAsync());
+        }
     }
 
     [Fact(Explicit = true)]

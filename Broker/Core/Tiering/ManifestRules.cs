@@ -10,16 +10,17 @@ public static class ManifestRules
 
     /// <summary>
     /// Whether the log continues after the manifest's records, because the disk has come back empty or old. Records that a failover has removed must not return in this way.
-    /// So a home does it only if it has no log at all, or wrote the manifest as the same home; a mirror only in a restore.
+    /// So a home does it only if it has no log at all, or wrote the manifest as the same home; a mirror only in a restore, and not after a truncation.
     /// </summary>
     public static bool Adopts(RemoteManifest manifest, Agreement agreement, ReplicaView log) =>
-        agreement.Kind == AgreementKind.Ahead && log.IsUnchanged && (log.IsNew ? log.Owner.IsHome || log.IsRestored : IsSameHome(manifest, log));
+        agreement.Kind == AgreementKind.Ahead && (log.Owner.IsHome ? log.IsUnchanged && (log.IsNew || IsSameHome(manifest, log)) : log.IsRestored && log.Truncations == 0);
 
     /// <summary>Why the leader must leave the manifest as it is, in words for operators; null if it need not.</summary>
     /// <param name="isLost">Whether the manifest is damaged or missing.</param>
     public static string? WhyStuck(RemoteManifest manifest, bool isLost, Agreement agreement, ReplicaView log) =>
         manifest.Owner.Term.FencingEpoch > log.Owner.Term.FencingEpoch
-            ? $"its manifest was written with fencing epoch {manifest.Owner.Term.FencingEpoch}, and this cluster has {log.Owner.Term.FencingEpoch}. Nothing is uploaded or deleted"
+            ? $"its manifest was written with fencing epoch {manifest.Owner.Term.FencingEpoch}, and this cluster has {log.Owner.Term.FencingEpoch}. Nothing is uploaded or deleted. "
+                + "If the disks are from before a restore, put the later ones back, or empty them and restore again"
         : isLost && log.IsNew
             ? "its manifest is damaged or missing, and this broker has no copy of it. Put an earlier version of the manifest back"
         : agreement.Kind == AgreementKind.LacksHistory && StartOf(manifest, agreement, log) <= log.Start && !HasHistory(log.Kept, log)
@@ -50,12 +51,14 @@ public static class ManifestRules
             return null;
         }
 
+        // Only a truncation shows that records were removed on purpose. Otherwise the store may have their last copy.
         var next = agreement.Kind switch
         {
             AgreementKind.Agrees => manifest,
             AgreementKind.LacksHistory => Abandon(manifest, log.Kept! with { Abandoned = manifest.Abandoned }, now),
             _ when IsSameHome(manifest, log) => Abandon(manifest, manifest.Before(agreement.VerifiedEnd), now),
-            _ => manifest.Before(agreement.ForkOffset),
+            _ when wasTruncated => manifest.Before(agreement.ForkOffset),
+            _ => Abandon(manifest, manifest.Before(agreement.ForkOffset), now),
         };
         next = next.From(log.Start);
         return next.Abandoned.Any(segment => segment.UntilMs <= now.WallMs) ? next with { Abandoned = next.Abandoned.RemoveAll(segment => segment.UntilMs <= now.WallMs) } : next;

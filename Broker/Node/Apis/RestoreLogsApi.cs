@@ -9,7 +9,7 @@ using Protocol.Wire.Messages;
 
 namespace Broker.Node.Apis;
 
-/// <summary>RestoreLogs (private key 20041): empty logs continue after the records in the object store. See <see cref="RestoreLogsRequest"/>.</summary>
+/// <summary>RestoreLogs (private key 20041): empty and old logs continue after the records in the object store. See <see cref="RestoreLogsRequest"/>.</summary>
 internal sealed class RestoreLogsApi(TieredStorage tiering, MetadataStore metadata, PartitionTable partitions, ApiProofs proofs) : Api<RestoreLogsRequest, RestoreLogsResponse>
 {
     private static readonly TimeSpan WaitLimit = TimeSpan.FromSeconds(5);
@@ -64,8 +64,9 @@ internal sealed class RestoreLogsApi(TieredStorage tiering, MetadataStore metada
             return -1;
         }
 
-        partition.History.Tier?.Restore();
-        return state.IsLoaded ? partition.LogEndOffset : -1;
+        var tier = partition.History.Tier;
+        tier?.Restore();
+        return state.IsLoaded && !(tier?.Status.Manifest?.EndOffset > partition.LogEndOffset) ? partition.LogEndOffset : -1;
     }
 
     private static RestoreLogsResponse Refused(ErrorCode error, string message) => new() { ErrorCode = (short)error, ErrorMessage = message };

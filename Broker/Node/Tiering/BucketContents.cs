@@ -102,6 +102,10 @@ internal sealed class BucketContents(IObjectStore store, ClusterImage image, Can
                     described.Missing.Add(new() { From = Math.Max(segment.BaseOffset, manifest.StartOffset), To = segment.EndOffset });
                 }
             }
+
+            // A log can continue only where an index has the producers' state, or can be computed.
+            var usable = manifest.Segments.LastOrDefault(segment => keys.Contains(RemoteKeys.Records(log, segment.Name)) || keys.Contains(RemoteKeys.Index(log, segment.Name)));
+            described.EndOffset = usable?.EndOffset ?? manifest.StartOffset;
         }
 
         return (log.Partition, manifest, described);

@@ -68,7 +68,7 @@ internal sealed class PartitionTier
 
     public void Wake() => _woken.TrySetResult();
 
-    /// <summary>Lets a new log continue after the store's records, also if the topic is a mirror.</summary>
+    /// <summary>Lets the log continue after the store's records, also if the topic is a mirror.</summary>
     public void Restore()
     {
         _isRestored = true;
@@ -248,26 +248,32 @@ internal sealed class PartitionTier
 
     private async Task RepairAsync(TierAction.Repair repair, CancellationToken cancel)
     {
+        var key = RemoteKeys.Records(Id, repair.Segment.Name);
         try
         {
             var wrote = await new SegmentRepair(Partition, Objects, Services, repair, cancel).RunAsync().ConfigureAwait(false);
-            Machine.Repaired(repair, wrote is null ? "no other copy of its records can be read" : null, isLost: wrote is null, Now);
-            if (wrote is null && repair.Attempt == 0)
-            {
-                Logger.LogWarning("{Key} of {Partition} or its index is damaged or missing, and no other copy can be read now", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
-            }
-            else if (wrote == true)
+            End(wrote is null ? "no other copy of its records can be read" : null, isLost: wrote is null);
+            if (wrote == true)
             {
                 Interlocked.Increment(ref Services.Counters.Repairs);
-                Logger.LogWarning("{Key} of {Partition} or its index was damaged or missing, and is repaired", RemoteKeys.Records(Id, repair.Segment.Name), Partition.Name);
+                Logger.LogWarning("{Key} of {Partition} or its index was damaged or missing, and is repaired", key, Partition.Name);
             }
         }
         catch (IOException failure)
         {
-            Machine.Repaired(repair, failure.Message, isLost: false, Now);
+            End(failure.Message, isLost: false);
             if (failure is DamagedSegmentException before)
             {
                 Machine.Damaged(before.Name, Now);
+            }
+        }
+
+        void End(string? why, bool isLost)
+        {
+            Machine.Repaired(repair, why, isLost, Now);
+            if (why is not null && repair.Attempt == 0)
+            {
+                Logger.LogWarning("{Key} of {Partition} or its index is damaged or missing, and is not repaired yet: {Reason}", key, Partition.Name, why);
             }
         }
     }
@@ -333,8 +339,8 @@ internal sealed class PartitionTier
         }
 
         return Partition.IsLeader && Machine.Manifest?.Abandoned is [var first, ..] abandoned
-            ? $"the store has {abandoned.Length} segments from offset {first.Name.BaseOffset} on whose records the log has lost. Consumers do not get them. "
-                + $"They stay in {RemoteKeys.Folder(Id)} until {DateTimeOffset.FromUnixTimeMilliseconds(first.UntilMs):u}"
+            ? $"the manifest has {abandoned.Length} segments from offset {abandoned.Min(static segment => segment.Name.BaseOffset)} on whose records the log has lost. Consumers do not get them. "
+                + $"Their objects stay in {RemoteKeys.Folder(Id)} until {DateTimeOffset.FromUnixTimeMilliseconds(first.UntilMs):u}"
             : null;
     }
 

@@ -25,7 +25,7 @@ internal sealed class BucketCalls(ClusterCalls calls, ReadOnlyMemory<byte> secre
     /// <summary>Makes the bucket this cluster's, and has all brokers check it again.</summary>
     public Task<List<RestoreLogsResponse>> TakeOverAsync(CancellationToken cancel) => AskAllAsync(new() { TakesOver = true }, cancel);
 
-    /// <summary>Lets the empty logs of a topic continue after the bucket's records, and returns the end offsets of all.</summary>
+    /// <summary>Lets the empty and old logs of a topic continue after the bucket's records, and returns the end offsets of all.</summary>
     public async Task<IReadOnlyList<long>> RestoreAsync(Guid topicId, int partitions, CancellationToken cancel)
     {
         var answers = await AskAllAsync(new() { TopicId = topicId }, cancel).ConfigureAwait(false);

@@ -41,6 +41,11 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
         using var late = new CancellationTokenSource(WaitLimit, clock.Provider);
         var bucket = await cluster.WithBucketAsync(calls => calls.ReadAsync(null, cancel)).ConfigureAwait(false)
             ?? throw RefusedException.Invalid($"the brokers of {region} have no tiered storage; give them the section `broker.tiering` of the lost cluster");
+        if (bucket.OtherOwner is { } other && other != region.Name && ledger.Image.Regions.ContainsKey(other) && !ledger.Image.RemovedRegions.ContainsKey(other))
+        {
+            throw RefusedException.Conflict($"the bucket belongs to the region {other}. Give {region} a bucket or a prefix of its own. Nothing was changed");
+        }
+
         var steps = Choose(await PlanAsync(bucket, names, cancel).ConfigureAwait(false), names, body.Tenant);
         if (!body.DryRun)
         {
@@ -158,8 +163,9 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
 
     /// <summary>The mirror is then like one with an old disk: it compares its last records with the home's, and copies the later ones.</summary>
     private async Task<RestoreStep> RestoreMirrorAsync(RestoreStep step, FederatedTopic topic, CancellationToken cancel) =>
-        await cluster.RestoreLogsAsync(topic, cancel).ConfigureAwait(false) is { Count: > 0 } ends && !RestorePlan.HasEmptyLogs(ends, step.Stored) ? step with { State = RestoreState.Restored }
-            : step with { State = RestoreState.Refused, Reason = $"its logs are not new, so they get their records only from {topic.Home}" };
+        await cluster.RestoreLogsAsync(topic, cancel).ConfigureAwait(false) is { Count: > 0 }
+            ? step with { State = RestoreState.Restored, Reason = $"it is a mirror, and gets the later records from {topic.Home}" }
+            : step with { State = RestoreState.Refused, Reason = "its objects were deleted meanwhile" };
 
     /// <summary>The failover in the last step aborts open transactions, and lets producers continue although their last records are missing.</summary>
     private async Task<RestoreStep> RestoreLocalAsync(RestoreStep step, CancellationToken cancel)

@@ -9,7 +9,7 @@ namespace Federation.Core.Restoring;
 /// <summary>What `fed restore` does with a topic.</summary>
 public enum RestoreState
 {
-    /// <summary>The cluster lacks it, and the bucket has its newest records. Or it is a mirror with empty partitions, whose records the bucket has.</summary>
+    /// <summary>The cluster lacks it, and the bucket has its newest records. Or it is a mirror that has fewer records than the bucket.</summary>
     Restorable,
 
     /// <summary>The region is rebuilding it.</summary>
@@ -83,9 +83,12 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
         ];
     }
 
-    /// <summary>Whether a replica has no records of a partition, and the bucket has some. A mirror stays so if its home cannot read its own first objects.</summary>
-    public static bool HasEmptyLogs(IReadOnlyList<long> ends, BucketTopic stored) =>
-        ends.Where((end, i) => end == 0 && stored.Partitions.ElementAtOrDefault(i) is { IsDamaged: false, EndOffset: > 0 }).Any();
+    /// <summary>Whether the bucket has records after the end of a partition. A mirror that has lost its disks stays so if its home cannot read its own objects.</summary>
+    private static bool IsBehind(ReplicaState replica, BucketTopic stored) =>
+        replica.Ends.Where((end, i) => end >= 0 && stored.Partitions.ElementAtOrDefault(i) is { IsDamaged: false } partition && partition.EndOffset > end).Any();
+
+    private static string? WhyShorter(BucketTopic stored) => stored.Partitions.FindIndex(static partition => partition.Missing.Exists(range => range.To > partition.EndOffset)) is >= 0 and var i
+        ? $"the newest objects of partition {i} are missing. Unless you put them back before the restore, the log ends before them, and new records get their offsets" : null;
 
     private IEnumerable<FederatedTopic> Homes() => _federated.Values.Where(topic => topic.Home == region);
 
@@ -96,7 +99,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
         // A topic that is not federated is a mirror of its own region only while its restore is unfinished.
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)
-            : topic?.Mirrors.Contains(region) == true && own?.Source == topic.Home.Name && HasEmptyLogs(own.Ends, stored) ? (RestoreState.Restorable, null)
+            : topic?.Mirrors.Contains(region) == true && !topic.IsCutDue(region) && own?.Source == topic.Home.Name && IsBehind(own, stored) ? (RestoreState.Restorable, null)
             : own is not null && (topic is not null || own.Source != region.Name) ? (RestoreState.Present, null)
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
             : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,
@@ -108,7 +111,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
                 ? (RestoreState.Refused, "the cluster has another topic with this name, which a client may have created. Save its records, and delete it with a Kafka client")
             : topic is null ? (RestoreState.Restorable, (string?)null)
             : CompareWithMirrors(topic, stored, replicas);
-        return new(stored, topic, state, reason);
+        return new(stored, topic, state, state == RestoreState.Restorable ? WhyShorter(stored) : reason);
     }
 
     private (RestoreState, string?) CompareWithMirrors(FederatedTopic topic, BucketTopic stored, IReadOnlyDictionary<RegionId, Dictionary<Guid, ReplicaState>> replicas)

@@ -60,12 +60,22 @@ public sealed class RestoreRulesTests
 
     [Theory]
     [InlineData(0L, RestoreState.Restorable)]
-    [InlineData(1L, RestoreState.Present)]
+    [InlineData(99L, RestoreState.Restorable)]
+    [InlineData(100L, RestoreState.Present)]
     [InlineData(-1L, RestoreState.Present)]
-    public void A_mirror_is_restored_only_while_it_has_no_records(long end, RestoreState expected)
+    public void A_mirror_is_restored_only_while_it_has_fewer_records_than_the_bucket(long end, RestoreState expected)
     {
         _replicas[Eu][Id] = new(Id, "us", 1, [end]);
         Assert.Equal(expected, StateOf(Orders with { Home = Us, Mirrors = [Eu] }));
+    }
+
+    [Fact]
+    public void The_operator_learns_before_the_restore_that_missing_objects_shorten_the_log()
+    {
+        _bucket.Topics[0].Partitions[0].Missing.Add(new() { From = 10, To = 20 });
+        Assert.Null(Assert.Single(Decide(Orders)).Reason);
+        _bucket.Topics[0].Partitions[0].Missing.Add(new() { From = 100, To = 120 });
+        Assert.StartsWith("the newest objects of partition 0 are missing", Assert.Single(Decide(Orders)).Reason, StringComparison.Ordinal);
     }
 
     [Fact]

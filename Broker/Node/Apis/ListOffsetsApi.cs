@@ -27,6 +27,8 @@ public sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? re
     private const long EarliestPendingUpload = -6;
     private const sbyte ReadCommitted = 1;
 
+    private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(250);
+
     /// <summary>
     /// A search by time may read a whole segment, which can take long. So it runs on a pool thread, because the connection's thread must not wait for
     /// the disk.
@@ -126,6 +128,12 @@ public sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? re
         catch (OperationCanceledException)
         {
             return Refused(asked, ErrorCode.RequestTimedOut);
+        }
+        catch (DamagedSegmentException) when (cancel.CanBeCanceled)
+        {
+            // Like a consumer, a search waits for the repair.
+            await Task.Delay(RepairPause, partitions.Options.Clock.Provider, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return cancel.IsCancellationRequested ? Refused(asked, ErrorCode.RequestTimedOut) : await FindAsync(topic, asked, version, readsCommitted, cancel).ConfigureAwait(false);
         }
         catch (IOException failure)
         {

@@ -7,33 +7,8 @@ namespace Broker.Node.Tiering;
 /// <summary>Finds records by their timestamps in both tiers. It usually downloads one index and one chunk. Throws <see cref="IOException"/>.</summary>
 internal static class RemoteTimeSearch
 {
-    private static readonly TimeSpan RepairPause = TimeSpan.FromMilliseconds(250);
-
     /// <inheritdoc cref="PartitionOffsets.FindByTimestamp"/>
-    public static Task<OffsetAtTime?> FindAsync(Partition partition, long timestampMs, CancellationToken cancel) =>
-        UntilIntactAsync(partition, () => FindOnceAsync(partition, timestampMs, cancel), cancel);
-
-    /// <summary>The first record with the largest timestamp. Apache Kafka looks only at local segments for it.</summary>
-    public static Task<OffsetAtTime?> FindMaxAsync(Partition partition, CancellationToken cancel) => UntilIntactAsync(partition, () => FindMaxOnceAsync(partition, cancel), cancel);
-
-    /// <summary>Like a consumer, a search waits for the repair of a damaged segment.</summary>
-    private static async Task<OffsetAtTime?> UntilIntactAsync(Partition partition, Func<Task<OffsetAtTime?>> search, CancellationToken cancel)
-    {
-        while (true)
-        {
-            try
-            {
-                return await search().ConfigureAwait(false);
-            }
-            catch (DamagedSegmentException damage) when (partition.History.Tier is { } tier)
-            {
-                tier.ReportDamage(damage.Name);
-                await Task.Delay(RepairPause, tier.Services.Clock.Provider, cancel).ConfigureAwait(false);
-            }
-        }
-    }
-
-    private static async Task<OffsetAtTime?> FindOnceAsync(Partition partition, long timestampMs, CancellationToken cancel)
+    public static async Task<OffsetAtTime?> FindAsync(Partition partition, long timestampMs, CancellationToken cancel)
     {
         var (local, history, localStart) = Look(partition, () => partition.FindByTimestamp(timestampMs));
         foreach (var segment in history.Where(segment => segment.MaxTimestamp >= timestampMs))
@@ -47,7 +22,8 @@ internal static class RemoteTimeSearch
         return local;
     }
 
-    private static async Task<OffsetAtTime?> FindMaxOnceAsync(Partition partition, CancellationToken cancel)
+    /// <summary>The first record with the largest timestamp. Apache Kafka looks only at local segments for it.</summary>
+    public static async Task<OffsetAtTime?> FindMaxAsync(Partition partition, CancellationToken cancel)
     {
         var (best, history, localStart) = Look(partition, partition.FindMaxTimestamp);
         foreach (var segment in history.Where(static segment => segment.MaxTimestamp >= 0).OrderByDescending(static segment => segment.MaxTimestamp))
@@ -98,6 +74,11 @@ internal static class RemoteTimeSearch
             }
 
             return best;
+        }
+        catch (DamagedSegmentException damage)
+        {
+            tier.ReportDamage(damage.Name);
+            throw;
         }
         finally
         {

@@ -211,8 +211,8 @@ internal sealed class TieringSimulation : SimulatedWorld
         }, "the log cannot be read");
 
         var (start, timeMs) = (leader.LogStartOffset, Truth.MaxTime(0) - Random.Next(FaultsForMs));
-        var byTime = Search(RemoteTimeSearch.FindAsync(leader, timeMs, CancellationToken.None));
-        var max = Search(RemoteTimeSearch.FindMaxAsync(leader, CancellationToken.None));
+        var byTime = Search(() => RemoteTimeSearch.FindAsync(leader, timeMs, CancellationToken.None));
+        var max = Search(() => RemoteTimeSearch.FindMaxAsync(leader, CancellationToken.None));
         if (leader.LogStartOffset == start)
         {
             var expected = Truth.FindByTime(timeMs, start, Truth.End);
@@ -221,9 +221,11 @@ internal sealed class TieringSimulation : SimulatedWorld
         }
     }
 
-    private OffsetAtTime? Search(Task<OffsetAtTime?> search)
+    /// <summary>A search fails at a damaged object, and the client repeats it.</summary>
+    private OffsetAtTime? Search(Func<Task<OffsetAtTime?>> begin)
     {
-        Await("S4", () => search.IsCompleted, "a search by time does not end");
+        var search = begin();
+        Await("S4", () => (search = search.Exception?.InnerException is DamagedSegmentException ? begin() : search).IsCompleted, "a search by time does not end");
         return search.GetAwaiter().GetResult();
     }
 

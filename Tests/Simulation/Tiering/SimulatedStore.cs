@@ -18,6 +18,9 @@ internal sealed class SimulatedStore(SimulatedWorld world)
 
     public long DownUntilMs { get; set; }
 
+    /// <summary>Gets the keys of each deletion, just before it is carried out.</summary>
+    public Action<IReadOnlyList<string>>? Deleting { get; set; }
+
     /// <summary>The store as one process uses it.</summary>
     /// <param name="deliver">Runs an action in that process, unless it has ended.</param>
     public IObjectStore For(Action<Action> deliver) => new Client(this, deliver);
@@ -51,10 +54,11 @@ internal sealed class SimulatedStore(SimulatedWorld world)
     private string Put(string key, byte[] content) => (Objects[key] = new(content, $"{++_versions}")).Version;
 
     /// <summary>The task completes on the simulation's thread, so the production code continues there.</summary>
-    private Task<T> Call<T>(Action<Action> deliver, Func<T> serve)
+    /// <param name="mayBeSlow">Whether the request may succeed after other leaders have come and gone.</param>
+    private Task<T> Call<T>(Action<Action> deliver, Func<T> serve, bool mayBeSlow = false)
     {
         var result = new TaskCompletionSource<T>();
-        world.After(1 + world.Random.Next(MaxDelayMs), () =>
+        world.After(1 + world.Random.Next(mayBeSlow && world.Random.Chance(5 * Faults) ? MaxLateMs : MaxDelayMs), () =>
         {
             var isRefused = world.NowMs < DownUntilMs || world.Random.Chance(Faults);
             var isLate = !isRefused && world.Random.Chance(Faults);
@@ -105,12 +109,16 @@ internal sealed class SimulatedStore(SimulatedWorld world)
         public Task<string?> ReplaceAsync(string key, ReadOnlyMemory<byte> content, string? version, CancellationToken cancel) =>
             store.Call(deliver, () => store.Objects.GetValueOrDefault(key)?.Version == version ? store.Put(key, content.ToArray()) : null);
 
-        public Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancel) => store.Call<IReadOnlyList<string>>(deliver, () => [.. Below(prefix)]);
+        public Task<IReadOnlyList<string>> ListAsync(string prefix, CancellationToken cancel) => store.Call<IReadOnlyList<string>>(deliver, () => [.. Below(prefix)], mayBeSlow: true);
 
         public Task<IReadOnlyList<string>> ListFoldersAsync(string prefix, CancellationToken cancel) => store.Call<IReadOnlyList<string>>(
             deliver, () => [.. Below(prefix).Select(key => key[..(key.IndexOf('/', prefix.Length) + 1)]).Where(static folder => folder.Length > 0).Distinct()]);
 
-        public Task DeleteAsync(IReadOnlyList<string> keys, CancellationToken cancel) => store.Call(deliver, () => keys.Count(store.Objects.Remove));
+        public Task DeleteAsync(IReadOnlyList<string> keys, CancellationToken cancel) => store.Call(deliver, () =>
+        {
+            store.Deleting?.Invoke(keys);
+            return keys.Count(store.Objects.Remove);
+        });
 
         public void Dispose()
         {

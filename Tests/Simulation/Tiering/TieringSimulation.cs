@@ -39,6 +39,11 @@ internal sealed class TieringSimulation : SimulatedWorld
             Remote = new(0, Uploads: true, Random.Chance(0.3) ? TimeSpan.FromSeconds(2) : null, Random.Next(3) * 900),
         };
         _faults = new(this);
+
+        // A repair from the other region would hide a wrong deletion.
+        Store.Deleting = keys => Invariant.Require(
+            "S2", Manifest?.Segments.Any(segment => segment.EndOffset > _allowedStart && keys.Contains(RemoteKeys.Records(LogId, segment.Name))) != true,
+            $"a segment that the manifest names is deleted. {this}");
     }
 
     public TierBug Bug { get; }
@@ -236,6 +241,7 @@ internal sealed class TieringSimulation : SimulatedWorld
         records.ForEach(ledger.Apply);
         Array.ForEach(Brokers, static broker => broker.PausedUntilMs = long.MaxValue);
         RunUntil(NowMs + 100);
+        Store.Deleting = null;
         var deletion = RetiredObjects.DeleteAsync(Store.For(static completion => completion()), ledger.Image, CancellationToken.None);
         Await("S5", () => deletion.IsCompletedSuccessfully && Store.Objects.Count == 0, "objects of the deleted topic are left");
     }

@@ -246,7 +246,7 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
         + "or set FED_CONTROL_ADMIN_TOKEN")]
     [InlineData(
         Region + "control: {operators: {folder}/wrong}",
-        "region.yaml:2: control.operators names {folder}/wrong, which cannot be used: {folder}/wrong:1: expected `name viewer|admin hash`, as `fed operator` writes it")]
+        "region.yaml:2: control.operators names {folder}/wrong, which cannot be used: {folder}/wrong:1: expected `name viewer|admin hash`, and optionally `tenant,tenant`, as `fed operator` writes it")]
     [InlineData(
         Region + "control:\n  admin-token: abc",
         "region.yaml:3: control.admin-token is a secret, but all users of this machine can read the file; run `chmod o-r` on it, or set FED_CONTROL_ADMIN_TOKEN instead")]

@@ -73,6 +73,8 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
             log.RestartAt(start, nowMs);
         }
 
+        // The file may lack the epochs of segments that were deleted after it was written. With such a gap, a follower would seem to have diverged.
+        epochsChanged |= epochs.RaiseStart(start);
         var (producers, snapshot) = RestoreProducers(log, files, start, settings, nowMs);
         if (hasFailed)
         {

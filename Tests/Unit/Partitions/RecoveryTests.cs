@@ -271,6 +271,23 @@ public class RecoveryTests
         }
     }
 
+    /// <summary>The file may have gaps there, and a follower would take a missing epoch for lost records.</summary>
+    [Fact]
+    public async Task Epochs_before_the_log_start_do_not_come_back()
+    {
+        var disk = new FaultyStorage();
+        for (var epoch = 0; epoch < 3; epoch++)
+        {
+            var world = new PartitionWorld(disk, leaderEpoch: epoch * 2);
+            await world.AppendAsync(PartitionWorld.Batch(2));
+            Assert.Equal(ErrorCode.None, world.Partition.DeleteRecordsBefore(epoch == 2 ? 5 : 0).Error);
+            disk = world.Disk.Kill();
+        }
+
+        await using var again = new PartitionWorld(disk, leaderEpoch: 5);
+        Assert.Equal((1, 5), again.Partition.EndOfEpoch(1));
+    }
+
     [Fact]
     public async Task An_empty_log_answers_for_the_leaders_own_epoch()
     {

@@ -57,6 +57,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
     /// <summary>The other regions that have to be asked, each with the ids of its topics.</summary>
     public ILookup<RegionId, Guid> Questions => Homes().SelectMany(static topic => topic.Replicas().Select(other => (other, Id: topic.HomeId!.Value)))
+        .Concat(bucket.Topics.Select(stored => _federated.GetValueOrDefault(stored.TopicId)).OfType<FederatedTopic>().Where(topic => topic.Mirrors.Contains(region))
+            .Select(static topic => (other: topic.Home, Id: topic.HomeId!.Value)))
         .ToLookup(static question => question.other, static question => question.Id);
 
     /// <summary>The decisions about all topics that the bucket has or the region has lost, by name.</summary>
@@ -83,7 +85,10 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
         ];
     }
 
-    /// <summary>Whether the bucket has records after the end of a partition. A mirror that has lost its disks stays so if its home cannot read its own objects.</summary>
+    /// <summary>
+    /// Whether the bucket has records after the end of a partition. A mirror that has lost its disks stays so if its home cannot read its own objects. Records after the home's
+    /// end are ones that a failover has removed.
+    /// </summary>
     private static bool IsBehind(ReplicaState replica, BucketTopic stored) =>
         replica.Ends.Where((end, i) => end >= 0 && stored.Partitions.ElementAtOrDefault(i) is { IsDamaged: false } partition && partition.EndOffset > end).Any();
 
@@ -99,7 +104,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
         // A topic that is not federated is a mirror of its own region only while its restore is unfinished.
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)
-            : topic?.Mirrors.Contains(region) == true && !topic.IsCutDue(region) && own?.Source == topic.Home.Name && IsBehind(own, stored) ? (RestoreState.Restorable, null)
+            : topic?.Mirrors.Contains(region) == true && !topic.IsCutDue(region) && own?.Source == topic.Home.Name && IsBehind(own, stored)
+                && replicas.GetValueOrDefault(topic.Home)?.GetValueOrDefault(stored.TopicId) is { IsComplete: true } home && !IsBehind(home, stored) ? (RestoreState.Restorable, null)
             : own is not null && (topic is not null || own.Source != region.Name) ? (RestoreState.Present, null)
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
             : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,

@@ -66,7 +66,12 @@ public sealed class RestoreRulesTests
     public void A_mirror_is_restored_only_while_it_has_fewer_records_than_the_bucket(long end, RestoreState expected)
     {
         _replicas[Eu][Id] = new(Id, "us", 1, [end]);
+        _replicas[Us] = new() { [Id] = new(Id, null, 1, [100]) };
         Assert.Equal(expected, StateOf(Orders with { Home = Us, Mirrors = [Eu] }));
+
+        // A failover has removed the last record.
+        _replicas[Us][Id] = new(Id, null, 1, [99]);
+        Assert.Equal(RestoreState.Present, StateOf(Orders with { Home = Us, Mirrors = [Eu] }));
     }
 
     [Fact]

@@ -72,6 +72,9 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     // The present manifest with a segment that was just uploaded; null if there is none.
     private RemoteManifest? _uploaded;
     private BaseRequest? _wanted;
+
+    // The latest term of the listed objects. If the manifest was lost, only their names show which terms were used.
+    private RemoteTerm _listedTerm;
     private bool _isKeptOutdated;
     private bool _hasJustRepaired;
     private Instant _retryAt;
@@ -187,6 +190,8 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     {
         var objects = keys.Select(key => RemoteKeys.SegmentOf(id, key)).OfType<SegmentName>().CountBy(static name => name).ToDictionary();
         _unreferenced.AddRange(objects.Keys.Except(_manifest.Names).Where(name => !name.Term.IsAfter(log.Owner.Term) || Bug == TierBug.DeletesLaterTerms));
+        _listedTerm = objects.Keys.Select(static name => name.Term).Where(term => term.FencingEpoch == log.Owner.Term.FencingEpoch && Bug != TierBug.DeletesLaterTerms)
+            .DefaultIfEmpty().MaxBy(static term => term.LeaderEpoch);
         foreach (var incomplete in _manifest.Segments.Where(segment => objects.GetValueOrDefault(segment.Name) < 2))
         {
             Damaged(incomplete.Name, now);
@@ -308,7 +313,7 @@ public sealed class TierMachine(RemoteLogId id, TimeSpan interval, ulong seed)
     /// <summary>Makes the manifest this leader's, and makes it agree with the log.</summary>
     private TierAction? Lead(ReplicaView log, Agreement agreement, bool isOwner, Now now)
     {
-        var (term, owner) = (log.Owner.Term, _manifest.Owner.Term);
+        var (term, owner) = (log.Owner.Term, _listedTerm.IsAfter(_manifest.Owner.Term) ? _listedTerm : _manifest.Owner.Term);
         Obstacle = ManifestRules.WhyStuck(_manifest, _isLost, agreement, log);
         if (Obstacle is not null)
         {

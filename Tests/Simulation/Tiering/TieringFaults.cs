@@ -28,6 +28,9 @@ internal sealed class TieringFaults(TieringSimulation world)
     /// <summary>Whether a failover is removing records. Clients wait meanwhile.</summary>
     public bool IsCutting => _cutAt is not null;
 
+    /// <summary>The offset from which it removes them; null if no failover does.</summary>
+    public long? CutAt => _cutAt;
+
     /// <summary>Whether the next append may take the offsets of committed records, because the leader has lost them.</summary>
     public bool MayLoseRecords { get; private set; }
 

@@ -118,7 +118,9 @@ internal sealed class TieringSimulation : SimulatedWorld
             Allow(leader);
         }
 
-        Invariant.Require("S2", leader.LogStartOffset <= _allowedStart, $"records before {leader.LogStartOffset} are gone, but only those before {_allowedStart} have expired. {this}");
+        // A crash within a cut that removes all records can leave the newest ones, until the cut is repeated.
+        var goneBefore = Math.Min(leader.LogStartOffset, _faults.CutAt ?? long.MaxValue);
+        Invariant.Require("S2", goneBefore <= _allowedStart, $"records before {goneBefore} are gone, but only those before {_allowedStart} have expired. {this}");
     }
 
     /// <summary>Notes what may have expired by now. Call this before the true log loses records.</summary>
@@ -172,6 +174,9 @@ internal sealed class TieringSimulation : SimulatedWorld
     private void CheckAll()
     {
         Await("S4", () => !_faults.IsCutting && Controller.Leader is { Partition.IsCaughtUp: true } && !_faults.MayLoseRecords, "no leader accepts writes");
+
+        // A mirror whose store has records after its end leaves them there until its link brings records with their offsets.
+        Await("S4", () => Controller.Topic.Mirror is null || !(Manifest?.EndOffset > Truth.End), "the mirror does not reach the end of its store");
         _produces = false;
 
         // Only then does an idle leader notice a damaged manifest.

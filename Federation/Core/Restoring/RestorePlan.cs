@@ -85,10 +85,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
         ];
     }
 
-    /// <summary>
-    /// Whether the bucket has records after the end of a partition. A mirror that has lost its disks stays so if its home cannot read its own objects. Records after the home's
-    /// end are ones that a failover has removed.
-    /// </summary>
+    /// <summary>Whether the bucket has records after the end of one of the replica's partitions.</summary>
     private static bool IsBehind(ReplicaState replica, BucketTopic stored) =>
         replica.Ends.Where((end, i) => end >= 0 && stored.Partitions.ElementAtOrDefault(i) is { IsDamaged: false } partition && partition.EndOffset > end).Any();
 
@@ -104,8 +101,8 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
 
         // A topic that is not federated is a mirror of its own region only while its restore is unfinished.
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)
-            : topic?.Mirrors.Contains(region) == true && !topic.IsCutDue(region) && own?.Source == topic.Home.Name && IsBehind(own, stored)
-                && replicas.GetValueOrDefault(topic.Home)?.GetValueOrDefault(stored.TopicId) is { IsComplete: true } home && !IsBehind(home, stored) ? (RestoreState.Restorable, null)
+            : topic is not null && own is not null && IsRestorableMirror(topic, own, replicas.GetValueOrDefault(topic.Home)?.GetValueOrDefault(stored.TopicId), stored)
+                ? (RestoreState.Restorable, null)
             : own is not null && (topic is not null || own.Source != region.Name) ? (RestoreState.Present, null)
             : topic is not null && topic.Home != region ? (RestoreState.Elsewhere, $"its home is {topic.Home}, which has the newest records")
             : stored.Name.Length == 0 || stored.Partitions.Exists(static partition => partition.IsDamaged) ? (RestoreState.Refused,
@@ -119,6 +116,12 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
             : CompareWithMirrors(topic, stored, replicas);
         return new(stored, topic, state, state == RestoreState.Restorable ? WhyShorter(stored) : reason);
     }
+
+    /// <summary>
+    /// A mirror that has lost its disks cannot catch up if its home has lost objects too. It must not restore records after the home's end, because a failover has removed those.
+    /// </summary>
+    private bool IsRestorableMirror(FederatedTopic topic, ReplicaState own, ReplicaState? home, BucketTopic stored) =>
+        topic.Mirrors.Contains(region) && !topic.IsCutDue(region) && own.Source == topic.Home.Name && IsBehind(own, stored) && home is { IsComplete: true } && !IsBehind(home, stored);
 
     private (RestoreState, string?) CompareWithMirrors(FederatedTopic topic, BucketTopic stored, IReadOnlyDictionary<RegionId, Dictionary<Guid, ReplicaState>> replicas)
     {

@@ -8,7 +8,7 @@ namespace Broker.Node.Tiering;
 /// <summary>
 /// The chunks and indexes that a broker has downloaded or is downloading. Readers never wait here: a download belongs to the cache, serves all readers, continues if they
 /// give up, and wakes the partition's fetches when it has ended. The capacity also covers running downloads, and chunks that responses still use. What is in use is not
-/// evicted for another reader, who has to wait instead; otherwise many readers would evict each other's downloads before any has read them. Thread-safe.
+/// evicted for another fetch, which waits instead; otherwise many readers would evict each other's downloads before any has read them. Thread-safe.
 /// </summary>
 /// <param name="bytesPerSecond">Returns the limit for downloads of records.</param>
 internal sealed class RemoteCache(long capacityBytes, Func<long> bytesPerSecond, BufferPool buffers, Clock clock, CancellationToken stop)

@@ -3,7 +3,7 @@ namespace Federation.WebConsole.Pages;
 /// <summary>Says in a few words what a request in the audit log has asked for. Pure.</summary>
 internal static class AuditWords
 {
-    /// <summary>Paths are below /v1, and * stands for a name.</summary>
+    /// <summary>Paths are below /v1, and * matches any name.</summary>
     private static readonly (string Method, string Path, string Words)[] Routes =
     [
         ("POST", "tenants/*/passes", "Open records and schemas"),

@@ -88,7 +88,7 @@ internal sealed record Payload(JsonElement? Json, string? Text, string? Base64, 
             element.ValueKind == JsonValueKind.String ? Has(element.GetString()) : MembersOf(element).Any(member => Has(member.Name) || InStrings(member.Value));
     }
 
-    /// <summary>The values of a field, as text. An array on the way stands for each of its items.</summary>
+    /// <summary>The values of a field, as text. If the path crosses an array, each item is searched.</summary>
     /// <param name="path">The names of the members; none for the whole key or value.</param>
     public IEnumerable<FieldValue> ValuesAt(string[] path)
     {

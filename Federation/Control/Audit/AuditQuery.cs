@@ -18,7 +18,7 @@ public sealed record AuditQuery(int Limit)
     /// <summary>Exclusive.</summary>
     public DateTimeOffset? Before { get; init; }
 
-    /// <summary>Any of the entries that a gap stands for may have matched.</summary>
+    /// <summary>A gap marker matches every query whose time range includes it, because a lost entry may have matched.</summary>
     internal bool Matches(AuditEntry entry) => !(entry.Time < Since) && !(entry.Time >= Before) && (entry.Method == AuditQueue.Gap || IsAbout(entry));
 
     /// <summary>The newest of some entries.</summary>

@@ -3,12 +3,12 @@ using Protocol.Contracts.Control;
 namespace Federation.Control.Audit;
 
 /// <summary>
-/// Entries on their way to the files. They wait here while the disk refuses them. If too many wait, one entry stands for all further ones, so that the log shows its gap.
+/// Entries on their way to the files. They wait here while the disk refuses them. If too many wait, the queue drops further ones and writes one gap marker.
 /// Not thread-safe.
 /// </summary>
 internal sealed class AuditQueue(AuditFiles files, int maxEntries)
 {
-    /// <summary>The method of an entry that stands for lost ones. The API shows it as a message, whatever the query selects.</summary>
+    /// <summary>The method of a gap marker, which reports lost entries. The API returns it as a message.</summary>
     public const string Gap = "(lost)";
 
     /// <summary>So many of the longest entries are smaller than a file.</summary>

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Protocol.Contracts.Control;
 
-/// <summary>Answer of `GET /v1/whoami`: the operator who has sent the request.</summary>
+/// <summary>Answer of `GET /v1/whoami`: the authenticated operator.</summary>
 /// <param name="Name">`anonymous` if the region asks for no token.</param>
 /// <param name="Role">viewer or admin.</param>
 /// <param name="Tenants">The only tenants that the operator manages; absent for an operator of the whole federation.</param>

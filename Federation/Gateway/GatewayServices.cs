@@ -21,6 +21,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     private readonly ConcurrentDictionary<(string Tenant, int Incarnation), TopicIdTable> _topicIds = new();
     private readonly FrameMemory _requests = new(ProcessBytes / 4);
     private readonly FrameMemory _answers = new(ProcessBytes / 4);
+    private readonly FrameMemory _fetches = new(ProcessBytes / 16);
 
     public GatewayOptions Options => options;
 
@@ -77,6 +78,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
             ProducerIds = new(secret.Span, tenant, options.RegionSlot),
             Requests = new(ProcessBytes / 8, _requests),
             Answers = new(ProcessBytes / 8, _answers),
+            Fetches = new(ProcessBytes / 32, _fetches),
             Refusals = new(options.Clock),
         };
     }

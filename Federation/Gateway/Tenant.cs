@@ -1,4 +1,3 @@
-using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
@@ -15,8 +14,6 @@ namespace Federation.Gateway;
 internal sealed class Tenant(
     TenantView view, TopicIdTable topicIds, Func<string, bool> isFederated, Func<string, RegionId?> homeOfCopy, PeerWatch peers, string listener)
 {
-    private readonly FetchSessions _sessions = new();
-    private readonly Lock _sessionsGate = new();
     private volatile Gateways? _gateways;
 
     public TenantView View => view;
@@ -36,6 +33,9 @@ internal sealed class Tenant(
 
     /// <summary>The memory for answers to the tenant's clients.</summary>
     public required FrameMemory Answers { get; init; }
+
+    /// <summary>The memory for what the tenant's connections remember between their fetches.</summary>
+    public required FrameMemory Fetches { get; init; }
 
     /// <summary>Taken while one of the tenant's large record batches is checked (<see cref="LargeBatches"/>).</summary>
     public SemaphoreSlim LargeBatchTurn { get; } = new(1, 1);
@@ -87,27 +87,6 @@ internal sealed class Tenant(
 
     /// <summary>The home of a topic of the cluster, if the topic belongs to the tenant and this region mirrors it; else null.</summary>
     public RegionId? HomeOfCopy(string clusterName) => view.Names.Owns(clusterName) ? homeOfCopy(clusterName) : null;
-
-    /// <summary>Decides whether a fetch may use the fetch session that it names.</summary>
-    public FetchSessionVerdict DecideSession(int id, int epoch, bool singleBroker)
-    {
-        lock (_sessionsGate)
-        {
-            return _sessions.Decide(id, epoch, singleBroker);
-        }
-    }
-
-    /// <summary>Remembers the fetch session in a broker's answer; 0 means none.</summary>
-    public void SessionOpened(int id)
-    {
-        if (id != 0)
-        {
-            lock (_sessionsGate)
-            {
-                _sessions.Opened(id);
-            }
-        }
-    }
 
     private sealed record Gateways(ServingGateways Serving, VirtualBrokers Brokers);
 }

@@ -23,6 +23,7 @@ public enum FetchSessionVerdict
 /// broker asks for, so a number that no client of the tenant got from there would read another tenant's topics: it is not passed. With
 /// several brokers there are no sessions, because one request of the client becomes several. One per tenant, one owner at a time.
 /// </summary>
+/// <remarks>For programs that were written against earlier releases. The gateway keeps sessions itself: see <see cref="Fetching.ClientFetches"/>.</remarks>
 public sealed class FetchSessions
 {
     private readonly HashSet<int> _opened = [];

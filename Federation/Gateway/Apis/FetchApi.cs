@@ -1,4 +1,4 @@
-using Federation.Core.Connections;
+using Federation.Core.Fetching;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Kernel;
@@ -12,8 +12,8 @@ using TopicAnswer = Protocol.Wire.Messages.FetchResponse.FetchableTopicResponse;
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// Fetch: record batches are forwarded unchanged, as slices of the brokers' frames. With one broker, the whole request is forwarded and uses the client's fetch
-/// session. With several brokers, <see cref="FetchGather"/> merges their answers, and there is no session.
+/// Fetch: record batches are forwarded unchanged, as slices of the brokers' frames. With one broker, a request without a fetch session is forwarded whole.
+/// <see cref="FetchGather"/> serves all others, so a client's session id never reaches a broker.
 /// </summary>
 internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, Topic.FetchPartition, TopicAnswer>
 {
@@ -22,20 +22,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
 
     protected override ValueTask<Answer> ServeAsync(GatewayRequest r, FetchRequest request)
     {
-        var isSingle = r.Cluster.Routes.IsSingle;
-        switch (r.Tenant.DecideSession(request.SessionId, request.SessionEpoch, isSingle))
-        {
-            case FetchSessionVerdict.NotFound:
-                return new(r.Write(new FetchResponse { ErrorCode = (short)ErrorCode.FetchSessionIdNotFound }));
-            case FetchSessionVerdict.Forget:
-                request.SessionId = 0;
-                break;
-            case FetchSessionVerdict.Sessionless:
-                request.SessionId = 0;
-                request.SessionEpoch = -1;
-                break;
-        }
-
         // Many clients that read slowly would otherwise fill the gateway's memory. Brokers always return at least one batch.
         var allowed = Math.Min(Math.Max(MinFetchBytes, r.Tenant.Answers.Left / 4), r.MaxAnswerBytes ?? long.MaxValue);
         request.MaxBytes = allowed < Math.Min(request.MaxBytes, Limits.MaxFetchBytes) ? (int)allowed : request.MaxBytes;
@@ -44,7 +30,15 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         // With a rack, the broker could send the client to a follower (KIP-392). The client would look for it at the same virtual broker.
         request.RackId = "";
         r.ToCluster(request);
-        return isSingle ? ServeWholeAsync(r, request) : ServePartsAsync(r, request);
+        return r.Cluster.Routes.IsSingle && request is { SessionId: 0, SessionEpoch: -1 } ? ServeWholeAsync(r, request) : GatherAsync(r, request);
+    }
+
+    protected override bool Knows(GatewayRequest r, FetchRequest request) => base.Knows(r, request) && (ClientFetches.IsFull(request) || WithoutLeaders(r) is []);
+
+    protected override async ValueTask LookUpAsync(GatewayRequest r, FetchRequest request)
+    {
+        await base.LookUpAsync(r, request).ConfigureAwait(false);
+        await r.LookUpTopicsAsync(ClientFetches.IsFull(request) ? [] : WithoutLeaders(r)).ConfigureAwait(false);
     }
 
     protected override List<Topic> Topics(FetchRequest request) => request.Topics;
@@ -117,6 +111,13 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         }
     }
 
+    /// <summary>The session's topics whose leaders were forgotten after an error, with the tenant's names.</summary>
+    private static List<(string Name, Guid Id)> WithoutLeaders(GatewayRequest r) => r.Cluster.Routes.IsSingle ? [] :
+    [
+        .. r.Connection.Fetches.FailedTopics.Where(topic => !r.Cluster.Routes.Knows(topic.Name, topic.Id))
+            .Select(topic => (r.Connection.View.Names.TopicToTenant(topic.Name), r.Tenant.TopicIds.ToTenant(topic.Id))),
+    ];
+
     private async ValueTask<Answer> ServeWholeAsync(GatewayRequest r, FetchRequest request)
     {
         var reply = r.Connection.AnyBroker() is { } broker
@@ -124,7 +125,6 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         var response = reply?.Message ?? Unreached(request);
         try
         {
-            r.Tenant.SessionOpened(response.SessionId);
             Clean(r, response);
             r.ToTenant(response);
         }
@@ -137,31 +137,40 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         return r.Write(response, reply is null ? [] : [reply]);
     }
 
-    private async ValueTask<Answer> ServePartsAsync(GatewayRequest r, FetchRequest request)
+    private async ValueTask<Answer> GatherAsync(GatewayRequest r, FetchRequest request)
     {
-        var split = Split(r, request);
-        var parts = split.ConvertAll(part => (part.Broker, Share(part.Request)));
-        var gathered = await new FetchGather(r, parts, Unreached).RunAsync().ConfigureAwait(false);
-        var merged = new FetchResponse();
-        foreach (var (response, _) in gathered)
+        var state = r.Connection.Fetches;
+        var gather = state.Take() ?? new(new(r.Version, request.IsolationLevel));
+        List<UpstreamReply<FetchResponse>> replies = [];
+        FetchResponse response;
+        try
         {
-            Answers(merged).AddRange(Answers(response));
-            Merge(merged, response);
+            var error = gather.Fetches.Check(request, r.Version);
+            if (error == ErrorCode.None && !gather.Fetches.Fits(request, r.Version))
+            {
+                gather.End(r);
+                gather = new(new(r.Version, request.IsolationLevel));
+            }
+
+            response = error == ErrorCode.None ? await gather.RunAsync(r, request, replies).ConfigureAwait(false) : new() { ErrorCode = (short)error };
+            JoinTopics(response);
+            ForgetOldLeaders(r, response);
+            Clean(r, response);
+            r.ToTenant(response);
+            if (!state.TryKeep(gather))
+            {
+                // The client then sends full requests, as it does when a broker has no room for its session.
+                response.SessionId = 0;
+                gather.End(r);
+            }
+        }
+        catch
+        {
+            gather.Dispose();
+            replies.ForEach(static reply => reply.Dispose());
+            throw;
         }
 
-        JoinTopics(merged);
-        ForgetOldLeaders(r, merged);
-        Clean(r, merged);
-        r.ToTenant(merged);
-        return r.Write(merged, [.. gathered.Select(part => part.Reply).OfType<IDisposable>()]);
-
-        FetchRequest Share(FetchRequest part)
-        {
-            // Each broker that is asked gets a share of the limits, but always returns at least one whole batch. The shares of all brokers of the cluster together fit
-            // into the bytes that a connection may hold. Otherwise, a broker that still waits for data for an earlier fetch would block the others.
-            part.MaxBytes = Math.Min(request.MaxBytes / split.Count, Limits.MaxHeldAnswerBytes / Math.Max(split.Count, r.Cluster.Routes.Brokers.Count));
-            part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / split.Count);
-            return part;
-        }
+        return r.Write(response, [.. replies]);
     }
 }

@@ -1,204 +1,187 @@
+using System.Security.Cryptography;
+using Federation.Core.Fetching;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Kernel;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
-using Topic = Protocol.Wire.Messages.FetchRequest.FetchTopic;
+using Reply = Federation.Gateway.Connections.UpstreamReply<Protocol.Wire.Messages.FetchResponse>;
 
 namespace Federation.Gateway.Apis;
 
 /// <summary>
-/// One client fetch over several brokers. The gateway answers as soon as one broker has records, and does not wait for the others, which hold their answers for
-/// up to MaxWaitMs. Their fetches stay open. The client's next fetch takes one over if it asks that broker for the same partitions and offsets, as a consumer
-/// does that received no records from them. A broker that throttles answers at once and names no partition (KIP-219): its partitions are answered as if they
-/// had no new records. Create one for each fetch.
+/// Sends a connection's fetches to the brokers. The gateway answers as soon as one broker has records, and does not wait for the others, which hold their answers for
+/// up to MaxWaitMs. Their requests stay open, and the client's next fetch takes them over. Serves one fetch at a time.
 /// </summary>
-internal sealed class FetchGather(GatewayRequest r, List<(UpstreamBroker? Broker, FetchRequest Request)> parts, Func<FetchRequest, FetchResponse> unreached)
+internal sealed class FetchGather(ClientFetches fetches) : IDisposable
 {
-    private readonly List<Part> _parts = [];
+    private readonly Dictionary<BrokerFetches, OpenRequest> _open = [];
 
-    /// <summary>The parts' answers, with the cluster's names, in the order of the parts.</summary>
-    public async Task<List<(FetchResponse Response, UpstreamReply<FetchResponse>? Reply)>> RunAsync()
+    public ClientFetches Fetches => fetches;
+
+    /// <summary>Serves a fetch. The request and the response have the cluster's names. After an exception, this can only be disposed.</summary>
+    /// <param name="replies">Gets the brokers' answers, which the caller disposes when the response was sent.</param>
+    public async ValueTask<FetchResponse> RunAsync(GatewayRequest r, FetchRequest request, List<Reply> replies)
     {
-        Begin();
-        while (!_parts.Exists(part => part.HasNews) && _parts.Find(part => !part.IsSettled) is not null)
+        Begin(r, request);
+        var response = new FetchResponse();
+        var (hasNews, answered, refused) = (false, 0, 0);
+        while (Arrived() is var arrived && (arrived is not null || (!hasNews && IsWaiting())))
         {
-            var first = await Task.WhenAny(_parts.Where(part => !part.IsSettled).Select(part => part.Fetch.Task)).ConfigureAwait(false);
-            foreach (var part in _parts.Where(part => part.Fetch.Task == first))
+            if (arrived is null)
             {
-                await SettleAsync(part).ConfigureAwait(false);
-            }
-        }
-
-        // Other answers may have arrived in the meantime.
-        foreach (var part in _parts.Where(part => !part.IsSettled && part.Fetch.Task.IsCompleted))
-        {
-            await SettleAsync(part).ConfigureAwait(false);
-        }
-
-        var answers = new List<(FetchResponse, UpstreamReply<FetchResponse>?)>();
-        var haveAllFailed = _parts.TrueForAll(part => part.Reply?.Message.ErrorCode is not null and not 0);
-        foreach (var part in _parts)
-        {
-            if (!part.IsSettled)
-            {
-                r.Connection.Fetches.Park(part.Broker!.NodeId, part.Fetch);
-                answers.Add((Unchanged(part.Request), null));
+                await Task.WhenAny(_open.Values.Select(static open => open.Answer)).ConfigureAwait(false);
                 continue;
             }
 
-            // With a top-level error, the client would discard the other brokers' records too.
-            var response = part.Reply?.Message is { } answer && (answer.ErrorCode == 0 || haveAllFailed) ? answer : unreached(part.Request);
-            Note(response);
-            if (response.ErrorCode == 0)
+            _open.Remove(arrived, out var open);
+            var (outcome, reply) = await TakeAsync(arrived, open).ConfigureAwait(false);
+
+            // A request of an earlier fetch has used up that fetch's MaxWaitMs. A broker that throttles answers at once (KIP-219), and the client has to learn that.
+            if (outcome == FetchOutcome.AskAgain || (outcome == FetchOutcome.Nothing && open.IsTakenOver && reply?.Message.ThrottleTimeMs is null or 0))
             {
-                Complete(response, part.Request);
+                reply?.Dispose();
+                Ask(r, arrived, request);
+                continue;
             }
 
-            answers.Add((response, part.Reply));
+            hasNews |= outcome == FetchOutcome.News;
+            answered++;
+            if (reply is not null)
+            {
+                replies.Add(reply);
+                refused += reply.Message.ErrorCode == 0 ? 0 : 1;
+                response.ThrottleTimeMs = Math.Max(response.ThrottleTimeMs, reply.Message.ThrottleTimeMs);
+                response.NodeEndpoints.AddRange(reply.Message.NodeEndpoints);
+            }
         }
 
-        return answers;
+        var topics = fetches.Respond();
+        if (refused > 0 && refused == answered && !IsWaiting())
+        {
+            return new() { ErrorCode = replies[0].Message.ErrorCode, ThrottleTimeMs = response.ThrottleTimeMs };
+        }
+
+        (response.Responses, response.SessionId) = (topics, fetches.SessionId);
+        return response;
+    }
+
+    /// <summary>Ends the sessions with the brokers, and disposes this.</summary>
+    public void End(GatewayRequest r)
+    {
+        foreach (var broker in fetches.Brokers)
+        {
+            End(r, broker);
+        }
+    }
+
+    /// <summary>Lets the open requests run out. Their answers are released when they arrive.</summary>
+    public void Dispose()
+    {
+        foreach (var open in _open.Values)
+        {
+            _ = DropAsync(open.Answer);
+        }
+
+        _open.Clear();
+    }
+
+    private static UpstreamBroker? Find(GatewayRequest r, BrokerFetches broker) => r.Cluster.Broker(broker.Address.NodeId) is { } found && found.Address == broker.Address ? found : null;
+
+    private static async Task DropAsync(Task<Reply?> answer)
+    {
+        try
+        {
+            (await answer.ConfigureAwait(false))?.Dispose();
+        }
+        catch (Exception e) when (e is IOException or WireFormatException)
+        {
+            // No client waits for it.
+        }
     }
 
     // When it returns, all requests are in the queues to their brokers.
-    private void Begin()
+    private void Begin(GatewayRequest r, FetchRequest request)
     {
-        var parked = r.Connection.Fetches.TakeParked();
-        foreach (var (broker, request) in parts)
+        fetches.Update(request, request.SessionEpoch == 0 ? RandomNumberGenerator.GetInt32(1, int.MaxValue) : 0);
+        foreach (var ended in fetches.Route(r.Cluster.Routes, r.Connection.AnyBroker()?.Address ?? new(-1, "", 0)))
         {
-            var key = Key(request);
-            if (broker is null)
+            End(r, ended);
+        }
+
+        foreach (var broker in fetches.Brokers)
+        {
+            if (_open.TryGetValue(broker, out var open))
             {
-                _parts.Add(new(broker, request, new(key, Task.FromResult<UpstreamReply<FetchResponse>?>(null)), isTakenOver: false));
-            }
-            else if (parked.Remove(broker.NodeId, out var fetch) && fetch.Key.AsSpan().SequenceEqual(key))
-            {
-                _parts.Add(new(broker, request, fetch, isTakenOver: true));
+                _open[broker] = open with { IsTakenOver = true };
             }
             else
             {
-                if (fetch is not null)
-                {
-                    FetchState.Drop(fetch);
-                }
-
-                _parts.Add(new(broker, request, Ask(broker, request, key), isTakenOver: false));
-            }
-        }
-
-        foreach (var (_, fetch) in parked)
-        {
-            FetchState.Drop(fetch);
-        }
-    }
-
-    private async Task SettleAsync(Part part)
-    {
-        var reply = await part.Fetch.Task.ConfigureAwait(false);
-        var hasNews = reply is null || reply.Message.ErrorCode != 0
-            || reply.Message.Responses.Exists(topic => topic.Partitions.Exists(p => p.ErrorCode != 0 || p.Records.LengthBytes > 0));
-        if (!hasNews && part.IsTakenOver && reply!.Message.ThrottleTimeMs == 0)
-        {
-            // This fetch was sent for an earlier client request and has used up that request's MaxWaitMs. Send it again with the present one, unless the client has to
-            // learn that the broker throttles it.
-            reply.Dispose();
-            part.IsTakenOver = false;
-            part.Fetch = Ask(part.Broker!, part.Request, part.Fetch.Key);
-            return;
-        }
-
-        part.Reply = reply;
-        part.IsSettled = true;
-        part.HasNews = hasNews;
-    }
-
-    private ParkedFetch Ask(UpstreamBroker broker, FetchRequest request, byte[] key) =>
-        new(key, r.AskAsync<FetchResponse>(broker, request, Math.Clamp(request.MaxBytes, 0, Limits.MaxFetchBytes)).AsTask());
-
-    /// <summary>What the fetch asks for, without its limits. The gateway lowers MaxBytes while much memory is in use, so it is rarely the same twice.</summary>
-    private byte[] Key(FetchRequest request)
-    {
-        using var writer = new FrameWriter();
-        var limits = (request.MaxWaitMs, request.MinBytes, request.MaxBytes);
-        (request.MaxWaitMs, request.MinBytes, request.MaxBytes) = (0, 0, 0);
-        writer.WriteInt16(r.Version);
-        request.Write(writer, r.Version);
-        (request.MaxWaitMs, request.MinBytes, request.MaxBytes) = limits;
-        return writer.ToArray();
-    }
-
-    private void Note(FetchResponse response)
-    {
-        foreach (var topic in response.Responses)
-        {
-            foreach (var p in topic.Partitions.Where(p => p.ErrorCode == 0))
-            {
-                r.Connection.Fetches.Note(topic.Topic, topic.TopicId, p.PartitionIndex, new(p.HighWatermark, p.LastStableOffset, p.LogStartOffset));
+                Ask(r, broker, request);
             }
         }
     }
 
-    /// <summary>Adds the partitions that the broker left out: without a fetch session, clients discard an answer that lacks a partition.</summary>
-    private void Complete(FetchResponse response, FetchRequest request)
+    private void Ask(GatewayRequest r, BrokerFetches broker, FetchRequest request)
     {
-        if (response.Responses.Sum(topic => topic.Partitions.Count) >= request.Topics.Sum(topic => topic.Partitions.Count))
+        if (broker.IsEmpty)
         {
             return;
         }
 
-        var named = response.Responses.SelectMany(topic => topic.Partitions.Select(p => (topic.Topic, topic.TopicId, p.PartitionIndex))).ToHashSet();
-        foreach (var topic in request.Topics)
+        // Each broker that is asked gets a share of the limits, but always returns at least one whole batch. The shares of all brokers of the cluster together fit
+        // into the bytes that a connection may hold. Otherwise, a broker that still waits for data for an earlier fetch would block the others.
+        var asked = fetches.Brokers.Count(static other => !other.IsEmpty);
+        var part = fetches.NextRequest(broker, request);
+        part.MaxBytes = Math.Min(request.MaxBytes / asked, Limits.MaxHeldAnswerBytes / Math.Max(asked, r.Cluster.Routes.Brokers.Count));
+        part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / asked);
+        var answer = Find(r, broker) is { } upstream ? r.AskAsync<FetchResponse>(upstream, part, Math.Clamp(part.MaxBytes, 0, Limits.MaxFetchBytes)) : default;
+        _open.Add(broker, new(answer.AsTask(), IsTakenOver: false));
+    }
+
+    private async ValueTask<(FetchOutcome Outcome, Reply? Reply)> TakeAsync(BrokerFetches broker, OpenRequest open)
+    {
+        try
         {
-            var missing = topic.Partitions.Where(p => !named.Contains((topic.Topic, topic.TopicId, p.Partition))).ToList();
-            if (missing.Count > 0)
-            {
-                response.Responses.Add(Unchanged(topic, missing, request.IsolationLevel));
-            }
+            var reply = await open.Answer.ConfigureAwait(false);
+            return (fetches.Take(broker, reply?.Message), reply);
+        }
+        catch (IOException) when (open.IsTakenOver)
+        {
+            // The fetch for which it was sent has been answered, so the client has no request whose outcome is unknown.
+            ClientFetches.Lose(broker);
+            return (FetchOutcome.AskAgain, null);
         }
     }
 
-    // Without a fetch session, clients expect every partition of the request in the answer.
-    private FetchResponse Unchanged(FetchRequest request) => new()
+    private void End(GatewayRequest r, BrokerFetches broker)
     {
-        Responses = request.Topics.ConvertAll(topic => Unchanged(topic, topic.Partitions, request.IsolationLevel)),
-    };
-
-    private FetchResponse.FetchableTopicResponse Unchanged(Topic topic, List<Topic.FetchPartition> partitions, sbyte isolationLevel) => new()
-    {
-        Topic = topic.Topic,
-        TopicId = topic.TopicId,
-        Partitions = partitions.ConvertAll(p => Unchanged(topic, p, isolationLevel)),
-    };
-
-    private FetchResponse.FetchableTopicResponse.PartitionData Unchanged(Topic topic, Topic.FetchPartition partition, sbyte isolationLevel)
-    {
-        var seen = r.Connection.Fetches.LastSeen(topic.Topic, topic.TopicId, partition.Partition);
-        return new()
+        if (_open.Remove(broker, out var open))
         {
-            PartitionIndex = partition.Partition,
-            HighWatermark = seen.High,
-            LastStableOffset = seen.LastStable,
-            LogStartOffset = seen.LogStart,
-            AbortedTransactions = isolationLevel == 0 ? null : [],
-            Records = WireRecords.Empty,
-        };
+            _ = DropAsync(open.Answer);
+        }
+
+        if (broker.ClosingRequest() is { } closing && Find(r, broker) is { } upstream)
+        {
+            _ = DropAsync(r.AskAsync<FetchResponse>(upstream, closing).AsTask());
+        }
     }
 
-    private sealed class Part(UpstreamBroker? broker, FetchRequest request, ParkedFetch fetch, bool isTakenOver)
+    private BrokerFetches? Arrived()
     {
-        public UpstreamBroker? Broker => broker;
+        foreach (var (broker, open) in _open)
+        {
+            if (open.Answer.IsCompleted)
+            {
+                return broker;
+            }
+        }
 
-        public FetchRequest Request => request;
-
-        public ParkedFetch Fetch { get; set; } = fetch;
-
-        public bool IsTakenOver { get; set; } = isTakenOver;
-
-        public UpstreamReply<FetchResponse>? Reply { get; set; }
-
-        public bool IsSettled { get; set; }
-
-        public bool HasNews { get; set; }
+        return null;
     }
+
+    private bool IsWaiting() => _open.Keys.Any(static broker => !broker.IsEmpty);
+
+    /// <param name="IsTakenOver">It was sent for an earlier fetch of the client.</param>
+    private readonly record struct OpenRequest(Task<Reply?> Answer, bool IsTakenOver);
 }

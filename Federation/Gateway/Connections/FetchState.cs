@@ -1,81 +1,51 @@
-using Federation.Gateway.Upstream;
-using Kernel;
-using Protocol.Wire.Messages;
+using Federation.Gateway.Apis;
+using Protocol.Transport;
 
 namespace Federation.Gateway.Connections;
 
-/// <summary>Where a partition stood when it was last seen by this connection.</summary>
-internal readonly record struct Watermarks(long High, long LastStable, long LogStart)
-{
-    public static readonly Watermarks Unknown = new(-1, -1, -1);
-}
-
-/// <summary>A fetch that a broker holds back until there is something to read, kept for the client's next fetch.</summary>
-/// <param name="Key">The request without its limits: the next fetch takes this one over when it asks for the same partitions and offsets.</param>
-internal sealed record ParkedFetch(byte[] Key, Task<UpstreamReply<FetchResponse>?> Task);
-
 /// <summary>
-/// What a client's connection remembers between its fetch requests: the fetches that still wait at brokers without new records, and the last known watermarks of
-/// partitions. Thread-safe.
+/// Keeps a connection's <see cref="FetchGather"/> between its fetches. A fetch takes it away while it runs. So a second fetch at the same time finds no session, and begins
+/// with nothing. Thread-safe.
 /// </summary>
-internal sealed class FetchState
+/// <param name="memory">What the tenant's connections may keep together.</param>
+internal sealed class FetchState(FrameMemory memory)
 {
+    /// <summary>About the size of the objects and table entries for one partition.</summary>
+    private const int BytesPerPartition = 350;
+
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Name, Guid Id, int Partition), Watermarks> _watermarks = [];
-    private Dictionary<int, ParkedFetch> _parked = [];
+    private FetchGather? _kept;
+    private long _keptBytes;
     private bool _isClosed;
 
-    /// <summary>Removes and returns the fetches that still wait at brokers. The caller has to park them again or to drop them.</summary>
-    public Dictionary<int, ParkedFetch> TakeParked()
+    /// <inheritdoc cref="Core.Fetching.ClientFetches.FailedTopics"/>
+    public (string Name, Guid Id)[] FailedTopics { get; private set; } = [];
+
+    /// <summary>Removes and returns what the last fetch has left. The caller has to keep it again, or to dispose it.</summary>
+    public FetchGather? Take()
     {
         lock (_gate)
         {
-            var parked = _parked;
-            _parked = [];
-            return parked;
+            var kept = _kept;
+            memory.Give(_keptBytes);
+            (_kept, _keptBytes) = (null, 0);
+            return kept;
         }
     }
 
-    /// <summary>Keeps a fetch for the next request.</summary>
-    public void Park(int nodeId, ParkedFetch fetch)
+    /// <summary>Keeps the state for the next fetch. False if the tenant has no memory for it, or the client is gone; the caller then disposes it.</summary>
+    public bool TryKeep(FetchGather gather)
     {
-        ParkedFetch? replaced;
+        var bytes = (long)gather.Fetches.Count * BytesPerPartition;
         lock (_gate)
         {
-            replaced = _isClosed ? fetch : _parked.GetValueOrDefault(nodeId);
-            if (!_isClosed)
+            if (_isClosed || _kept is not null || !memory.CanEverTake(bytes) || !memory.TryTake(bytes))
             {
-                _parked[nodeId] = fetch;
-            }
-        }
-
-        if (replaced is not null)
-        {
-            Drop(replaced);
-        }
-    }
-
-    /// <summary>Lets a fetch run out; its answer is given back when it comes.</summary>
-    public static void Drop(ParkedFetch fetch) => _ = DropAsync(fetch.Task);
-
-    public void Note(string name, Guid id, int partition, Watermarks watermarks)
-    {
-        lock (_gate)
-        {
-            if (_watermarks.Count >= Limits.MaxPartitionsPerRequest)
-            {
-                _watermarks.Clear();
+                return false;
             }
 
-            _watermarks[(name, id, partition)] = watermarks;
-        }
-    }
-
-    public Watermarks LastSeen(string name, Guid id, int partition)
-    {
-        lock (_gate)
-        {
-            return _watermarks.TryGetValue((name, id, partition), out var seen) ? seen : Watermarks.Unknown;
+            (_kept, _keptBytes, FailedTopics) = (gather, bytes, gather.Fetches.FailedTopics());
+            return true;
         }
     }
 
@@ -86,21 +56,6 @@ internal sealed class FetchState
             _isClosed = true;
         }
 
-        foreach (var (_, fetch) in TakeParked())
-        {
-            Drop(fetch);
-        }
-    }
-
-    private static async Task DropAsync(Task<UpstreamReply<FetchResponse>?> task)
-    {
-        try
-        {
-            (await task.ConfigureAwait(false))?.Dispose();
-        }
-        catch (Exception e) when (e is IOException or Protocol.Wire.Codec.WireFormatException)
-        {
-            // Nobody waits for it any more.
-        }
+        Take()?.Dispose();
     }
 }

@@ -137,7 +137,7 @@ internal sealed class TenantConnection(
     public ProduceOrder Writes => field ??= new() { PlainNameOf = View.Names.PlainNameOf };
 
     /// <summary>The state of the connection's fetches.</summary>
-    public FetchState Fetches { get; } = new();
+    public FetchState Fetches { get; } = new(tenant.Fetches);
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {

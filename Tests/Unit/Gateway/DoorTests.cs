@@ -271,15 +271,20 @@ public class DoorTests
         await using var other = await Door.OpenAsync(broker, "acme", brokers: 1);
         await using var client = await door.ConnectAsync();
         await using var stranger = await other.ConnectAsync("stranger");
-        Assert.Equal(7, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionEpoch = 0 })).SessionId);
-        Assert.Equal(0, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = 7, SessionEpoch = 1 })).ErrorCode);
+        List<FetchRequest.FetchTopic> topics = [new() { Topic = "t", Partitions = [new()] }];
+        var id = (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionEpoch = 0, Topics = topics })).SessionId;
+        Assert.Equal(id, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = id, SessionEpoch = 1 })).SessionId);
 
-        var stolen = await Door.CallAsync<FetchResponse>(stranger, 12, new FetchRequest { SessionId = 7, SessionEpoch = 1 });
-        Assert.Equal((short)ErrorCode.FetchSessionIdNotFound, stolen.ErrorCode);
+        foreach (var guess in (int[])[id, 7])
+        {
+            var stolen = await Door.CallAsync<FetchResponse>(stranger, 12, new FetchRequest { SessionId = guess, SessionEpoch = 2 });
+            Assert.Equal((short)ErrorCode.FetchSessionIdNotFound, stolen.ErrorCode);
+        }
+
         Assert.DoesNotContain(broker.Requests, r => r.ClientId == "stranger");
 
         // Nor closed by them: their full fetch opens a session of their own.
-        await Door.CallAsync<FetchResponse>(stranger, 12, new FetchRequest { SessionId = 7, SessionEpoch = 0 });
+        await Door.CallAsync<FetchResponse>(stranger, 12, new FetchRequest { SessionId = 7, SessionEpoch = 0, Topics = topics });
         Assert.Equal(0, ((FetchRequest)broker.Requests.Last(r => r.ClientId == "stranger").Message).SessionId);
     }
 }

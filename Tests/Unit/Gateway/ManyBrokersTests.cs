@@ -292,19 +292,70 @@ public class ManyBrokersTests
     }
 
     [Fact]
-    public async Task Sessions_end_where_one_request_becomes_several()
+    public async Task A_clients_session_has_one_at_each_broker_and_closes_them()
     {
         await using var cluster = new Cluster(2);
-        cluster.AnswerAll(r => new(Fetched((FetchRequest)r.Message, 1)));
+        cluster.AnswerAll((broker, r) => new(InSession(broker, (FetchRequest)r.Message)));
         await using var door = await Door.OpenAsync(cluster.Brokers[0]);
         await using var client = await cluster.ClientAsync(door);
         var opening = Fetch(0, 0);
         opening.SessionEpoch = 0;
-        Assert.Equal(0, (await Door.CallAsync<FetchResponse>(client, 12, opening)).SessionId);
-        Assert.All(cluster.Brokers.SelectMany(b => b.RequestsOf(ApiKey.Fetch)), r => Assert.Equal((0, -1), (((FetchRequest)r.Message).SessionId, ((FetchRequest)r.Message).SessionEpoch)));
-        var going = Fetch(0, 0);
-        (going.SessionId, going.SessionEpoch) = (9, 1);
-        Assert.Equal((short)ErrorCode.FetchSessionIdNotFound, (await Door.CallAsync<FetchResponse>(client, 12, going)).ErrorCode);
+        var id = (await Door.CallAsync<FetchResponse>(client, 12, opening)).SessionId;
+
+        var idle = await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = id, SessionEpoch = 1 });
+        Assert.Equal((0, id, 0), (idle.ErrorCode, idle.SessionId, idle.Responses.Count));
+        Assert.Equal((short)ErrorCode.InvalidFetchSessionEpoch, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = id, SessionEpoch = 1 })).ErrorCode);
+        Assert.Equal(0, (await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = id, SessionEpoch = -1 })).SessionId);
+        foreach (var broker in cluster.Brokers)
+        {
+            await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.Fetch).Count() == 3);
+            Assert.Equal(
+                [(0, 0, 1), (broker.NodeId, 1, 0), (broker.NodeId, -1, 0)],
+                broker.RequestsOf(ApiKey.Fetch).Select(r => (FetchRequest)r.Message).Select(fetch => (fetch.SessionId, fetch.SessionEpoch, fetch.Topics.Count)));
+        }
+    }
+
+    /// <summary>The client may get its metadata from another gateway, and need not name the partition again.</summary>
+    [Fact]
+    public async Task A_partition_of_a_session_follows_its_leader()
+    {
+        await using var cluster = new Cluster(2);
+        cluster.AnswerAll((broker, r) => new(InSession(broker, (FetchRequest)r.Message)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        var opening = Fetch(0, 0);
+        opening.SessionEpoch = 0;
+        var id = (await Door.CallAsync<FetchResponse>(client, 12, opening)).SessionId;
+
+        var moved = cluster.Brokers[0].Topics[0].Partitions[1];
+        (moved.LeaderId, moved.LeaderEpoch) = (1, 2);
+        cluster.Brokers[0].Answer = r => new(InSession(cluster.Brokers[0], (FetchRequest)r.Message, bytes: 10));
+        cluster.Brokers[1].Answer = _ => new(new FetchResponse
+        {
+            SessionId = 2, Responses = [new() { Topic = "demo.t", Partitions = [new() { PartitionIndex = 1, ErrorCode = (short)ErrorCode.NotLeaderOrFollower }] }],
+        });
+        foreach (var (epoch, error, bytes) in new[] { (1, ErrorCode.NotLeaderOrFollower, 0), (2, ErrorCode.None, 10) })
+        {
+            var answer = await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionId = id, SessionEpoch = epoch });
+            var partition = Assert.Single(Assert.Single(answer.Responses, topic => topic.Topic == "t").Partitions);
+            Assert.Equal((1, error, bytes), (partition.PartitionIndex, (ErrorCode)partition.ErrorCode, partition.Records.LengthBytes));
+        }
+    }
+
+    [Fact]
+    public async Task A_broker_that_dies_between_two_fetches_costs_its_partitions_and_not_the_connection()
+    {
+        await using var cluster = new Cluster(2);
+        cluster.Brokers[0].Answer = r => new(Fetched((FetchRequest)r.Message, 10));
+        cluster.Brokers[1].Answer = r => new(new TaskCompletionSource<IWireMessage?>().Task);
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        await Door.CallAsync<FetchResponse>(client, 12, Fetch(0, 0));
+        await Wait.UntilAsync(() => cluster.Brokers[1].RequestsOf(ApiKey.Fetch).Any());
+        await cluster.Brokers[1].DieAsync();
+        cluster.Brokers[0].Answer = r => new(Fetched((FetchRequest)r.Message, 0));
+        var answer = await Door.CallAsync<FetchResponse>(client, 12, Fetch(1, 0));
+        Assert.Equal([(0, ErrorCode.None), (1, ErrorCode.NotLeaderOrFollower)], answer.Responses.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, (ErrorCode)p.ErrorCode)).Order());
     }
 
     [Fact]
@@ -448,6 +499,14 @@ public class ManyBrokersTests
             Partitions = [.. t.Partitions.Where(p => p.Partition < 2).Select(p => new FetchResponse.FetchableTopicResponse.PartitionData { PartitionIndex = p.Partition, HighWatermark = 5, Records = new WireRecords(new byte[bytes]) })],
         }),
     };
+
+    /// <summary>The broker's session has the broker's id.</summary>
+    private static FetchResponse InSession(FakeBroker broker, FetchRequest request, int bytes = 0)
+    {
+        var response = Fetched(request, bytes);
+        response.SessionId = request.SessionEpoch < 0 ? 0 : broker.NodeId;
+        return response;
+    }
 
     /// <summary>Brokers 1 to n; partition p of topic "t" is led by broker 1 + p modulo 3.</summary>
     private sealed class Cluster : IAsyncDisposable

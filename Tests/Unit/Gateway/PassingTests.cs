@@ -95,7 +95,7 @@ public class PassingTests
         await using var door = await Door.OpenAsync(broker);
         await using var first = await door.ConnectAsync();
         await using var second = await door.ConnectAsync();
-        var fetch = Door.CallAsync<FetchResponse>(first, 12, new FetchRequest { Topics = [new() { Topic = "t" }] });
+        var fetch = Door.CallAsync<FetchResponse>(first, 12, new FetchRequest { Topics = [new() { Topic = "t", Partitions = [new()] }] });
         await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.Fetch).Any());
         var request = new MetadataRequest { Topics = [.. Enumerable.Range(0, 1000).Select(static i => new MetadataRequest.MetadataRequestTopic { Name = $"topic-{i}" })] };
         var waiting = Door.CallAsync<MetadataResponse>(first, 12, request);
@@ -118,7 +118,7 @@ public class PassingTests
         await using var client = await door.ConnectAsync();
         for (var i = 0; i < 10; i++)
         {
-            var answer = await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { RackId = "eu", Topics = [new() { Topic = "t" }] });
+            var answer = await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { RackId = "eu", Topics = [new() { Topic = "t", Partitions = [new(), new() { Partition = 1 }] }] });
             Assert.Equal("t", answer.Responses[0].Topic);
             Assert.True(records.AsSpan().SequenceEqual(answer.Responses[0].Partitions[0].Records.Memory.Span));
             Assert.Equal(-1, answer.Responses[0].Partitions[0].PreferredReadReplica);

@@ -43,6 +43,7 @@ internal static class ControlEntry
         ("clusterLostData", typeof(FederationRecord.ClusterLostData)),
         ("removal", typeof(FederationRecord.OfRemoval)),
         ("bundleSet", typeof(FederationRecord.BundleSet)),
+        ("cluster", typeof(FederationRecord.OfCluster)),
     ];
 
     private static ReadOnlySpan<byte> ImageStart => """{"image":"""u8;
@@ -156,4 +157,5 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.ClusterLostData))]
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]
 [JsonSerializable(typeof(FederationRecord.BundleSet))]
+[JsonSerializable(typeof(FederationRecord.OfCluster))]
 internal sealed partial class ControlEntryJson : JsonSerializerContext;

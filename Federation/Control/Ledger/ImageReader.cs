@@ -57,6 +57,9 @@ internal static class ImageReader
                 case nameof(FederationImage.Clusters):
                     image = image with { Clusters = ReadPart(ref reader, image.Clusters) };
                     break;
+                case nameof(FederationImage.Placements):
+                    image = image with { Placements = ReadPart(ref reader, image.Placements) };
+                    break;
                 case nameof(FederationImage.Tenants):
                     image = image with { Tenants = ReadPart(ref reader, image.Tenants) };
                     break;

@@ -109,7 +109,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            var reply = await Ledger.ExecuteAsync(new FederationCommand.RenewLease(Region.Name), both.Token).ConfigureAwait(false);
+            var cluster = Ledger.Image.ViewedCluster(Region);
+            var reply = await Ledger.ExecuteAsync(new FederationCommand.RenewLease(Region.Name) { Cluster = cluster == Region.Name ? null : cluster }, both.Token).ConfigureAwait(false);
             return reply.Error == FederationError.None ? HomeLease.TopicsOf(Ledger.Image, Region) : throw new IOException(reply.Message);
         }
         catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)

@@ -32,7 +32,10 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which the ledger has the limits, holds and deletions of consumer groups.</summary>
     public const int Groups = 13;
 
-    public int Level => Groups;
+    /// <summary>The first feature level at which a region can have several clusters.</summary>
+    public const int SeveralClusters = 15;
+
+    public int Level => SeveralClusters;
 
     public int LevelOf(FederationRecord record) => record switch
     {
@@ -43,6 +46,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.OfEvents => Events,
         FederationRecord.BundleSet => Bundles,
         FederationRecord.GroupChanged => Groups,
+        FederationRecord.OfCluster => SeveralClusters,
 
         // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,

@@ -6,5 +6,9 @@ public abstract partial record FederationCommand
     public sealed record SetFailover(string Tenant, string Name, FailoverMode Mode) : OfMove(Tenant, Name);
 
     /// <summary>A region renews its lease. When the reply arrives, the region's copy of the ledger has every earlier change of a home.</summary>
-    public sealed record RenewLease(string Region) : FederationCommand;
+    public sealed record RenewLease(string Region) : FederationCommand
+    {
+        /// <summary>The cluster that the lease is for; null for the region's default cluster.</summary>
+        public string? Cluster { get; init; }
+    }
 }

@@ -14,6 +14,9 @@ public abstract partial record FederationCommand
         string Tenant, IReadOnlyList<string> Regions, string? Plan, IReadOnlyList<QuotaChange> Quotas, IReadOnlyList<OnboardingTopic> Topics, string Coordinator)
         : FederationCommand
     {
+        /// <inheritdoc cref="CreateTenant.Clusters"/>
+        public IReadOnlyList<string> Clusters { get; init; } = [];
+
         /// <summary>ACLs that the tenant has from the beginning.</summary>
         public IReadOnlyList<Acl> Acls { get; init; } = [];
 

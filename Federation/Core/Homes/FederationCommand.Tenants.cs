@@ -31,7 +31,14 @@ public abstract partial record FederationCommand
     /// <summary>Adds a tenant.</summary>
     /// <param name="Regions">The regions where its clients may connect; empty for all regions, including those that join later.</param>
     /// <param name="Plan">The plan that sets its limits; null: none.</param>
-    public sealed record CreateTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);
+    public sealed record CreateTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant)
+    {
+        /// <summary>The clusters on which it is to live, at most one of each region. In the other regions, it gets the least loaded one.</summary>
+        public IReadOnlyList<string> Clusters { get; init; } = [];
+
+        /// <summary>A further cluster without tenants that becomes this tenant's own, see <see cref="FederatedCluster.Owner"/>; null for none.</summary>
+        public string? Imports { get; init; }
+    }
 
     /// <summary>Changes a tenant's regions or plan. Clients are disconnected in regions that the tenant may no longer use. Changing the plan does not change the limits.</summary>
     public sealed record ChangeTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);

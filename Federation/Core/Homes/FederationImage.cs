@@ -23,8 +23,15 @@ public sealed record FederationImage
     /// <summary>The deleted topics that regions still have to delete, because they were removed before they had.</summary>
     public ImmutableArray<Removal.Leftover> Leftovers { get; init; } = [];
 
-    /// <summary>The clusters that are not in their first incarnation, by name. See <see cref="ClusterOf"/>.</summary>
+    /// <summary>The further clusters, also removed ones, and the default clusters about which there is something to know, by name. See <see cref="ClustersOf"/>.</summary>
     public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
+
+    /// <summary>The clusters of the tenants that do not live on a region's default cluster: by region, then by tenant. See <see cref="PlacementOf"/>.</summary>
+    public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, string>> Placements { get; init; } =
+        ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<string, string>>(StringComparer.Ordinal);
+
+    /// <summary>The cluster whose tenants this image has; null if it has all tenants. See <see cref="Core.Clusters.ClusterImages"/>. Only in memory.</summary>
+    internal (RegionId Region, string Cluster)? Scope { get; init; }
 
     /// <summary>The tenants with their credentials.</summary>
     public TenantDirectory Tenants { get; init; } = TenantDirectory.Initial;
@@ -64,7 +71,7 @@ public sealed record FederationImage
     public ImmutableSortedDictionary<string, ImmutableArray<Core.Bundles.FederatedBundle>> Bundles { get; init; } =
         ImmutableSortedDictionary.Create<string, ImmutableArray<Core.Bundles.FederatedBundle>>(StringComparer.Ordinal);
 
-    /// <summary>For each region, how often it has renewed its lease.</summary>
+    /// <summary>For each cluster, how often its region has renewed its lease.</summary>
     public ImmutableSortedDictionary<string, long> Leases { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
     /// <summary>The events that wait to be published.</summary>
@@ -76,8 +83,38 @@ public sealed record FederationImage
     /// <summary>All topics, by the name that they have on the clusters.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Topics { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
 
-    /// <summary>A region's cluster.</summary>
+    /// <summary>A region's default cluster.</summary>
     public FederatedCluster ClusterOf(RegionId region) => Clusters.GetValueOrDefault(region.Name) ?? new(region.Name, region, Incarnation: 0);
+
+    /// <summary>The cluster on which a tenant lives in a region.</summary>
+    public FederatedCluster ClusterOf(RegionId region, TenantId tenant) => Clusters.GetValueOrDefault(PlacementOf(region, tenant.Name)) ?? ClusterOf(region);
+
+    /// <summary>The name of the cluster on which a tenant lives in a region. Allocates nothing.</summary>
+    public string PlacementOf(RegionId region, string tenant) => PlacementsIn(region).TryGetValue(tenant, out var cluster) ? cluster : region.Name;
+
+    /// <summary>The part of <see cref="Placements"/> for one region.</summary>
+    public ImmutableSortedDictionary<string, string> PlacementsIn(RegionId region) =>
+        Placements.TryGetValue(region.Name, out var placements) ? placements : Core.Clusters.TenantPlacements.None;
+
+    /// <summary>The members of a region: its default cluster, and then the others by name.</summary>
+    public IReadOnlyList<FederatedCluster> ClustersOf(RegionId region) =>
+        [ClusterOf(region), .. Clusters.Values.Where(cluster => cluster.Region == region && cluster is { IsMember: true, IsDefault: false })];
+
+    /// <summary>Whether a region has a further cluster.</summary>
+    public bool HasSeveralClusters(RegionId region) => !Clusters.IsEmpty && ClustersOf(region).Count > 1;
+
+    /// <summary>The member with this name; null if there is none. A removed region keeps its further clusters, because it may join again.</summary>
+    public FederatedCluster? FindCluster(string name) => Regions.ContainsKey(name) ? ClusterOf(new(name))
+        : Clusters.GetValueOrDefault(name) is { IsMember: true, IsDefault: false } cluster ? cluster : null;
+
+    /// <summary>The high bits of a cluster's producer ids. No other cluster has them.</summary>
+    public int SlotOf(FederatedCluster cluster) => cluster.Slot ?? Regions.GetValueOrDefault(cluster.Region.Name);
+
+    /// <summary>Whether a tenant belongs to this image, also one without an account. In the image of one cluster, only the tenants that live there do.</summary>
+    public bool Holds(string tenant) => Scope is not var (region, cluster) || PlacementOf(region, tenant) == cluster;
+
+    /// <summary>The name of the cluster whose image this is; for a whole image, that of the region's default cluster.</summary>
+    public string ViewedCluster(RegionId region) => Scope?.Cluster ?? region.Name;
 
     /// <summary>The error message for a name that no region has.</summary>
     public string UnknownRegion(string? name) => $"'{name}' is not a region here; there are {string.Join(", ", Regions.Keys)}";

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Bundles;
+using Federation.Core.Clusters;
 using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
@@ -47,6 +48,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
+                or FederationCommand.NoteCluster
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -102,6 +104,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.OfEvents events => Events.EventRules.Decide(Image, events, now),
         FederationCommand.NoteSettings note => SettingsRules.Decide(Image, note),
         FederationCommand.SetQuotas set => Quotas.QuotaRules.Decide(Image, set),
+        FederationCommand.OfCluster cluster => ClusterRules.Decide(Image, cluster),
         FederationCommand.RenewLease renew => LeaseRules.Decide(Image, renew),
         _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
     };
@@ -124,7 +127,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.MirrorRemoved removed => MirrorRemovalRules.Apply(image, removed),
             FederationRecord.FormerMirrorChanged changed => MirrorRemovalRules.Apply(image, changed),
             FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
-            FederationRecord.ClusterLostData lost => image with { Clusters = image.Clusters.SetItem(lost.Cluster, new(lost.Cluster, new(lost.Region), lost.Incarnation)) },
+            FederationRecord.ClusterLostData lost => ClusterRules.Apply(image, lost),
+            FederationRecord.OfCluster cluster => ClusterRules.Apply(image, cluster),
             FederationRecord.TopicCreated created => With(image, created),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving => Without(image, ClusterName(leaving.Tenant, leaving.Name)),
@@ -198,10 +202,15 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Conflict, excluded);
         }
 
+        if (Image.Clusters.GetValueOrDefault(join.Region.Name) is { IsDefault: false } cluster)
+        {
+            return Refuse(FederationError.Conflict, $"{cluster.Name} is the name of a cluster of {cluster.Region}: give the region another name");
+        }
+
         slot = Image.RemovedRegions.GetValueOrDefault(join.Region.Name)?.Slot ?? (Image.Regions.Count + Image.RemovedRegions.Count);
-        return slot < Limits.MaxRegions
+        return slot < ClusterRules.LowestSlot(Image)
             ? new([new FederationRecord.RegionJoined(join.Region.Name, slot)], new FederationReply(FederationError.None, Slot: slot))
-            : Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} regions, including those that were removed");
+            : Refuse(FederationError.Invalid, $"a federation has at most {Limits.MaxRegions} regions and further clusters, including those that were removed");
     }
 
     private Decision<FederationRecord, FederationReply> Create(FederationCommand.CreateTopic create, Now now)

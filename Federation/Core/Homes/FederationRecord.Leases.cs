@@ -7,6 +7,7 @@ public abstract partial record FederationRecord
     /// </summary>
     public sealed record FailoverSet(string Tenant, string Name, FailoverMode Mode, long StartedMs) : OfMove(Tenant, Name);
 
-    /// <summary>A region has renewed its lease.</summary>
+    /// <summary>A region has renewed the lease of one of its clusters.</summary>
+    /// <param name="Region">The cluster's name. That of a default cluster is the region's.</param>
     public sealed record LeaseRenewed(string Region) : FederationRecord;
 }

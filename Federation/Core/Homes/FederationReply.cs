@@ -20,7 +20,7 @@ public enum FederationError
 /// <summary>The ledger's reply to a command.</summary>
 /// <param name="Message">The error message for people: what is wrong, and how to correct it.</param>
 /// <param name="Topic">The topic after the command; for a deletion, the topic before it.</param>
-/// <param name="Slot">The region's slot, for <see cref="FederationCommand.JoinRegion"/>; else -1.</param>
+/// <param name="Slot">The slot, for <see cref="FederationCommand.JoinRegion"/> and <see cref="FederationCommand.ReserveCluster"/>; else -1.</param>
 public sealed record FederationReply(FederationError Error, string? Message = null, FederatedTopic? Topic = null, int Slot = -1)
 {
     /// <summary>The ACLs that <see cref="FederationCommand.ChangeAcls"/> did not remove, because they did not exist; null: none.</summary>

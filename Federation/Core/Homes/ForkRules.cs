@@ -70,7 +70,7 @@ public static class ForkRules
         }
 
         var decision = Decided(topic, new FederationRecord.ForkMissing(topic.Tenant.Name, topic.Name, note.Fork, missing));
-        return fork.Missing.Count == 0 ? image.ClusterOf(fork.Region).HasLostData(decision) : decision;
+        return fork.Missing.Count == 0 ? image.ClusterOf(fork.Region, topic.Tenant).HasLostData(decision) : decision;
     }
 
     internal static Decision<FederationRecord, FederationReply> Decide(FederatedTopic topic, FederationCommand.OfMove command) => command switch

@@ -9,9 +9,10 @@ internal static class LeaseRules
     public const string NoMirror = "automatic failover needs a mirror in another region";
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RenewLease renew) =>
-        image.Regions.ContainsKey(renew.Region)
-            ? new([new FederationRecord.LeaseRenewed(renew.Region)], new FederationReply(FederationError.None))
-            : Refuse(FederationError.Invalid, image.UnknownRegion(renew.Region));
+        !image.Regions.ContainsKey(renew.Region) ? Refuse(FederationError.Invalid, image.UnknownRegion(renew.Region))
+        : image.FindCluster(renew.Cluster ?? renew.Region) is { } cluster && cluster.Region.Name == renew.Region
+            ? new([new FederationRecord.LeaseRenewed(cluster.Name)], new FederationReply(FederationError.None))
+        : Refuse(FederationError.Invalid, Clusters.ClusterRules.Unknown(image, renew.Cluster));
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederatedTopic topic, FederationCommand.SetFailover set, Now now)
     {
@@ -58,7 +59,7 @@ internal static class LeaseRules
     /// </summary>
     public static string? WhyNoFailover(FederationImage image, FederatedTopic topic, FederationCommand.FailOverTopic failover)
     {
-        long? lease = topic.IsLeased ? image.Leases.GetValueOrDefault(topic.Home.Name) : null;
+        long? lease = topic.IsLeased ? image.Leases.GetValueOrDefault(image.PlacementOf(topic.Home, topic.Tenant.Name)) : null;
         return failover.Lease == lease || (topic.Bug == PlantedBug.RenewalIgnored && failover.Lease < lease) ? null
             : failover.Lease is null ? $"control gives topic {topic.Name} another home by itself, once the lease of {topic.Home} has ended"
             : lease is null ? $"the failover of topic {topic.Name} is not automatic any more"

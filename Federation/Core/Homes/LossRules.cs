@@ -130,7 +130,7 @@ public static class LossRules
     private static IEnumerable<LossFacts> Awaited(FederationImage image, FederatedTopic topic, RegionId region) =>
         topic.CutOf(region) is null || topic.Bug == PlantedBug.OldDiskClosesReport ? []
         : topic.EarlierLosses.Concat(Current(topic))
-            .Where(facts => facts.Home.Region == region && !facts.HasReturned && facts.Home.AtRisk?.Incarnation == image.ClusterOf(region).Incarnation);
+            .Where(facts => facts.Home.Region == region && !facts.HasReturned && facts.Home.AtRisk?.Incarnation == image.ClusterOf(region, topic.Tenant).Incarnation);
 
     private static IEnumerable<LossFacts> OfLostForks(FederatedTopic topic) => topic.Forks.Where(static fork => fork.HasLostRecords)
         .Select(static fork => new LossFacts(new(fork.Region, null), fork.FencingEpoch, []) { HasReturned = true, Fork = fork, IsClosed = fork.IsLossClosed });

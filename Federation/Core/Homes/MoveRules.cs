@@ -33,11 +33,11 @@ internal static class MoveRules
                     : IsKnown(topic, fork) || topic.Bug == PlantedBug.ForkNotRecorded ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)
                     {
-                        Incarnation = image.ClusterOf(fork.Region).Incarnation,
+                        Incarnation = image.ClusterOf(fork.Region, topic.Tenant).Incarnation,
                     }),
                 FederationCommand.NoteForkEnds ends => ForkRules.Decide(image, topic, ends),
                 FederationCommand.NoteReturned returned => LossRules.ShowsLostData(image, topic, returned)
-                    ? image.ClusterOf(returned.Region).HasLostData(Unchanged(topic)) : Unchanged(topic),
+                    ? image.ClusterOf(returned.Region, topic.Tenant).HasLostData(Unchanged(topic)) : Unchanged(topic),
                 FederationCommand.SettleFork or FederationCommand.NoteReconciled or FederationCommand.NoteDiscarded => ForkRules.Decide(topic, command),
                 FederationCommand.RestoreHome or FederationCommand.NoteNewerEpoch or FederationCommand.NoteDiverged => RepairRules.Decide(image, topic, command, now),
                 FederationCommand.NoteFormerMirror former => Removal.MirrorRemovalRules.Decide(topic, former),
@@ -46,7 +46,7 @@ internal static class MoveRules
                 FederationCommand.NoteRejoined back => !IsCut(topic, back.Region, back.FencingEpoch) ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ReplicaRejoined(topic.Tenant.Name, topic.Name, back.Region.Name, back.FencingEpoch, back.IsEmpty)
                     {
-                        Incarnation = image.ClusterOf(back.Region).Incarnation,
+                        Incarnation = image.ClusterOf(back.Region, topic.Tenant).Incarnation,
                     }),
                 _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
             };
@@ -256,7 +256,7 @@ internal static class MoveRules
         return evidence is null ? null : evidence with
         {
             IsFenced = evidence.IsFenced && evidence.Ranges.All(IsFencedAt),
-            Incarnation = topic.IsStartUnknown ? null : image.ClusterOf(topic.Home).Incarnation,
+            Incarnation = topic.IsStartUnknown ? null : image.ClusterOf(topic.Home, topic.Tenant).Incarnation,
             Gateways = evidence.Gateways?.HomeSince == topic.HomeSince ? evidence.Gateways : null,
         };
     }

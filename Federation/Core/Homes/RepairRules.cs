@@ -59,7 +59,7 @@ public static class RepairRules
         {
             case FederationCommand.RestoreHome restore
                 when (restore.TopicId, restore.FencingEpoch, restore.IsHandingOver) == (topic.HomeId, topic.FencingEpoch, topic.IsHandingOver) && !topic.IsStartUnknown:
-                return image.ClusterOf(topic.Home).HasLostData(Decided(topic, new FederationRecord.HomeMoved(
+                return image.ClusterOf(topic.Home, topic.Tenant).HasLostData(Decided(topic, new FederationRecord.HomeMoved(
                     tenant, name, topic.Home.Name, topic.NextFencingEpoch + UnknownEpochs, now.WallMs, IsFailover: true, Cause: restore.Cause)));
 
             case FederationCommand.NoteNewerEpoch newer when newer.TopicId == topic.HomeId && newer.FencingEpoch > topic.FencingEpoch && (topic.IsStartUnknown || !newer.IsBeforeStart):

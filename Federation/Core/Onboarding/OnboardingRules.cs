@@ -31,7 +31,7 @@ internal static class OnboardingRules
             }
         }
 
-        var tenant = TenantRules.Decide(image, new FederationCommand.CreateTenant(start.Tenant, start.Regions, start.Plan), now);
+        var tenant = TenantRules.Decide(image, new FederationCommand.CreateTenant(start.Tenant, start.Regions, start.Plan) { Clusters = start.Clusters }, now);
         if (tenant.Reply.Error != FederationError.None)
         {
             return tenant;

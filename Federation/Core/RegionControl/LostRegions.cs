@@ -30,7 +30,8 @@ public sealed class LostRegions
     public static IEnumerable<RegionCall> FailOver(RegionMachine machine, EndedLease ended, List<TopicOutcome> outcomes)
     {
         var image = machine.Image;
-        var leading = TopicOutcome.Leading(image, [.. image.Topics.Values.Where(topic => topic.Home == ended.Region)]).FindAll(image.FailsOverByItself);
+        var lost = image.Topics.Values.Where(topic => topic.Home == ended.Region && image.PlacementOf(ended.Region, topic.Tenant.Name) == ended.Cluster);
+        var leading = TopicOutcome.Leading(image, [.. lost]).FindAll(image.FailsOverByItself);
         var topics = leading.SelectMany(image.LedBy).ToList();
         MirrorReports reports = null!;
         yield return All.One(MirrorReports.Read(topics, read => reports = read));
@@ -53,7 +54,7 @@ public sealed class LostRegions
             yield break;
         }
 
-        var cause = $"{ended.Region} had not renewed its lease for {ended.Silent.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s";
+        var cause = $"{ended.Cluster} had not renewed its lease for {ended.Silent.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s";
         yield return All.One(outcome.Decide(outcome.Failover(image, topic, reports) with { Lease = ended.Lease, Cause = cause }));
         if (outcome.Refusal is null)
         {

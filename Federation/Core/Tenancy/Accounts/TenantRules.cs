@@ -1,3 +1,4 @@
+using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Acls;
 using Federation.Core.Tenancy.Policies;
@@ -14,7 +15,8 @@ public static class TenantRules
     {
         if (command is FederationCommand.CreateTenant create)
         {
-            return Create(image, create, now);
+            var created = Create(image, create, now);
+            return created.Reply.Error == FederationError.None ? TenantPlacements.Place(image, create, created) : created;
         }
 
         if (command is FederationCommand.NoteTenantRemoved removed)
@@ -97,6 +99,11 @@ public static class TenantRules
             FederationRecord.GroupChanged changed => account is null ? null : Consumers.GroupRules.Apply(account, changed),
             _ => null,
         };
+        if (after is not null && (after.State != TenantState.Deleted) != account is { State: not TenantState.Deleted })
+        {
+            image = TenantPlacements.Count(image, record.Tenant, after.State == TenantState.Deleted ? -1 : 1);
+        }
+
         return after is null ? image
             : record is FederationRecord.TenantStateChanged { State: TenantState.Deleted } ? Without(image, record.Tenant) with { Tenants = image.Tenants.With(after) }
             : image with { Tenants = image.Tenants.With(after) };

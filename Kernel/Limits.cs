@@ -63,6 +63,14 @@ public static class Limits
     /// <summary>Connections that one listener holds at once. Each costs a socket, a buffer and a few objects; the process's file limit comes first on most machines.</summary>
     public const int MaxConnectionsPerListener = 100_000;
 
+    /// <summary>
+    /// Connections of one listener with TLS whose clients have not signed in. Each takes about 40 KB. Beyond this number, only IP addresses with few of them get more.
+    /// </summary>
+    public const int MaxTlsConnectionsBeforeSignIn = 5000;
+
+    /// <summary>An IP address with this many connections gets no more while a gateway is short of file descriptors, or of room for clients that have not signed in.</summary>
+    public const int ManyConnectionsPerAddress = 32;
+
     /// <summary>Connections that one HTTP front door holds at once. Each may cost a second one to the service behind, and buffers on both sides.</summary>
     public const int MaxFrontDoorConnections = 10_000;
 

@@ -14,13 +14,13 @@ namespace Federation.Gateway;
 /// </summary>
 internal sealed class GatewayListener
 {
-    /// <summary>So many new connections are served at once at the default rate. More would delay the clients that are connected.</summary>
+    /// <summary>So many new connections are served at once if the listener has a maximum rate.</summary>
     private const int MinBurst = 8;
 
     /// <summary>Timers fire only every few milliseconds, so a higher rate needs larger bursts.</summary>
     private const int BurstsPerSecond = 125;
 
-    /// <summary>So many IP addresses are needed to reach the listener's rate. A flood from one machine then takes little processor time from other clients.</summary>
+    /// <summary>So many IP addresses are needed to reach the listener's rate. So a flood from one machine leaves most of it to others.</summary>
     private const int AddressesForFullRate = 4;
 
     private readonly GatewayServices _services;
@@ -45,7 +45,8 @@ internal sealed class GatewayListener
             {
                 Bind = bind,
                 MaxIdle = options.MaxIdle,
-                NewConnections = new(options.MaxConnectionRate, Math.Max(1, options.MaxConnectionRate / AddressesForFullRate), Math.Max(MinBurst, options.MaxConnectionRate / BurstsPerSecond)),
+                ExpectsFloods = true,
+                NewConnections = RatesOf(options.MaxConnectionRate),
                 Accept = Accept,
                 Tls = signIn?.Tls,
                 Proxy = signIn is null ? options.Proxy : signIn.Proxy,
@@ -118,6 +119,9 @@ internal sealed class GatewayListener
     }
 
     public Task StopAsync(TimeSpan drain) => _server.StopAsync(drain);
+
+    private static ConnectionRates? RatesOf(int rate) =>
+        rate == GatewayOptions.DefaultMaxConnectionRate ? null : new(rate, Math.Max(1, rate / AddressesForFullRate), Math.Max(MinBurst, rate / BurstsPerSecond));
 
     private void Forget(string name, Tenant tenant)
     {

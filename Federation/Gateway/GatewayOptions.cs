@@ -18,8 +18,8 @@ namespace Federation.Gateway;
 /// </summary>
 public sealed record GatewayOptions
 {
-    /// <summary>The default of <see cref="MaxConnectionRate"/>.</summary>
-    public const int DefaultMaxConnectionRate = 1000;
+    /// <summary>The default of <see cref="MaxConnectionRate"/>: no limit.</summary>
+    public const int DefaultMaxConnectionRate = int.MaxValue;
 
     /// <summary>The region. Clients see it as the rack of the virtual broker.</summary>
     public required RegionId Region { get; init; }
@@ -139,8 +139,7 @@ public sealed record GatewayOptions
     public TimeSpan MaxIdle { get; init; } = TimeSpan.FromMilliseconds(Limits.ConnectionMaxIdleMs);
 
     /// <summary>
-    /// New connections that each listener serves in a second; at least 1. One IP address gets at most a quarter of them. Further clients wait, so that a flood of new
-    /// connections does not delay the requests on open ones (KIP-612).
+    /// New connections that each listener serves in a second; at least 1. One IP address gets at most a quarter of them. Further clients wait (KIP-612).
     /// </summary>
     public int MaxConnectionRate { get; init; } = DefaultMaxConnectionRate;
 

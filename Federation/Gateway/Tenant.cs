@@ -37,14 +37,8 @@ internal sealed class Tenant(
     /// <summary>The memory for what the tenant's connections remember between their fetches.</summary>
     public required FrameMemory Fetches { get; init; }
 
-    /// <summary>Taken while one of the tenant's large record batches is checked (<see cref="LargeBatches"/>).</summary>
-    public SemaphoreSlim LargeBatchTurn { get; } = new(1, 1);
-
     /// <summary>Taken while one of the tenant's Metadata requests with many topics is served (<see cref="Pipeline.LongMetadataStep"/>).</summary>
     public SemaphoreSlim LongMetadataTurn { get; } = new(1, 1);
-
-    /// <summary>The paces of the tenant's JoinGroup and SyncGroup requests.</summary>
-    public RebalancePaces Rebalances { get; } = new();
 
     /// <summary>The refused requests of the tenant's clients, for the access log.</summary>
     public required RecentRefusals Refusals { get; init; }

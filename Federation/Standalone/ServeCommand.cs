@@ -76,7 +76,6 @@ internal static class ServeCommand
     {
         var since = Clock.System.Monotonic;
         await using var federation = await StartAsync(options, loggers, cancel).ConfigureAwait(false);
-        await using var release = StartMemory.ReleaseSoon(Clock.System);
 
         // From now on, the whole heap is collected in the background unless memory is short. Otherwise one collection can stop all clients for 70 ms.
         GCSettings.LatencyMode = GCLatencyMode.SustainedLowLatency;

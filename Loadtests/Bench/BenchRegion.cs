@@ -90,7 +90,6 @@ internal sealed class BenchRegion : IAsyncDisposable
             data: {{folder}}
             broker: { flush: {{Flush}}, listeners: { internal: { bind: {{Broker}} } } }
             gateway:
-              max-connection-rate: 1000000 # so that the benchmark shows how many connections the gateway can open
               listeners:
                 clients: { bind: {{Open}} }
                 scram: { bind: {{Scram}}, security: sasl-plaintext }

@@ -8,10 +8,7 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed class EventLoops : IDisposable
 {
-    /// <summary>More threads than this have not been seen to help; the kernel's work is what costs.</summary>
-    private const int MaxSharedLoops = 4;
-
-    private static readonly Lazy<EventLoops> SharedLoops = new(() => new(Math.Min(MaxSharedLoops, Environment.ProcessorCount)));
+    private static readonly Lazy<EventLoops> SharedLoops = new(() => new(Environment.ProcessorCount));
 
     private readonly Loops.EventLoop[] _loops;
     private int _next = -1;
@@ -22,13 +19,13 @@ public sealed class EventLoops : IDisposable
     {
     }
 
-    internal EventLoops(int threads, SocketPlatform platform)
+    internal EventLoops(int threads, SocketPlatform platform, TimeProvider? time = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(threads, 1);
-        _loops = [.. Enumerable.Range(0, threads).Select(i => new Loops.EventLoop(platform, $"transport-{i}"))];
+        _loops = [.. Enumerable.Range(0, threads).Select(i => new Loops.EventLoop(platform, $"transport-{i}", time))];
     }
 
-    /// <summary>The loops of the process: one for each processor, at most four. Started when first asked for, never stopped.</summary>
+    /// <summary>The loops of the process: one for each processor. Started when first asked for, never stopped.</summary>
     public static EventLoops Shared => SharedLoops.Value;
 
     /// <summary>True on a thread of these or any other loops: code that may block has no business here.</summary>

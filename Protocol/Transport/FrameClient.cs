@@ -101,6 +101,32 @@ public sealed class FrameClient : IAsyncDisposable
         ? BrokerVersions.Choose<TRequest>(await VersionsAsync(cancel).ConfigureAwait(false), minVersion, maxVersion)
         : Math.Min(TRequest.Versions.Max, maxVersion);
 
+    /// <summary>
+    /// From now on, the connection uses a tenant's share of the event loops' time, here and in the broker. An ApiVersions request tells the broker, and later requests
+    /// do not wait for its answer. Apache Kafka and earlier versions of our broker ignore what it says.
+    /// </summary>
+    public void WorkFor(string tenant)
+    {
+        _connection.WorksFor = () => tenant;
+        _ = TellAsync();
+
+        async Task TellAsync()
+        {
+            // This is the first version with the name of the client's software.
+            const short version = 3;
+            var request = new ApiVersionsRequest { ClientSoftwareName = LoopTenants.GatewaySoftware, ClientSoftwareVersion = "unknown" };
+            var correlationId = NextCorrelationId();
+            try
+            {
+                using var answer = await SendAsync(WriteRequest(request, ApiKey.ApiVersions, version, correlationId, tenant), correlationId).ConfigureAwait(false);
+            }
+            catch (IOException)
+            {
+                // The connection has ended, so its owner's requests fail too.
+            }
+        }
+    }
+
     /// <summary>A correlation id that no request under way has.</summary>
     public int NextCorrelationId() => Interlocked.Increment(ref _lastCorrelationId) & int.MaxValue;
 
@@ -183,7 +209,7 @@ public sealed class FrameClient : IAsyncDisposable
     /// <summary>Closes the connection; requests under way fail with <see cref="IOException"/>. Completed when it is closed.</summary>
     public ValueTask DisposeAsync()
     {
-        var isClosing = Ended.IsCompleted || _connection.Loop.Post(() => _connection.Close(null));
+        var isClosing = Ended.IsCompleted || _connection.Loop.Post(() => _connection.Close(null), _connection.Tenant);
         return isClosing ? new(Ended) : default;
     }
 

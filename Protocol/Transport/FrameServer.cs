@@ -3,7 +3,6 @@ using Microsoft.Extensions.Logging;
 using Protocol.Transport.Connections;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
-using Protocol.Transport.Sockets.Tls;
 
 namespace Protocol.Transport;
 
@@ -15,7 +14,6 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed class FrameServer : IAsyncDisposable
 {
-    private const int ConnectionsPerYield = 512;
     private const int RefusalLineIntervalMs = 10_000;
 
     private static long _lastConnectionId;
@@ -28,6 +26,8 @@ public sealed class FrameServer : IAsyncDisposable
     private readonly InnerClients _innerClients = new();
     private readonly Lock _lock = new();
     private readonly HashSet<ServerConnection> _connections = [];
+    private readonly AddressCounts _open = new();
+    private readonly AddressCounts _awaitingSignIn = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isAccepting = true;
     private bool _isStopping;
@@ -91,23 +91,14 @@ public sealed class FrameServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Closes all connections whose handler meets the condition. Reads nothing more from them, but still answers the requests under way if that does not take long.
-    /// Thread-safe.
+    /// Closes all connections whose handler meets the condition. That uses the time of their tenants. Reads nothing more from them, but still answers the
+    /// requests under way if that does not take long. Thread-safe.
     /// </summary>
     public void CloseWhere(Func<IConnectionHandler, bool> condition)
     {
-        foreach (var (index, connection) in CopyConnections().Index())
+        foreach (var connection in CopyConnections().Where(connection => condition(connection.Handler)))
         {
-            if (condition(connection.Handler))
-            {
-                connection.Loop.Post(connection.CloseInTurn);
-            }
-
-            // Looking at 10,000 connections takes about 6 ms. Meanwhile, an event loop may be waiting for this processor.
-            if (index % ConnectionsPerYield == ConnectionsPerYield - 1)
-            {
-                Thread.Yield();
-            }
+            connection.Loop.Post(connection.CloseSoon, connection.Tenant);
         }
     }
 
@@ -118,6 +109,7 @@ public sealed class FrameServer : IAsyncDisposable
         var (clientEnd, serverEnd) = MemorySocket.CreatePair(loop);
         var near = new ClientConnection(loop, Kernel.Limits.MaxResponseFrameBytes, isInline: false);
         var far = new ServerConnection(this, loop, new(new(client.Address, 0), Interlocked.Increment(ref _lastConnectionId)) { Pass = client.Pass }, _options);
+        near.WorksFor = () => far.Tenant;
         if (client.Certificate is { } certificate)
         {
             far.Handler.OnEncrypted(certificate);
@@ -128,7 +120,7 @@ public sealed class FrameServer : IAsyncDisposable
         {
             if (!_isStopping && loop.Post(Open))
             {
-                _connections.Add(far);
+                Remember(far);
                 return new(new FrameClient(near, client.ClientId), far.Handler);
             }
         }
@@ -148,6 +140,31 @@ public sealed class FrameServer : IAsyncDisposable
 
     /// <summary>Stops without waiting for requests under way.</summary>
     public async ValueTask DisposeAsync() => await StopAsync(TimeSpan.Zero).ConfigureAwait(false);
+
+    /// <summary>Whether a new connection is within the limits of <see cref="FrameServerOptions.ExpectsFloods"/>. Logs why not. On the thread that accepts.</summary>
+    /// <param name="isAddressWaiting">Whether other clients from its address wait because of <see cref="FrameServerOptions.NewConnections"/>.</param>
+    internal bool HasRoomFor(StreamSocket socket, IPEndPoint remote, bool isAddressWaiting)
+    {
+        if (!_options.ExpectsFloods && _options.NewConnections is null)
+        {
+            return true;
+        }
+
+        var room = socket.Room;
+        bool lacksDescriptors, lacksMemory;
+        lock (_lock)
+        {
+            lacksDescriptors = room == DescriptorRoom.OnlyReserve || (room == DescriptorRoom.Little && (isAddressWaiting || _open.HasMany(remote.Address)));
+            lacksMemory = _awaitingSignIn.Total >= _options.MaxTlsBeforeSignIn && _awaitingSignIn.HasMany(remote.Address);
+        }
+
+        if (lacksDescriptors || lacksMemory)
+        {
+            LogRefusal(lacksDescriptors ? TransportLog.FewDescriptors : TransportLog.TooManyNotSignedIn, remote);
+        }
+
+        return !lacksDescriptors && !lacksMemory;
+    }
 
     /// <summary>Takes over a connection that was accepted.</summary>
     internal void Admit(StreamSocket socket, IPEndPoint remote)
@@ -176,11 +193,10 @@ public sealed class FrameServer : IAsyncDisposable
 
         lock (_lock)
         {
-            _connections.Add(connection);
+            Remember(connection);
         }
 
-        loop.Post(() => connection.Open(_options.Tls is { } tls ? TlsSocket.OfServer(socket, tls) : socket));
-        ShortCollections.Note();
+        loop.Post(() => connection.Accept(socket));
     }
 
     internal void OnExhausted() => TransportLog.OutOfDescriptors(_options.Logger, EndPoint);
@@ -188,20 +204,38 @@ public sealed class FrameServer : IAsyncDisposable
     /// <summary>A new connection is closed because too many others wait. On the thread that accepts.</summary>
     internal void OnTooManyWaiting(IPEndPoint remote) => LogRefusal(TransportLog.TooManyWaiting, remote);
 
-    /// <summary>A new connection is closed because the process is near its limit of open files. On the thread that accepts.</summary>
-    internal void OnFewDescriptors(IPEndPoint remote) => LogRefusal(TransportLog.FewDescriptors, remote);
-
     /// <summary>A new connection is closed because of its PROXY header. On the thread that accepts.</summary>
     internal void OnProxyHeaderRefused(IPEndPoint remote, string problem) => LogRefusal((log, from, at) => TransportLog.ProxyHeaderRefused(log, from, at, problem), remote);
+
+    /// <summary>A connection no longer waits for its client to sign in.</summary>
+    internal void NoteSignedIn(ServerConnection connection)
+    {
+        lock (_lock)
+        {
+            _awaitingSignIn.Add(connection.Address, connection.AwaitsSignIn ? -1 : 0);
+            connection.AwaitsSignIn = false;
+        }
+    }
 
     /// <summary>A connection is closed.</summary>
     internal void Forget(ServerConnection connection)
     {
+        NoteSignedIn(connection);
         lock (_lock)
         {
             _connections.Remove(connection);
+            _open.Add(connection.Address, -1);
             CompleteIfStopped();
         }
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    private void Remember(ServerConnection connection)
+    {
+        _connections.Add(connection);
+        _open.Add(connection.Address, 1);
+        connection.AwaitsSignIn = _options.Tls is not null && connection.Tenant == LoopTenants.NotSignedIn;
+        _awaitingSignIn.Add(connection.Address, connection.AwaitsSignIn ? 1 : 0);
     }
 
     /// <summary>Thousands of refusals may follow each other, so only some are logged.</summary>
@@ -266,7 +300,7 @@ public sealed class FrameServer : IAsyncDisposable
         Handshakes.EndInterval();
         foreach (var connection in CopyConnections().Where(static c => c.IsOverdue))
         {
-            connection.Loop.Post(() => connection.Loop.RunInBetween(connection.CloseIfOverdue));
+            connection.Loop.Post(connection.CloseIfOverdue, connection.Tenant);
         }
 
         ScheduleSweep();

@@ -43,6 +43,12 @@ public sealed record FrameServerOptions
     public ConnectionRates? NewConnections { get; init; }
 
     /// <summary>
+    /// Whether clients may flood the server. It then leaves the last file descriptors to the rest of the process, and limits the TLS connections that have not signed in.
+    /// Near these limits, it refuses only IP addresses with many connections. <see cref="NewConnections"/> implies this.
+    /// </summary>
+    public bool ExpectsFloods { get; init; }
+
+    /// <summary>
     /// How long a connection may be idle, because its client may have disappeared with its machine. The server closes it after this time or up to an eighth
     /// later, unless the handler still has a request. Negative: never.
     /// </summary>
@@ -56,4 +62,7 @@ public sealed record FrameServerOptions
 
     /// <summary>The threads on which the connections live; null: those that the process shares.</summary>
     public EventLoops? Loops { get; init; }
+
+    /// <summary>See <see cref="Kernel.Limits.MaxTlsConnectionsBeforeSignIn"/>.</summary>
+    internal int MaxTlsBeforeSignIn { get; init; } = Kernel.Limits.MaxTlsConnectionsBeforeSignIn;
 }

@@ -25,7 +25,13 @@ public interface IConnectionHandler
     ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed);
 
     /// <summary>
-    /// The pace at which this request begins; null: at once. While a request waits for its turn, the server reads nothing more from this client.
+    /// The tenant whose share of the event loop's time the connection uses now, or one of <see cref="LoopTenants"/>. Any thread may read it, and the server does so often.
+    /// </summary>
+    string TenantName => LoopTenants.Own;
+
+    /// <summary>
+    /// The pace at which this request begins; null: at once. While a request waits for its turn, the server reads nothing more from this client. Only for a handler that
+    /// needs a fixed rate: <see cref="TenantName"/> already keeps tenants from delaying each other.
     /// </summary>
     /// <param name="request">The frame without its length. It may be malformed, and is valid only during the call.</param>
     Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => null;

@@ -1,41 +1,38 @@
-using System.Collections.Concurrent;
+using Protocol.Transport.Loops;
 
 namespace Protocol.Transport;
 
 /// <summary>
-/// Two threads for work that keeps a processor busy for long, such as decompressing a large batch. An event loop serves many clients, and the thread pool of a small
-/// machine begins with one or two threads, so other clients would wait there. All servers of the process share these threads. Thread-safe.
+/// Two threads for work that keeps a processor busy for long, such as decompressing a large batch. Tenants share their time, and each tenant has one piece done at a
+/// time. All servers of the process share these threads. Thread-safe.
 /// </summary>
 public static class LongWork
 {
-    private const int Threads = 2;
+    /// <summary>Each piece may need the memory of a decompressed batch, so the number does not grow with the processors.</summary>
+    private const int ThreadCount = 2;
 
-    // The threads start with the first work, and never end.
-    private static readonly Lazy<BlockingCollection<Task>> Waiting = new(Start);
+    private static readonly Lazy<FairThreads> Threads = new(static () => new("long-work", ThreadCount));
 
-    /// <summary>Does the work when a thread is free. The task fails with what the work throws. Its continuations run on the thread pool.</summary>
-    public static Task RunAsync(Action work)
+    /// <summary>Does work that belongs to no tenant. See the other overload.</summary>
+    public static Task RunAsync(Action work) => RunAsync(LoopTenants.Own, work, CancellationToken.None);
+
+    /// <summary>Does the work when it is the tenant's turn. The task fails with what the work throws. Its continuations run on the thread pool.</summary>
+    /// <param name="cancel">Cancels work that has not begun. Work that has begun is completed, because it may use memory of the caller.</param>
+    public static Task RunAsync(string tenant, Action work, CancellationToken cancel)
     {
-        var task = new Task(work, CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously);
-        Waiting.Value.Add(task, CancellationToken.None);
+        var task = new Task(work, cancel, TaskCreationOptions.RunContinuationsAsynchronously);
+        Threads.Value.Post(tenant, Run);
         return task;
-    }
-
-    private static BlockingCollection<Task> Start()
-    {
-        var waiting = new BlockingCollection<Task>();
-        for (var i = 0; i < Threads; i++)
-        {
-            new Thread(Run) { IsBackground = true, Name = $"long-work-{i}" }.Start();
-        }
-
-        return waiting;
 
         void Run()
         {
-            foreach (var task in waiting.GetConsumingEnumerable())
+            try
             {
                 task.RunSynchronously(TaskScheduler.Default);
+            }
+            catch (InvalidOperationException) when (task.IsCanceled)
+            {
+                // It was cancelled while it waited.
             }
         }
     }

@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace Protocol.Transport;
 
 /// <summary>
-/// Spreads a flood of work over time, so that other work is done in between. Each caller gets a turn. A few turns begin at once, and further ones at a fixed rate.
+/// Limits how often something begins, such as a new connection. Each caller gets a turn. A few turns begin at once, and further ones at a fixed rate.
 /// Nothing is refused. Thread-safe.
 /// </summary>
 /// <param name="perSecond">Turns in a second; at least 1.</param>

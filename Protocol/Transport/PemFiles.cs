@@ -9,7 +9,7 @@ namespace Protocol.Transport;
 internal static class PemFiles
 {
     /// <summary>
-    /// A certificate with its key, and with the intermediate certificates of its file. No other certificates are downloaded: handshakes run on event loops, which must
+    /// A certificate with its key, and with the intermediate certificates of its file. No other certificates are downloaded: few threads do all handshakes, so they must
     /// not wait.
     /// </summary>
     public static SslStreamCertificateContext ReadCertificate(TlsCertificateFiles files) => Read(files.Certificate, path =>

@@ -31,8 +31,8 @@ public sealed partial class TlsClient
     }
 
     /// <summary>
-    /// Options for one connection to a host, with the newest files. The handshake never waits for other machines than this host, so that it can run on an event
-    /// loop.
+    /// Options for one connection to a host, with the newest files. The handshake never waits for other machines than this host, because few threads do all
+    /// handshakes.
     /// </summary>
     public SslClientAuthenticationOptions CreateOptions(string host)
     {

@@ -21,7 +21,7 @@ public sealed class TrustedAuthorities(X509Certificate2Collection? certificates,
     /// <param name="file">Null: the root certificates of the operating system.</param>
     public static TrustedAuthorities Read(string? file) => new(file is null ? null : PemFiles.ReadAuthority(file), file);
 
-    /// <summary>A policy for the chain that the platform builds in a handshake. It downloads nothing, because handshakes run on event loops.</summary>
+    /// <summary>A policy for the chain that the platform builds in a handshake. It downloads nothing, because few threads do all handshakes.</summary>
     public X509ChainPolicy CreatePolicy()
     {
         var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };

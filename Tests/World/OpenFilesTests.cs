@@ -21,9 +21,6 @@ public sealed class OpenFilesTests : IDisposable
         var cancel = TestContext.Current.CancellationToken;
         await using var federation = TestFederation.OfSingleMachines("eu");
         var region = federation["eu"][1];
-
-        // At this rate, 3,000 connections of one address may wait, which is more than the process can have.
-        region.Settings["gateway.max-connection-rate"] = 200;
         await federation.StartAsync();
         await Run.AsyncOk(prlimit, ["--pid", $"{region.ProcessId}", $"--nofile={OpenFiles}"]);
 

@@ -19,6 +19,9 @@ public sealed partial class ApiDispatcher(ApiTable apis, ConnectionState connect
     /// <inheritdoc />
     public bool IsLastRequestUnfinished { get; private set; }
 
+    /// <inheritdoc />
+    public string TenantName => connection.Tenant;
+
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {
         RequestHeader header;

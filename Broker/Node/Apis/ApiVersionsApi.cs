@@ -49,6 +49,11 @@ internal sealed class ApiVersionsApi(Func<ApiTable> apis, MetadataStore metadata
             return Refused(error);
         }
 
+        if (request.ClientSoftwareName == LoopTenants.GatewaySoftware)
+        {
+            context.Connection.Tenant = context.ClientId;
+        }
+
         var image = metadata.Image;
         var response = new ApiVersionsResponse { FinalizedFeaturesEpoch = image.Version };
         foreach (var feature in Feature.All)

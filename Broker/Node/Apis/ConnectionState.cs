@@ -1,4 +1,5 @@
 using Broker.Node.Listening;
+using Protocol.Transport;
 
 namespace Broker.Node.Apis;
 
@@ -10,4 +11,7 @@ public sealed class ConnectionState(string clientHost, Listener listener)
     public string ClientHost { get; } = clientHost;
 
     public Listener Listener { get; } = listener;
+
+    /// <summary>The tenant that a gateway has named for the connection. It decides only whose share of the broker's time the connection uses.</summary>
+    public string Tenant { get; set; } = LoopTenants.Own;
 }

@@ -135,9 +135,6 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
     /// <summary>The reply to a request that the shard does not serve. Any thread calls this.</summary>
     protected abstract TReply Refuse(ErrorCode error);
 
-    /// <summary>Gives a reply to the request that waits for it.</summary>
-    protected virtual void Send(ReplyWaiter<TReply> waiter, TReply reply) => waiter.Complete(reply);
-
     /// <summary>The shard has stopped: drops the machine. This is the last call.</summary>
     protected virtual void Unload()
     {
@@ -153,7 +150,7 @@ internal abstract partial class CoordinatorShard<TInput, TRecord, TReply> : Coor
     {
         var isWaiting = _waiters.Remove(request, out var waiter);
         Ensure.That(isWaiting, "a request is answered once");
-        Send(waiter!, reply);
+        waiter!.Complete(reply);
     }
 
     /// <summary>Lets the thread that handles the queue run an action, if the shard serves then. Any thread may call this.</summary>

@@ -19,7 +19,6 @@ internal sealed partial class GroupShard(
     : CoordinatorShard<GroupInput, GroupRecord, GroupReply>(context, GroupLogCodec.Instance)
 {
     private readonly Outbox<GroupEffect> _outbox = new();
-    private readonly PacedReplies _replies = new(context.Clock.Provider);
     private GroupLedger? _ledger = new(settings);
     private GroupMachine? _machine;
     private GroupCluster _cluster = GroupCluster.Empty;
@@ -70,13 +69,10 @@ internal sealed partial class GroupShard(
 
     protected override GroupReply Refuse(ErrorCode error) => new GroupReply.Plain(error);
 
-    protected override void Send(ReplyWaiter<GroupReply> waiter, GroupReply reply) => _replies.Send(waiter, reply);
-
     protected override void Unload()
     {
         (_ledger, _machine) = (null, null);
         _outbox.Clear();
-        _replies.EndStep();
     }
 
     private void Run(GroupInput input, Now now)
@@ -95,7 +91,6 @@ internal sealed partial class GroupShard(
             }
         }
 
-        _replies.EndStep();
         _outbox.Clear();
     }
 

@@ -164,7 +164,7 @@ internal sealed class ProduceOperation(
 
             if (firstLarge is { } first)
             {
-                await LongWork.RunAsync(() => AppendFrom(first, isOnLoop: false)).ConfigureAwait(false);
+                await LongWork.RunAsync(context.Connection.Tenant, () => AppendFrom(first, isOnLoop: false), CancellationToken.None).ConfigureAwait(false);
             }
         }
 

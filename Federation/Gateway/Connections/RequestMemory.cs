@@ -1,4 +1,5 @@
 using Kernel;
+using Protocol.Transport;
 
 namespace Federation.Gateway.Connections;
 
@@ -36,5 +37,5 @@ internal static class RequestMemory
     }
 
     /// <summary>Checks a large record batch, one at a time for each tenant. Throws <see cref="OperationCanceledException"/> if the client closes the connection before.</summary>
-    public static Task CheckLargeBatchAsync(this GatewayRequest r, Action check) => LargeBatches.RunAsync(r.Tenant.LargeBatchTurn, check, r.Closed);
+    public static Task CheckLargeBatchAsync(this GatewayRequest r, Action check) => LongWork.RunAsync(r.Connection.TenantName, check, r.Closed);
 }

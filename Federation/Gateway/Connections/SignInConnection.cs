@@ -58,7 +58,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
     private int MaxTokenBytes => _mechanism == SaslMechanisms.OAuthBearer ? TenantLimits.MaxBearerTokenBytes : TenantLimits.MaxSaslTokenBytes;
 
     /// <inheritdoc />
-    public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => _inner?.PaceOf(key, request);
+    public string TenantName => _inner?.TenantName ?? LoopTenants.NotSignedIn;
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed)
     {

@@ -43,7 +43,6 @@ internal sealed class TenantConnection(
     private readonly (int Day, string? Name)[] _uses = new (int, string?)[(int)UseKind.Commit + 1];
     private UpstreamBroker? _anyBroker;
     private AccessLog? _access;
-    private Pace? _rebalances;
     private bool _isClosed;
 
     /// <summary>The connection's limits; null if it has none.</summary>
@@ -65,6 +64,9 @@ internal sealed class TenantConnection(
     public long Partitions => services.Options.Quotas?.PartitionsOf(tenant.Names.Tenant.Name) ?? 0;
 
     public Tenant Tenant => tenant;
+
+    /// <inheritdoc />
+    public string TenantName { get; } = tenant.Names.Tenant.Name;
 
     /// <summary>The tenant's virtual cluster, with topic names as this client uses them.</summary>
     public TenantView View { get; } = tenant.View with { Names = tenant.Names.ForConnection() };
@@ -171,16 +173,6 @@ internal sealed class TenantConnection(
         TenantMetrics.Request(frame.Bytes.Length);
         return ServeAsync(api, header, frame, body, closed);
     }
-
-    /// <inheritdoc />
-    public Pace? PaceOf(ApiKey key, ReadOnlyMemory<byte> request) => key switch
-    {
-        ApiKey.JoinGroup => _rebalances = tenant.Rebalances.OfJoin(request),
-
-        // SyncGroup has no timeouts of its own. It follows the member's JoinGroup.
-        ApiKey.SyncGroup => _rebalances ?? tenant.Rebalances.Fast,
-        _ => null,
-    };
 
     public void OnRefused() => Metrics.BadRequest();
 

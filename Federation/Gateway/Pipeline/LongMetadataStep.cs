@@ -11,12 +11,6 @@ namespace Federation.Gateway.Pipeline;
 /// </summary>
 internal sealed class LongMetadataStep(IRequestStep next) : IRequestStep
 {
-    /// <summary>A request with up to 10,000 topics is served without pauses. Clients rarely name more topics.</summary>
-    private const int PartsAtOnce = 10_000 / MetadataParts.MaxTopics;
-
-    /// <summary>The pause before each part of a longer request. A part takes about a millisecond, so the gateway and the broker have most of the time for other clients.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(4);
-
     /// <summary>Whether a request is served in parts.</summary>
     public static bool IsLong(GatewayRequest r) => r.Key == ApiKey.Metadata && r.Frame.Length >= TenantConnection.LargeBytes;
 
@@ -39,14 +33,8 @@ internal sealed class LongMetadataStep(IRequestStep next) : IRequestStep
         try
         {
             using var parts = new MetadataParts(whole.Version);
-            var bodies = MetadataParts.Split(whole.Body, whole.Version);
-            foreach (var body in bodies)
+            foreach (var body in MetadataParts.Split(whole.Body, whole.Version))
             {
-                if (bodies.Count > PartsAtOnce)
-                {
-                    await Task.Delay(Pause, whole.Closed).ConfigureAwait(false);
-                }
-
                 using var part = whole.PartOf(body, parts);
                 if (await next.RunAsync(part).ConfigureAwait(false) is { CloseAfter: true } close)
                 {

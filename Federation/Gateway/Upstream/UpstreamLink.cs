@@ -199,6 +199,7 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
         try
         {
             client = await Broker.ConnectAsync(clientId, _closing.Token).ConfigureAwait(false);
+            client?.WorkFor(tenant: clientId);
         }
         finally
         {

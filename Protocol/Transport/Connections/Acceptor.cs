@@ -6,8 +6,8 @@ using Protocol.Transport.Sockets;
 namespace Protocol.Transport.Connections;
 
 /// <summary>
-/// An open port on a loop. It accepts connections as they come, and hands them to its server, at once or when it is their turn. Clients wait here and not in the kernel's
-/// backlog, because the backlog has one queue for all addresses, and drops clients when it is full.
+/// An open port on a loop. It accepts connections as they come, and hands them to its server. If the server has a maximum rate, clients wait here and not in the
+/// kernel's backlog, because the backlog has one queue for all addresses, and drops clients when it is full.
 /// </summary>
 internal sealed class Acceptor : IReadySink
 {
@@ -40,6 +40,8 @@ internal sealed class Acceptor : IReadySink
         _proxied = proxy is null ? null : new(proxy, loop, TakeProxied, server.OnProxyHeaderRefused);
         _nextTurn = new LoopTimer(AdmitWaiting);
     }
+
+    public string Tenant => LoopTenants.NotSignedIn;
 
     /// <summary>Begins, on the loop's thread.</summary>
     public void Open()
@@ -97,18 +99,14 @@ internal sealed class Acceptor : IReadySink
 
     private void Take(StreamSocket socket, IPEndPoint remote)
     {
-        if (_waiting is null)
+        var now = Stopwatch.GetTimestamp();
+        if (!_server.HasRoomFor(socket, remote, isAddressWaiting: _waiting?.HasClientFrom(remote.Address) == true))
+        {
+            socket.Close();
+        }
+        else if (_waiting is null)
         {
             _server.Admit(socket, remote);
-            return;
-        }
-
-        var now = Stopwatch.GetTimestamp();
-        var room = socket.Room;
-        if (room == DescriptorRoom.OnlyReserve || (room == DescriptorRoom.Little && _waiting.HasClientFrom(remote.Address)))
-        {
-            _server.OnFewDescriptors(remote);
-            socket.Close();
         }
         else if (!_waiting.TryAdd(remote.Address, (socket, remote, now), now))
         {

@@ -38,6 +38,11 @@ internal sealed class ClientConnection : FrameConnection
 
     public bool IsOpen => !IsClosed;
 
+    /// <summary>Names the tenant whose share of the loop's time the connection uses; null: <see cref="LoopTenants.Own"/>. Any thread may call it.</summary>
+    public Func<string>? WorksFor { get; set; }
+
+    public override string Tenant => WorksFor?.Invoke() ?? LoopTenants.Own;
+
     /// <summary>Answers are always wanted: only those that were asked for come.</summary>
     protected override bool WantsFrames => true;
 
@@ -228,6 +233,8 @@ internal sealed class ClientConnection : FrameConnection
     /// <summary>Posted at most once at a time, however many requests are put in line.</summary>
     private sealed class TurnRequest(ClientConnection connection) : LoopWork
     {
+        public override string Tenant => connection.Tenant;
+
         public override void Run()
         {
             lock (connection._lock)

@@ -16,8 +16,11 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
         loop.IsCurrent ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
 
     private StreamSocket? _socket;
-    private bool _isConnected;
+    private TlsHandshake? _handshake;
     private bool _isDone;
+
+    /// <summary>The tenant whose work has asked for the connection.</summary>
+    public string Tenant { get; } = EventLoop.Current?.Tenant ?? LoopTenants.Own;
 
     /// <summary>The local port, when connected.</summary>
     public int LocalPort { get; private set; }
@@ -29,33 +32,24 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
     public async Task RunAsync(CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        await using var registration = cancel.Register(() => loop.Post(() => End(new OperationCanceledException(cancel))));
-        ObjectDisposedException.ThrowIf(!loop.Post(Begin), typeof(EventLoops));
+        await using var registration = cancel.Register(() => loop.Post(() => End(new OperationCanceledException(cancel)), Tenant));
+        ObjectDisposedException.ThrowIf(!loop.Post(Begin, Tenant), typeof(EventLoops));
         await _done.Task.ConfigureAwait(false);
     }
 
     public void OnReady(Interest ready)
     {
+        var socket = _socket!;
         try
         {
-            if (!_isConnected)
+            if (socket.ConnectFailure() is { } failure)
             {
-                if (_socket!.ConnectFailure() is { } failure)
-                {
-                    End(failure);
-                    return;
-                }
-
-                _isConnected = true;
-                LocalPort = _socket.LocalEnd?.Port ?? 0;
-                _socket = secure?.Invoke(_socket) ?? _socket;
-            }
-
-            if (_socket is TlsSocket tls && !tls.TryOpen())
-            {
-                loop.Poller.Change(tls.Polled, tls.HasOutput ? Interest.Read | Interest.Write : Interest.Read);
+                End(failure);
                 return;
             }
+
+            LocalPort = socket.LocalEnd?.Port ?? 0;
+            _handshake = secure is null ? null : new(loop, secure(socket), Tenant, origin: Tenant, Complete, End);
         }
         catch (Exception e)
         {
@@ -63,10 +57,21 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
             return;
         }
 
-        var socket = _socket!;
         _socket = null;
-        _isDone = true;
         loop.Poller.Remove(socket.Polled);
+        if (_handshake is null)
+        {
+            Complete(socket);
+        }
+        else
+        {
+            _handshake.OnReady(ready);
+        }
+    }
+
+    private void Complete(StreamSocket socket)
+    {
+        _isDone = true;
         connected(socket);
         _done.TrySetResult();
     }
@@ -98,6 +103,7 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
         }
 
         _isDone = true;
+        _handshake?.Cancel();
         if (_socket is { } socket)
         {
             loop.Poller.Remove(socket.Polled);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
@@ -8,24 +7,19 @@ namespace Protocol.Transport.Connections;
 /// One socket on one loop: reads frames while its side wants them, sends what is in line, and watches the socket for exactly what it waits for.
 /// Everything happens on the loop's thread. Once closed it stays closed and holds no memory.
 /// </summary>
-internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) : IReadySink
+internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) : LoopWork, IReadySink
 {
-    /// <summary>After so many bytes read at one go other connections get their turn.</summary>
-    private const int ReadBudgetBytes = 1024 * 1024;
-
     /// <summary>
-    /// After so many bytes a connection stops reading if others are due. So a request that a gateway forwards leaves before the next large one is read, and the
+    /// After so many bytes a connection stops reading if other work waits. So a request that a gateway forwards leaves before the next large one is read, and the
     /// cluster handles one while the other arrives. Less would cost more turns for the same bytes.
     /// </summary>
     private const int MinReadBytes = 64 * 1024;
-
-    /// <summary>After this time, other connections get their turn. Reading takes that long if the kernel first has to find memory for a large frame.</summary>
-    private static readonly TimeSpan ReadBudget = TimeSpan.FromMilliseconds(1);
 
     private readonly SendQueue _sendQueue = new();
     private StreamSocket? _socket;
     private Interest _watched;
     private bool _isBlocked;
+    private bool _isReadable;
     private volatile bool _isClosed;
     private long _lastActiveMs = Environment.TickCount64;
 
@@ -68,6 +62,9 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
 
         _socket = socket;
         socket.Polled.Sink = this;
+
+        // After a TLS handshake, the socket may already hold bytes.
+        loop.TurnLater(this);
         if (!socket.IsPolled)
         {
             return;
@@ -95,11 +92,16 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
         }
 
         _isBlocked &= (ready & Interest.Write) == 0;
-        Run((ready & Interest.Read) != 0);
+        _isReadable |= (ready & Interest.Read) != 0;
+        Work();
     }
 
-    /// <summary>Called before the loop sleeps, after <see cref="EventLoop.TurnLater"/>.</summary>
-    public void Turn() => Run(isReadable: false);
+    /// <summary>The turn that <see cref="EventLoop.TurnLater"/> has asked for.</summary>
+    public sealed override void Run()
+    {
+        IsDue = false;
+        Work();
+    }
 
     /// <summary>An item's bytes have all been handed to the kernel, and its frame has been disposed. Must not close the connection: see <see cref="OnFlushed"/>.</summary>
     public abstract void OnSent(Outgoing item);
@@ -143,11 +145,6 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     {
     }
 
-    /// <summary>A part of a very long frame has arrived: see <see cref="FrameReceiver.TakePause"/>.</summary>
-    protected virtual void OnPauseDue()
-    {
-    }
-
     /// <summary>An item was dropped unsent; its frame has been disposed.</summary>
     protected abstract void OnDropped(Outgoing item);
 
@@ -170,21 +167,21 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     /// <summary>Puts an item in line. It leaves with the turn that is under way or the next one.</summary>
     protected void Enqueue(Outgoing item) => _sendQueue.Add(item);
 
-    private void Run(bool isReadable)
+    private void Work()
     {
         try
         {
             Pump();
-            if (isReadable || (CanRead && _socket?.HasInput == true))
+            if (_isReadable || (CanRead && _socket?.HasInput == true))
             {
                 Read();
             }
 
-            if (!IsClosed)
+            if (!IsClosed && _socket is { } socket)
             {
                 receiver.KeepRest();
                 Watch();
-                if (CanRead && _socket?.HasInput == true)
+                if (CanRead && (_isReadable || receiver.HasRest || socket.HasInput))
                 {
                     loop.TurnLater(this);
                 }
@@ -197,7 +194,7 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
         }
     }
 
-    /// <summary>Handles what was received and sends what that leads to, until one of them has to wait.</summary>
+    /// <summary>Handles what was received and sends what that leads to, until one of them has to wait, or the loop's round is over.</summary>
     private void Pump()
     {
         do
@@ -205,6 +202,10 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
             while (CanRead && receiver.TryNext(out var frame))
             {
                 OnFrame(frame!);
+                if (receiver.HasRest && loop.IsRoundOver)
+                {
+                    break;
+                }
             }
 
             if (receiver.IsStarved)
@@ -224,19 +225,20 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
                 Close(null);
             }
         }
-        while (CanRead && receiver.HasRest);
+        while (CanRead && receiver.HasRest && !loop.IsRoundOver);
     }
 
     private void Read()
     {
-        var budget = ReadBudgetBytes;
-        var began = Stopwatch.GetTimestamp();
+        var bytes = 0L;
         var isDrained = false;
-        while (!isDrained && budget > 0 && CanRead && !receiver.HasRest)
+        _isReadable = false;
+        while (!isDrained && CanRead && !receiver.HasRest)
         {
-            if (budget <= ReadBudgetBytes - MinReadBytes && (loop.HasOthersDue(this) || Stopwatch.GetElapsedTime(began) >= ReadBudget))
+            if (bytes > 0 && ((bytes >= MinReadBytes && loop.HasWork) || loop.IsRoundOver))
             {
-                // The poller reports again what the kernel still has, and Run asks for a turn if the socket itself holds bytes.
+                // The connection does not wait for the poller: meanwhile, its tenant would lose its share of the time.
+                _isReadable = true;
                 return;
             }
 
@@ -253,13 +255,8 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
                     OnReadEnded();
                     return;
                 default:
-                    budget -= received;
+                    bytes += received;
                     Pump();
-                    if (receiver.TakePause())
-                    {
-                        OnPauseDue();
-                    }
-
                     break;
             }
         }

@@ -38,13 +38,9 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
     /// <summary>The most bytes of such a frame that one call receives.</summary>
     private const int PortionBytes = 64 * 1024;
 
-    /// <summary>See <see cref="TakePause"/>.</summary>
-    private const int BytesPerPause = 256 * 1024;
-
     private byte[]? _frame;
     private int _frameLength;
     private int _filled;
-    private int _filledAtPause;
     private int _headerBytes;
     private uint _header;
     private bool _large;
@@ -126,21 +122,6 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
         return true;
     }
 
-    /// <summary>
-    /// Whether the connection should pause before it reads more. Only a frame that <see cref="Memory"/> counts, and that is too long for the pool, has pauses. Its memory
-    /// is new, so the kernel has to provide every page, and reading at full speed would keep a processor busy for up to a second. True once for each 256 KB.
-    /// </summary>
-    public bool TakePause()
-    {
-        if (_taken is null || _frameLength <= FrameMemory.MaxPooledBytes || _filled - _filledAtPause < BytesPerPause)
-        {
-            return false;
-        }
-
-        _filledAtPause = _filled;
-        return true;
-    }
-
     /// <summary>Moves a rest out of the loop's scratch memory, because its connection stops reading for a while.</summary>
     public void KeepRest()
     {
@@ -215,7 +196,6 @@ internal sealed class FrameReceiver(int maxFrameBytes, int trustedBytes)
         _frame = FrameMemory.Rent(Math.Min(_frameLength, trustedBytes));
         rest.CopyTo(_frame);
         _filled = rest.Length;
-        _filledAtPause = 0;
         _restAt += rest.Length;
     }
 

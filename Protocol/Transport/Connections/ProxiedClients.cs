@@ -150,6 +150,8 @@ internal sealed class ProxiedClients
 
     private sealed class Arrival(ProxiedClients owner, StreamSocket socket, IPEndPoint remote) : IReadySink
     {
+        public string Tenant => LoopTenants.NotSignedIn;
+
         public StreamSocket Socket => socket;
 
         public IPEndPoint Remote => remote;

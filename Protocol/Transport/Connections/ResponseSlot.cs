@@ -24,6 +24,8 @@ internal sealed class ResponseSlot : Outgoing
         _onCompleted = OnCompleted;
     }
 
+    public override string Tenant => _connection!.Tenant;
+
     /// <summary>The slot of the next request of the connection, while both are under way.</summary>
     public ResponseSlot? Later { get; set; }
 

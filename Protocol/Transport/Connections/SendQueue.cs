@@ -24,9 +24,6 @@ internal enum SendResult
 /// </summary>
 internal sealed class SendQueue
 {
-    /// <summary>After so many bytes other connections get their turn.</summary>
-    private const int BudgetBytes = 4 * 1024 * 1024;
-
     private Outgoing? _head;
     private Outgoing? _tail;
     private FrameCursor _cursor;
@@ -52,10 +49,10 @@ internal sealed class SendQueue
     /// <param name="sent">Told of each item whose bytes have all been handed to the kernel; it must not touch the queue.</param>
     public SendResult Flush(StreamSocket socket, OutputGather gather, FrameConnection sent)
     {
-        var budget = BudgetBytes;
+        var hasSent = false;
         while (_head is not null)
         {
-            if (budget <= 0)
+            if (hasSent && sent.Loop.IsRoundOver)
             {
                 return SendResult.Yield;
             }
@@ -88,7 +85,7 @@ internal sealed class SendQueue
             }
 
             Advance(done, sent);
-            budget -= done;
+            hasSent = true;
             if (done < wanted)
             {
                 // The kernel took a part: it is full, and asking again would only hear so.

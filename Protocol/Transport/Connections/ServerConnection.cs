@@ -3,6 +3,7 @@ using System.Net;
 using Kernel;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Loops;
+using Protocol.Transport.Sockets;
 using Protocol.Transport.Sockets.Tls;
 using Protocol.Wire;
 
@@ -19,14 +20,12 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     /// <summary>How long a connection whose next frame waits for memory is not read.</summary>
     private static readonly TimeSpan MemoryPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>With this pause after each part, a very long frame arrives at 30 to 60 MB/s, depending on how exact timers are.</summary>
-    private static readonly TimeSpan LongFramePause = TimeSpan.FromMilliseconds(4);
-
     private readonly IConnectionHandler _handler = options.Accept(accepted);
     private readonly ILogger _log = options.Logger;
     private readonly CancellationTokenSource _closed = new();
     private readonly long _sinceMs = Environment.TickCount64;
     private RequestOrder _order;
+    private volatile TlsHandshake? _handshake;
 
     /// <summary>The next request, if it must wait for earlier ones, or for its turn (<see cref="IConnectionHandler.PaceOf"/>).</summary>
     private ReceivedFrame? _next;
@@ -49,6 +48,14 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
     /// <summary>The handler of the connection's requests.</summary>
     public IConnectionHandler Handler => _handler;
 
+    /// <summary>The client's address.</summary>
+    public IPAddress Address => accepted.Remote.Address;
+
+    public override string Tenant => _handler.TenantName;
+
+    /// <summary>Whether the server counts it among the connections with TLS that have not signed in. The server sets it.</summary>
+    public bool AwaitsSignIn { get; set; }
+
     /// <summary>
     /// Whether the client has been silent for too long, or takes too long for the TLS handshake. Any thread may ask; only the loop's thread knows whether the
     /// connection may be closed for it.
@@ -65,13 +72,39 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
 
     private bool IsSilent => options.MaxIdle >= TimeSpan.Zero && SilentMs >= options.MaxIdle.TotalMilliseconds;
 
-    private bool IsHandshakeOverdue => Socket is TlsSocket { IsOpen: false } && Environment.TickCount64 - _sinceMs >= options.MaxHandshake.TotalMilliseconds;
+    private bool IsHandshakeOverdue => _handshake is not null && Environment.TickCount64 - _sinceMs >= options.MaxHandshake.TotalMilliseconds;
+
+    /// <summary>Takes over an accepted socket, and begins with the TLS handshake if the server has certificates. On the loop's thread.</summary>
+    public void Accept(StreamSocket socket)
+    {
+        if (options.Tls is not { } tls || IsClosed)
+        {
+            Open(socket);
+            return;
+        }
+
+        var handshake = _handshake = new(Loop, TlsSocket.OfServer(socket, tls), LoopTenants.NotSignedIn, origin: Address.ToString(), Opened, Failed);
+        handshake.Wait();
+
+        void Opened(StreamSocket encrypted)
+        {
+            _handshake = null;
+            Open(encrypted);
+        }
+
+        // A client that only disconnects, such as a health check, gets no log line.
+        void Failed(Exception failure) => Close(failure is IOException and not TlsHandshakeException ? null : failure);
+    }
 
     /// <summary>Applies the handler's limits to the next frames.</summary>
     public void LimitFrames()
     {
         Receiver.MaxFrameBytes = Math.Min(options.MaxFrameBytes, _handler.MaxFrameBytes);
         Receiver.Memory = _handler.Memory;
+        if (AwaitsSignIn && Tenant != LoopTenants.NotSignedIn)
+        {
+            server.NoteSignedIn(this);
+        }
     }
 
     /// <summary>Reads nothing more and closes once what is under way has been answered.</summary>
@@ -94,15 +127,8 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
         else
         {
-            Loop.Timers.Schedule(new LoopTimer(() => Close(null)), TimeSpan.FromMilliseconds(Limits.HalfClosedMs));
+            Loop.Timers.Schedule(new LoopTimer(() => Loop.Post(() => Close(null), Tenant)), TimeSpan.FromMilliseconds(Limits.HalfClosedMs));
         }
-    }
-
-    /// <summary>Like <see cref="CloseSoon"/>, for one of thousands of connections. Reading stops at once, but closing takes time, so it waits for its turn.</summary>
-    public void CloseInTurn()
-    {
-        _isEnding = true;
-        Loop.RunInBetween(CloseSoon);
     }
 
     /// <summary>Closes the connection if it is still overdue and its handler has no request of it. On the loop's thread.</summary>
@@ -143,11 +169,6 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         _underWayBytes -= slot.RequestBytes;
         _unsentBytes -= slot.AnswerBytes;
         _hasSaidGoodbye |= slot.CloseAfter;
-        if (IsRebalance(slot.Key))
-        {
-            ShortCollections.NoteReply();
-        }
-
         _handler.OnAnswerSent(slot.Key, slot.QueueTicks, Stopwatch.GetTimestamp() - slot.AnsweredAt);
         if (slot.Mute > TimeSpan.Zero)
         {
@@ -181,8 +202,6 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
             (_next, _nextKey, _nextSince) = (frame, key, Stopwatch.GetTimestamp());
         }
     }
-
-    protected override void OnPauseDue() => MuteFor(LongFramePause);
 
     protected override void OnStarved()
     {
@@ -261,11 +280,6 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         }
 
         _last = slot;
-        if (IsRebalance(key))
-        {
-            ShortCollections.Note();
-        }
-
         try
         {
             var isAnswered = slot.Follow(_handler.HandleAsync(frame, _closed.Token));
@@ -312,6 +326,8 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
 
     protected override void OnClosed(Exception? reason)
     {
+        _handshake?.Cancel();
+        _handshake = null;
         if (reason is TlsHandshakeException)
         {
             server.Handshakes.Failed(accepted.Remote, reason.Message);
@@ -342,8 +358,6 @@ internal sealed class ServerConnection(FrameServer server, EventLoop loop, Accep
         Guarded(_handler.OnClosed);
         server.Forget(this);
     }
-
-    private static bool IsRebalance(ApiKey key) => key is ApiKey.JoinGroup or ApiKey.SyncGroup;
 
     private void Guarded(Action cleanUp)
     {

@@ -41,4 +41,7 @@ internal static partial class TransportLog
 
     [LoggerMessage(12, LogLevel.Warning, "Connection {Remote} refused at {EndPoint}, and perhaps others, because of the PROXY header: {Problem}")]
     public static partial void ProxyHeaderRefused(ILogger log, IPEndPoint remote, IPEndPoint endPoint, string problem);
+
+    [LoggerMessage(13, LogLevel.Warning, "Connection {Remote} refused at {EndPoint}, and perhaps others: too many clients from this address have not signed in yet")]
+    public static partial void TooManyNotSignedIn(ILogger log, IPEndPoint remote, IPEndPoint endPoint);
 }

@@ -1,3 +1,4 @@
+using Kernel;
 using Protocol.Transport.Connections;
 using Protocol.Transport.Sockets;
 
@@ -6,14 +7,22 @@ namespace Protocol.Transport.Loops;
 /// <summary>
 /// One thread that owns connections: it waits until their sockets are ready, reads, calls handlers, and sends. What it owns needs no locks.
 /// Other threads reach it by posting work. A call that blocks on this thread stalls every connection of the loop.
+/// <para>
+/// Each piece of work belongs to a tenant, and <see cref="FairQueue{T}"/> chooses the next one. The loop works in rounds, and looks for new work between them.
+/// </para>
 /// </summary>
 internal sealed class EventLoop
 {
+    /// <summary>A round ends after this time, or when no work is left. New work waits for the end of the round, and each round costs a call to the kernel.</summary>
+    public static readonly TimeSpan Round = TimeSpan.FromMicroseconds(500);
+
     /// <summary>The first bytes of each frame are received here, so that idle connections need no buffer.</summary>
     private const int ScratchBytes = 64 * 1024;
 
-    /// <summary>So many pieces of <see cref="RunInBetween"/> are done before a pause of a few milliseconds.</summary>
-    private const int PiecesAtOnce = 16;
+    /// <summary>
+    /// If this many pieces wait, the poller ignores ready sockets until they have had their turn. Otherwise it would report thousands of them in every round.
+    /// </summary>
+    private const int ManyPieces = Poller.MaxReports / 2;
 
     [ThreadStatic]
     private static EventLoop? _current;
@@ -21,20 +30,25 @@ internal sealed class EventLoop
     private readonly Lock _lock = new();
     private readonly Poller _poller;
     private readonly Thread _thread;
-    private readonly List<FrameConnection> _due = [];
-    private readonly List<FrameConnection> _turning = [];
-    private readonly Queue<Action> _inBetween = new();
-    private readonly LoopTimer _nextPieces;
+    private readonly TimeProvider _time;
+    private readonly long _roundLength;
+    private readonly FairQueue<LoopWork> _queue = new();
+    private readonly Action<PollSource, Interest> _report;
+    private long _roundEnd;
     private LoopWork? _postedHead;
     private LoopWork? _postedTail;
     private bool _waiting;
     private bool _isStopped;
 
-    public EventLoop(SocketPlatform platform, string name)
+    /// <param name="time">Measures rounds, the tenants' time and timers; null for the system's clock.</param>
+    public EventLoop(SocketPlatform platform, string name, TimeProvider? time = null)
     {
         Platform = platform;
         _poller = platform.CreatePoller();
-        _nextPieces = new LoopTimer(RunPieces);
+        _time = time ?? TimeProvider.System;
+        _roundLength = (long)(Round.TotalSeconds * _time.TimestampFrequency);
+        _report = Report;
+        Timers = new(_time);
         _thread = new Thread(Run) { IsBackground = true, Name = name };
         _thread.Start();
     }
@@ -48,7 +62,8 @@ internal sealed class EventLoop
 
     public Poller Poller => _poller;
 
-    public LoopTimers Timers { get; } = new();
+    /// <summary>Timers fire between rounds, and use no tenant's time. So a timer that has much to do posts it.</summary>
+    public LoopTimers Timers { get; }
 
     /// <summary>Received bytes that their connection has not taken yet. Only for the loop's thread, until the next read of any connection.</summary>
     public byte[] Scratch { get; } = GC.AllocateUninitializedArray<byte>(ScratchBytes, pinned: true);
@@ -58,7 +73,19 @@ internal sealed class EventLoop
     /// <summary>Answers that nobody uses at the moment.</summary>
     public Stack<ResponseSlot> FreeSlots { get; } = new();
 
-    /// <summary>Has the work done on the loop's thread, in the order of the calls. Any thread. False, and nothing is done, when the loop has been stopped.</summary>
+    /// <summary>The tenant whose work is running. The loop's thread only.</summary>
+    public string Tenant { get; private set; } = LoopTenants.Own;
+
+    /// <summary>Whether the running work should stop, and ask for another turn if it has more to do. The loop's thread only.</summary>
+    public bool IsRoundOver => _time.GetTimestamp() >= _roundEnd;
+
+    /// <summary>Whether any work waits for its turn. The loop's thread only.</summary>
+    public bool HasWork => _queue.Count > 0;
+
+    /// <summary>
+    /// Has the work done on the loop's thread. The work of one tenant is done in the order of the calls. Any thread. False, and nothing is done, when the loop has been
+    /// stopped.
+    /// </summary>
     public bool Post(LoopWork work)
     {
         bool wake;
@@ -92,32 +119,38 @@ internal sealed class EventLoop
         return true;
     }
 
-    public bool Post(Action action) => Post(new LoopAction(action));
+    public bool Post(Action action, string tenant = LoopTenants.Own) => Post(new LoopAction(action, tenant));
 
-    /// <summary>Gives the connection its turn before the loop sleeps again: many answers then leave in one call. The loop's thread only.</summary>
+    /// <summary>Gives the connection a turn behind its tenant's other work: many answers then leave in one call. The loop's thread only.</summary>
     public void TurnLater(FrameConnection connection)
     {
         if (!connection.IsDue)
         {
             connection.IsDue = true;
-            _due.Add(connection);
+            _queue.Add(connection.Tenant, connection);
         }
     }
 
-    /// <summary>Does work that comes in thousands, such as closing connections. The loop pauses it after every few pieces. The loop's thread only.</summary>
-    public void RunInBetween(Action work)
+    /// <summary>Tells the socket's sink that it is ready, behind its tenant's other work. The loop's thread only.</summary>
+    public void Report(PollSource source, Interest ready)
     {
-        _inBetween.Enqueue(work);
-        SchedulePieces();
+        source.Ready |= ready;
+        if (!source.IsDue)
+        {
+            source.IsDue = true;
+            _queue.Add(source.Tenant, source);
+        }
+
+        if (_queue.Count >= ManyPieces)
+        {
+            _poller.Pause(source);
+        }
     }
 
-    /// <summary>Whether connections other than this one, which has its turn, wait for theirs. The loop's thread only.</summary>
-    public bool HasOthersDue(FrameConnection connection) => _due.Count > (connection.IsDue ? 1 : 0);
-
-    /// <summary>Ends the thread after what it is doing. Its connections must have been closed.</summary>
+    /// <summary>Ends the thread after the work that was posted before. Its connections must have been closed.</summary>
     public void Stop()
     {
-        Post(EndThread);
+        Post(RefusePosts);
         if (!IsCurrent)
         {
             _thread.Join();
@@ -129,34 +162,22 @@ internal sealed class EventLoop
         _current = this;
         while (!_isStopped)
         {
-            _poller.Wait(SleepMs());
-            RunPosted();
+            Poll();
+            TakePosted();
             Timers.FireDue();
-            TakeTurns();
+            RunRound();
+        }
+
+        TakePosted();
+        while (HasWork)
+        {
+            RunRound();
         }
 
         _poller.Dispose();
     }
 
-    private void RunPieces()
-    {
-        for (var i = 0; i < PiecesAtOnce && _inBetween.TryDequeue(out var work); i++)
-        {
-            work();
-        }
-
-        SchedulePieces();
-    }
-
-    private void SchedulePieces()
-    {
-        if (_inBetween.Count > 0 && _nextPieces.DueMs == LoopTimer.Idle)
-        {
-            Timers.Schedule(_nextPieces, TimeSpan.FromMilliseconds(3));
-        }
-    }
-
-    private void EndThread()
+    private void RefusePosts()
     {
         lock (_lock)
         {
@@ -164,9 +185,19 @@ internal sealed class EventLoop
         }
     }
 
+    /// <summary>Finds all ready sockets, so that a tenant with thousands of them does not hide those of the others.</summary>
+    private void Poll()
+    {
+        var hasMore = _poller.Wait(SleepMs(), _report);
+        while (hasMore)
+        {
+            hasMore = _poller.Wait(0, _report);
+        }
+    }
+
     private int SleepMs()
     {
-        if (_due.Count > 0)
+        if (HasWork)
         {
             return 0;
         }
@@ -179,7 +210,7 @@ internal sealed class EventLoop
         }
     }
 
-    private void RunPosted()
+    private void TakePosted()
     {
         LoopWork? work;
         lock (_lock)
@@ -191,25 +222,26 @@ internal sealed class EventLoop
 
         while (work is not null)
         {
-            // While the work runs, it may be posted again, which sets its Next.
             var next = work.Next;
             work.Next = null;
-            work.Run();
+            _queue.Add(work.Tenant, work);
             work = next;
         }
     }
 
-    /// <summary>Gives one turn to each connection that is due. Connections that become due meanwhile wait until the loop has checked all sockets, so none keeps the others waiting.</summary>
-    private void TakeTurns()
+    private void RunRound()
     {
-        _turning.AddRange(_due);
-        _due.Clear();
-        foreach (var connection in _turning)
+        var now = _time.GetTimestamp();
+        _roundEnd = now + _roundLength;
+        while (now < _roundEnd && _queue.TryBegin(out var turn))
         {
-            connection.IsDue = false;
-            connection.Turn();
+            var began = now;
+            Tenant = turn.Tenant;
+            turn.Work.Run();
+            now = _time.GetTimestamp();
+            _queue.End(turn, now - began);
         }
 
-        _turning.Clear();
+        Tenant = LoopTenants.Own;
     }
 }

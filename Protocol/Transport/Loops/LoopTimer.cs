@@ -6,23 +6,26 @@ internal sealed class LoopTimer(Action fire)
     /// <summary>Never: the timer is not scheduled.</summary>
     internal const long Idle = long.MaxValue;
 
-    /// <summary>When it is due, on the clock of <see cref="Environment.TickCount64"/>.</summary>
+    /// <summary>When it is due, in milliseconds of the loop's clock.</summary>
     internal long DueMs { get; set; } = Idle;
 
     internal void Fire() => fire();
 }
 
 /// <summary>The timers of one loop: a heap, in which a timer that was moved leaves its old entry behind until that is due.</summary>
-internal sealed class LoopTimers
+internal sealed class LoopTimers(TimeProvider time)
 {
     private readonly PriorityQueue<LoopTimer, long> _heap = new();
+    private readonly long _stampsPerMs = time.TimestampFrequency / 1000;
+
+    private long NowMs => time.GetTimestamp() / _stampsPerMs;
 
     /// <summary>Calls the timer not before the delay has passed.</summary>
     public void Schedule(LoopTimer timer, TimeSpan delay)
     {
         // Rounded up, and one more because the present millisecond has already begun.
         var delayMs = (long)Math.Min(int.MaxValue, Math.Ceiling(Math.Max(0, delay.TotalMilliseconds)));
-        timer.DueMs = Environment.TickCount64 + delayMs + 1;
+        timer.DueMs = NowMs + delayMs + 1;
         _heap.Enqueue(timer, timer.DueMs);
     }
 
@@ -42,7 +45,7 @@ internal sealed class LoopTimers
         {
             if (timer.DueMs == dueMs)
             {
-                return (int)Math.Clamp(dueMs - Environment.TickCount64, 0, int.MaxValue);
+                return (int)Math.Clamp(dueMs - NowMs, 0, int.MaxValue);
             }
 
             _heap.Dequeue();
@@ -53,7 +56,7 @@ internal sealed class LoopTimers
 
     public void FireDue()
     {
-        while (_heap.TryPeek(out var timer, out var dueMs) && dueMs <= Environment.TickCount64)
+        while (_heap.TryPeek(out var timer, out var dueMs) && dueMs <= NowMs)
         {
             _heap.Dequeue();
             if (timer.DueMs == dueMs)

@@ -135,6 +135,8 @@ internal sealed class MemorySocket : StreamSocket
     {
         private Interest _ready;
 
+        public override string Tenant => socket.Tenant;
+
         public void Raise(Interest ready)
         {
             if (_ready == Interest.None)

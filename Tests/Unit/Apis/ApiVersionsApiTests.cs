@@ -1,4 +1,5 @@
 using Broker.Node.Apis;
+using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Framing;
@@ -27,6 +28,17 @@ public class ApiVersionsApiTests
 
         // As in Apache Kafka, version 3 leaves out supported features whose smallest level is 0.
         Assert.Equal((version >= 4 ? 4 : 0, version >= 3 ? 4 : 0), (answer.SupportedFeatures.Count, answer.FinalizedFeatures.Count));
+    }
+
+    [Fact]
+    public async Task Only_a_gateway_names_the_tenant_of_a_connection()
+    {
+        using var apis = await ClusterApis.StartAsync();
+        await apis.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(Named(), 3);
+        Assert.Equal(LoopTenants.Own, apis.Connection.Tenant);
+
+        await apis.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(Named(LoopTenants.GatewaySoftware), 3);
+        Assert.Equal("test", apis.Connection.Tenant);
     }
 
     [Fact]

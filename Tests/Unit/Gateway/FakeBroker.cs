@@ -35,6 +35,9 @@ internal sealed class FakeBroker : IAsyncDisposable
 
     public ConcurrentQueue<Received> Requests { get; } = new();
 
+    /// <summary>The tenant that the gateway has named for each connection.</summary>
+    public ConcurrentDictionary<int, string?> Tenants { get; } = new();
+
     /// <summary>The requests whose answers the kernel has taken.</summary>
     public ConcurrentQueue<ApiKey> Answered { get; } = new();
 
@@ -178,6 +181,11 @@ internal sealed class FakeBroker : IAsyncDisposable
             if (key != ApiKey.ApiVersions && lookedUp is null)
             {
                 broker.Requests.Enqueue(received);
+            }
+
+            if (request is ApiVersionsRequest { ClientSoftwareName: LoopTenants.GatewaySoftware })
+            {
+                broker.Tenants[connection] = header.ClientId;
             }
 
             await before;

@@ -55,7 +55,8 @@ public sealed class SignInTests : IAsyncDisposable
         Assert.Equal(("acme", new ClientSoftware("test", "1"), 1, "User:alice"), (connected.Tenant, connected.Software, connected.Connections, Assert.Single(connected.Principals)));
         var metadata = await Door.CallAsync<MetadataResponse>(client, 12, new MetadataRequest { Topics = [new() { Name = "orders" }] });
         Assert.Equal("orders", metadata.Topics[0].Name);
-        Assert.Equal("acme.orders", ((MetadataRequest)Assert.Single(_broker.RequestsOf(ApiKey.Metadata), r => r.ClientId == "test").Message).Topics![0].Name);
+        var forwarded = Assert.Single(_broker.RequestsOf(ApiKey.Metadata), r => r.ClientId == "test");
+        Assert.Equal(("acme.orders", "acme"), (((MetadataRequest)forwarded.Message).Topics![0].Name, _broker.Tenants[forwarded.Connection]));
     }
 
     [Theory]

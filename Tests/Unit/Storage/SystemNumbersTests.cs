@@ -59,15 +59,12 @@ public class SystemNumbersTests
         "read", "readv", "recv", "send", "sendfile", "sendmsg", "setsockopt", "signal", "socket", "sync", "syncfs", "write",
     ];
 
-    /// <summary>Functions that musl lacks. Their callers work without them.</summary>
-    private static readonly string[] Optional = ["malloc_trim"];
-
     [Fact]
     public void Calls_have_names_that_every_C_library_exports()
     {
         var names = new[] { typeof(FrameServer), typeof(Disk), typeof(BrokerNode) }.SelectMany(type => type.Assembly.GetTypes())
             .SelectMany(type => type.GetMethods(BindingFlags.Static | BindingFlags.NonPublic | BindingFlags.Public | BindingFlags.DeclaredOnly))
-            .Select(method => method.GetCustomAttribute<DllImportAttribute>()).Where(import => import?.Value == "libc").Select(import => import!.EntryPoint!).Except(Optional).ToList();
+            .Select(method => method.GetCustomAttribute<DllImportAttribute>()).Where(import => import?.Value == "libc").Select(import => import!.EntryPoint!).ToList();
         Assert.Equal(InBothLibraries.Order(StringComparer.Ordinal), names.Order(StringComparer.Ordinal));
         if (OperatingSystem.IsLinux())
         {

@@ -25,28 +25,4 @@ public class FrameReceiverTests
         frame.Dispose();
         receiver.Drop();
     }
-
-    [Theory]
-    [InlineData(FrameMemory.MaxPooledBytes, true, 0, 0)]
-    [InlineData(20 * 1024 * 1024, false, 0, 0)]
-    [InlineData(20 * 1024 * 1024, true, 64, 80)]
-    public void Only_a_counted_frame_that_is_too_long_for_the_pool_is_read_with_pauses(int length, bool isCounted, int fewestPauses, int mostPauses)
-    {
-        var scratch = new byte[64 * 1024];
-        var receiver = new FrameReceiver(length, trustedBytes: scratch.Length) { Memory = isCounted ? new FrameMemory(length) : null };
-        var socket = new EndlessSocket(Frames.Bytes(1, length - sizeof(int)));
-        var pauses = 0;
-        ReceivedFrame? frame;
-        while (!receiver.TryNext(out frame))
-        {
-            pauses += receiver.TakePause() ? 1 : 0;
-            receiver.Receive(socket, scratch, out _);
-        }
-
-        Assert.InRange(pauses, fewestPauses, mostPauses);
-        Assert.False(receiver.TakePause());
-        Frames.Check(frame!.Bytes.Span, 1, length - sizeof(int));
-        frame.Dispose();
-        receiver.Drop();
-    }
 }

@@ -30,6 +30,8 @@ internal sealed class FunctionHandler(Func<ReceivedFrame, CancellationToken, Val
 
     public ValueTask<Answer> HandleAsync(ReceivedFrame frame, CancellationToken closed) => handle(frame, closed);
 
+    public string TenantName { get; set; } = LoopTenants.Own;
+
     /// <summary>The pace of all its requests; null: none.</summary>
     public Pace? Requests { get; init; }
 
@@ -114,6 +116,11 @@ internal sealed class RawPeer : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     public RawPeer(FrameServer server, int? receiveBufferBytes = null)
+        : this(server.EndPoint, receiveBufferBytes)
+    {
+    }
+
+    public RawPeer(IPEndPoint server, int? receiveBufferBytes = null)
     {
         Socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         if (receiveBufferBytes is { } bytes)
@@ -121,7 +128,7 @@ internal sealed class RawPeer : IDisposable
             Socket.ReceiveBufferSize = bytes;
         }
 
-        Socket.Connect(server.EndPoint);
+        Socket.Connect(server);
         Socket.ReceiveTimeout = (int)Patience.TotalMilliseconds;
     }
 

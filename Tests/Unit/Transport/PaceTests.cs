@@ -3,7 +3,7 @@ using Protocol.Transport;
 
 namespace Tests.Unit.Transport;
 
-/// <summary>Floods of connections and requests are spread over time, and nothing is lost.</summary>
+/// <summary>With a maximum rate, connections and requests wait for their turn, and nothing is lost.</summary>
 public class PaceTests
 {
     [Fact]

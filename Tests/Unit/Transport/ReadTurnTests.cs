@@ -14,13 +14,12 @@ public class ReadTurnTests
         var loop = new EventLoop(SocketPlatform.Native, "test");
         var frames = 0;
         var framesBefore = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var sending = new Connection(loop, onFrame: null, onTurn: () => framesBefore.TrySetResult(frames));
+        var sending = new Connection(loop, onFrame: null, onTurn: () => _ = frames > 0 && framesBefore.TrySetResult(frames));
         var reading = new Connection(loop, onFrame: Forward, onTurn: null);
         loop.Post(() =>
         {
             sending.Open(NewSocket());
             reading.Open(NewSocket());
-            loop.TurnLater(reading);
         });
 
         // 64 KB of frames with 1000 bytes each.

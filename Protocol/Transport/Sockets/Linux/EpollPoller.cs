@@ -9,14 +9,14 @@ namespace Protocol.Transport.Sockets.Linux;
 /// </summary>
 internal sealed unsafe class EpollPoller : Poller
 {
-    private const int Insert = 1;
-    private const int Delete = 2;
-    private const int Modify = 3;
+    private const int EPOLL_CTL_ADD = 1;
+    private const int EPOLL_CTL_DEL = 2;
+    private const int EPOLL_CTL_MOD = 3;
     private const uint EPOLLIN = 0x001;
     private const uint EPOLLOUT = 0x004;
     private const uint EPOLLERR = 0x008;
     private const uint EPOLLHUP = 0x010;
-    private const int MaxEvents = 256;
+    private const uint EPOLLONESHOT = 1u << 30;
     private const ulong WakeMark = ulong.MaxValue;
 
     // struct epoll_event is packed on x86-64 only.
@@ -34,11 +34,11 @@ internal sealed unsafe class EpollPoller : Poller
     {
         _epoll = Check(Libc.EpollCreate(Libc.CloseOnExec), "epoll_create1");
         _wake = Check(Libc.EventFd(0, Libc.CloseOnExec | Libc.NonBlocking), "eventfd");
-        _events = (byte*)NativeMemory.AllocZeroed((nuint)(MaxEvents * EventBytes));
-        Control(Insert, _wake, EPOLLIN, WakeMark);
+        _events = (byte*)NativeMemory.AllocZeroed((nuint)(MaxReports * EventBytes));
+        Control(EPOLL_CTL_ADD, _wake, EPOLLIN, WakeMark);
     }
 
-    public override void Add(PollSource source, Interest interest)
+    protected override void Insert(PollSource source, Interest interest)
     {
         if (!_free.TryPop(out var index))
         {
@@ -51,7 +51,7 @@ internal sealed unsafe class EpollPoller : Poller
 
         try
         {
-            Control(Insert, Descriptor(source), Events(interest), Mark(index));
+            Control(EPOLL_CTL_ADD, Descriptor(source), Events(interest), Mark(index));
         }
         catch
         {
@@ -63,27 +63,21 @@ internal sealed unsafe class EpollPoller : Poller
         _places[index].Source = source;
     }
 
-    public override void Change(PollSource source, Interest interest) =>
-        Control(Modify, Descriptor(source), Events(interest), Mark(source.PollIndex));
+    protected override void Modify(PollSource source, Interest interest) =>
+        Control(EPOLL_CTL_MOD, Descriptor(source), Events(interest), Mark(source.PollIndex));
 
-    public override void Remove(PollSource source)
+    protected override void Delete(PollSource source)
     {
         var index = source.PollIndex;
-        if (index < 0)
-        {
-            return;
-        }
-
-        Control(Delete, Descriptor(source), 0, 0);
+        Control(EPOLL_CTL_DEL, Descriptor(source), 0, 0);
         _places[index].Source = null;
         _places[index].Generation++;
         _free.Push(index);
-        source.PollIndex = -1;
     }
 
-    public override void Wait(int timeoutMs)
+    public override bool Wait(int timeoutMs, Action<PollSource, Interest> report)
     {
-        var count = Libc.EpollWait(_epoll, _events, MaxEvents, timeoutMs);
+        var count = Libc.EpollWait(_epoll, _events, MaxReports, timeoutMs);
         if (count < 0)
         {
             if (Libc.Errno != Libc.EINTR)
@@ -91,7 +85,7 @@ internal sealed unsafe class EpollPoller : Poller
                 throw new IOException($"epoll_wait: {Libc.Describe(Libc.Errno)}");
             }
 
-            return;
+            return false;
         }
 
         for (var i = 0; i < count; i++)
@@ -109,9 +103,11 @@ internal sealed unsafe class EpollPoller : Poller
             ref var place = ref _places[(int)(uint)mark];
             if (place.Source is { } source && place.Generation == (uint)(mark >> 32))
             {
-                source.Sink!.OnReady(Ready(events));
+                report(source, Ready(events));
             }
         }
+
+        return count == MaxReports;
     }
 
     public override void Wake()
@@ -130,8 +126,9 @@ internal sealed unsafe class EpollPoller : Poller
     private static int Descriptor(PollSource source) =>
         source is LinuxSocket socket ? socket.Descriptor : ((LinuxListenSocket)source).Descriptor;
 
-    private static uint Events(Interest interest) =>
-        ((interest & Interest.Read) != 0 ? EPOLLIN : 0) | ((interest & Interest.Write) != 0 ? EPOLLOUT : 0);
+    // Without EPOLLONESHOT, the kernel would report a broken socket in every call, although no event is asked for.
+    private static uint Events(Interest interest) => interest == Interest.None ? EPOLLONESHOT
+        : ((interest & Interest.Read) != 0 ? EPOLLIN : 0) | ((interest & Interest.Write) != 0 ? EPOLLOUT : 0);
 
     private static Interest Ready(uint events)
     {

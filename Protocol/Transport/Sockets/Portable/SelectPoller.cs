@@ -25,24 +25,17 @@ internal sealed class SelectPoller : Poller
         _wake.Blocking = false;
     }
 
-    public override void Add(PollSource source, Interest interest)
+    protected override void Insert(PollSource source, Interest interest)
     {
         source.PollIndex = _nextIndex++ & int.MaxValue;
         _watched[SocketOf(source)] = (source, interest);
     }
 
-    public override void Change(PollSource source, Interest interest) => _watched[SocketOf(source)] = (source, interest);
+    protected override void Modify(PollSource source, Interest interest) => _watched[SocketOf(source)] = (source, interest);
 
-    public override void Remove(PollSource source)
-    {
-        if (source.PollIndex >= 0)
-        {
-            _watched.Remove(SocketOf(source));
-            source.PollIndex = -1;
-        }
-    }
+    protected override void Delete(PollSource source) => _watched.Remove(SocketOf(source));
 
-    public override void Wait(int timeoutMs)
+    public override bool Wait(int timeoutMs, Action<PollSource, Interest> report)
     {
         _read.Clear();
         _write.Clear();
@@ -72,9 +65,10 @@ internal sealed class SelectPoller : Poller
             }
         }
 
-        Tell(_read, Interest.Read);
-        Tell(_write, Interest.Write);
-        Tell(_failed, Interest.Read | Interest.Write);
+        _read.ForEach(socket => report(_watched[socket].Source, Interest.Read));
+        _write.ForEach(socket => report(_watched[socket].Source, Interest.Write));
+        _failed.ForEach(socket => report(_watched[socket].Source, Interest.Read | Interest.Write));
+        return false;
     }
 
     public override void Wake() => _wake.Send([1], SocketFlags.None, out _);
@@ -82,16 +76,4 @@ internal sealed class SelectPoller : Poller
     public override void Dispose() => _wake.Dispose();
 
     private static Socket SocketOf(PollSource source) => source is PortableSocket socket ? socket.Socket : ((PortableListenSocket)source).Socket;
-
-    private void Tell(List<Socket> sockets, Interest ready)
-    {
-        foreach (var socket in sockets)
-        {
-            // An earlier sink may have removed it meanwhile.
-            if (_watched.TryGetValue(socket, out var watched))
-            {
-                watched.Source.Sink!.OnReady(ready);
-            }
-        }
-    }
 }

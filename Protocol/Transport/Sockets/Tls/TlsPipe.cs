@@ -5,7 +5,7 @@ namespace Protocol.Transport.Sockets.Tls;
 
 /// <summary>
 /// The encrypted side of an <see cref="System.Net.Security.SslStream"/> on an event loop. A read waits until the loop has received more bytes, and continues
-/// inside <see cref="Receive"/>. A write never waits: the loop sends the bytes with <see cref="Send"/>. So all TLS work runs on the loop's thread. Between
+/// inside <see cref="Receive"/>. A write never waits: the loop sends the bytes with <see cref="Send"/>. So all TLS work runs on the caller's thread. Between
 /// records the pipe holds no memory.
 /// </summary>
 internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<int>

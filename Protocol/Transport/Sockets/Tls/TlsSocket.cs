@@ -32,7 +32,7 @@ internal sealed class TlsSocket : StreamSocket
         _stream = new SslStream(_pipe);
     }
 
-    /// <summary>The server's side. The first <see cref="Receive"/> begins the handshake.</summary>
+    /// <summary>The server's side. Nothing can be received or sent before <see cref="TryOpen"/> has returned true.</summary>
     public static TlsSocket OfServer(StreamSocket socket, TlsServer server) => new(socket, stream => stream.AuthenticateAsServerAsync(server.Select, null));
 
     /// <summary>The client's side. Nothing can be sent before <see cref="TryOpen"/> has returned true.</summary>
@@ -78,14 +78,6 @@ internal sealed class TlsSocket : StreamSocket
 
     public override int Receive(Span<byte> first, Span<byte> second)
     {
-        while (!IsOpen && !Shake())
-        {
-            if (Fill() is var received and <= 0)
-            {
-                return received;
-            }
-        }
-
         try
         {
             return ReceiveDecrypted(first, second);

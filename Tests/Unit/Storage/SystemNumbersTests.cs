@@ -64,7 +64,7 @@ public class SystemNumbersTests
     {
         var names = new[] { typeof(FrameServer), typeof(Disk), typeof(BrokerNode) }.SelectMany(type => type.Assembly.GetTypes())
             .SelectMany(type => type.GetMethods(BindingFlags.Static | BindingFlags.NonPublic | BindingFlags.Public | BindingFlags.DeclaredOnly))
-            .Select(method => method.GetCustomAttribute<DllImportAttribute>()).Where(import => import?.Value == "libc").Select(import => import!.EntryPoint!).ToList();
+            .Select(method => method.GetCustomAttribute<DllImportAttribute>()).Where(import => import?.Value == "libc").Select(import => import!.EntryPoint!).Distinct().ToList();
         Assert.Equal(InBothLibraries.Order(StringComparer.Ordinal), names.Order(StringComparer.Ordinal));
         if (OperatingSystem.IsLinux())
         {

@@ -188,7 +188,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
 
     /// <summary>One topic, or null.</summary>
     public async Task<TopicResource?> TopicAsync(string tenant, string name, CancellationToken cancel) =>
-        ledger.Image.Topics.TryGetValue($"{tenant}.{name}", out var topic) ? await DescribeAsync(topic, cancel).ConfigureAwait(false) : null;
+        ledger.Image.Topics.TryGetValue(QualifiedName.Of(tenant, name), out var topic) ? await DescribeAsync(topic, cancel).ConfigureAwait(false) : null;
 
     /// <summary>Every mirrored partition, as reported by the region that has the mirror.</summary>
     public async Task<MirrorResource[]> MirrorsAsync(string? tenant, string? topic, CancellationToken cancel) =>
@@ -209,7 +209,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <remarks>It replaces a topic with this name that only the ledger has, because the ledger is from a backup.</remarks>
     public async Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel)
     {
-        if (ledger.Image.Topics.GetValueOrDefault($"{command.Tenant}.{command.Name}") is { HomeId: { } id } known)
+        if (ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(command.Tenant, command.Name)) is { HomeId: { } id } known)
         {
             var regions = known.Replicas().Add(known.Home);
             var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
@@ -390,7 +390,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Throws <see cref="IOException"/> if the cluster could not decide: then nothing is wrong with the topic, and the request may be repeated.</summary>
     private static ControlOutcome Refused(FederatedTopic topic, RegionId region, TopicVerdict verdict)
     {
-        var why = (verdict.Message ?? verdict.Error.ToString()).Replace(topic.Tenant.Name + ".", "", StringComparison.Ordinal);
+        var why = (verdict.Message ?? verdict.Error.ToString()).Replace(QualifiedName.PrefixOf(topic.Tenant), "", StringComparison.Ordinal);
         return verdict.Error is ErrorCode.RequestTimedOut or ErrorCode.NotController or ErrorCode.KafkaStorageError
             ? throw new IOException($"the cluster of {region} cannot create topics at the moment: {why}")
             : new(verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid, $"{region} refuses the topic: {why}", null, true);

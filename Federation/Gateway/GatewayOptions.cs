@@ -9,6 +9,7 @@ using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Gateway;
 
@@ -68,8 +69,11 @@ public sealed record GatewayOptions
     /// <summary>The advertised port of the open listener; null: the bound port.</summary>
     public int? AdvertisedPort { get; init; }
 
-    /// <summary>Some brokers of the gateway's cluster. They name the others.</summary>
-    public required IReadOnlyList<DnsEndPoint> Bootstrap { get; init; }
+    /// <summary>The gateway's cluster.</summary>
+    public ClusterAddress Cluster { get; init; } = ClusterAddress.OfProcess([]);
+
+    /// <summary>The bootstrap brokers of <see cref="Cluster"/>, at least one.</summary>
+    public IReadOnlyList<DnsEndPoint> Bootstrap { get => Cluster.Bootstrap; init => Cluster = Cluster with { Bootstrap = value }; }
 
     /// <summary>The tenant of all clients of the open listener.</summary>
     public TenantId Tenant { get; init; } = TenantId.Development;
@@ -182,7 +186,7 @@ public sealed record GatewayOptions
     /// <summary>A connection to a broker of the cluster. Throws what <see cref="FrameClient.ConnectAsync(string, int, string, CancellationToken)"/> throws.</summary>
     /// <param name="broker">The broker's id. Null: any broker will do, and the address is that of one of them.</param>
     internal Task<FrameClient> ConnectAsync(int? broker, string host, int port, string clientId, CancellationToken cancel) =>
-        Link is null ? FrameClient.ConnectAsync(host, port, clientId, cancel) : Link.ConnectAsync(broker, clientId, cancel);
+        Link is null ? FrameClient.ConnectAsync(host, port, Cluster.OptionsFor(clientId), cancel) : Link.ConnectAsync(broker, clientId, Cluster.Names, cancel);
 }
 
 /// <summary>The gateway cannot start, for example because a port is in use or a setting is invalid. The message is for operators.</summary>

@@ -6,6 +6,7 @@ using Kernel.Ids;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror;
 
@@ -15,8 +16,11 @@ public sealed record MirrorOptions
     /// <summary>The region that the node stands in.</summary>
     public required RegionId Region { get; init; }
 
-    /// <summary>Bootstrap brokers of the region's cluster, at least one. To hold mirrors, they must be our brokers (private APIs); a source can be any Kafka cluster.</summary>
-    public required IReadOnlyList<DnsEndPoint> Bootstrap { get; init; }
+    /// <summary>The region's cluster. To hold mirrors, it must have our brokers (private APIs); a source can be any Kafka cluster.</summary>
+    public ClusterAddress Cluster { get; init; } = ClusterAddress.OfProcess([]);
+
+    /// <summary>The bootstrap brokers of <see cref="Cluster"/>, at least one.</summary>
+    public IReadOnlyList<DnsEndPoint> Bootstrap { get => Cluster.Bootstrap; init => Cluster = Cluster with { Bootstrap = value }; }
 
     /// <summary>The federation's secret, with which the node proves to the brokers that it may write mirrors; empty if the brokers do not ask for it.</summary>
     public ReadOnlyMemory<byte> Secret { get; init; }

@@ -1,6 +1,6 @@
 namespace Protocol.Generator;
 
-/// <summary>Writes the source of one message: its static side, and for it and every structure inside, reading, writing, sizing and visiting.</summary>
+/// <summary>Writes the source of one message: its static side, and for it and every structure inside, reading, writing, sizing, visiting and copying.</summary>
 internal sealed partial class MessageEmitter(StructModel root, string? key, string kind, Range versions, Range flexible)
 {
     private const string Codec = "global::Protocol.Wire.Codec.";
@@ -22,6 +22,7 @@ internal sealed partial class MessageEmitter(StructModel root, string? key, stri
             _code.Line($"public static {Codec}MessageKind Kind => {Codec}MessageKind.{kind};");
             _code.Line($"public static global::Protocol.Wire.VersionRange Versions => {RangeExpression(versions)};");
             _code.Line($"public static global::Protocol.Wire.VersionRange FlexibleVersions => {RangeExpression(flexible)};");
+            _code.Line($"{Codec}IWireMessage {Codec}IWireMessage.Copy() => Copy();");
             EmitStruct(root, isRoot: true);
         }
 
@@ -37,6 +38,7 @@ internal sealed partial class MessageEmitter(StructModel root, string? key, stri
         EmitWrite(model, access);
         EmitSize(model, access);
         EmitVisit(model, access);
+        EmitCopy(model);
         if (!isRoot)
         {
             EmitIsDefault(model);
@@ -103,6 +105,22 @@ internal sealed partial class MessageEmitter(StructModel root, string? key, stri
         {
             var terms = model.Fields.Select(f => $"({IsDefault(f)})").ToList();
             _code.Line($"return {(terms.Count == 0 ? "true" : string.Join(" && ", terms))};");
+        }
+    }
+
+    private void EmitCopy(StructModel model)
+    {
+        _code.Line();
+        using (_code.Block($"internal {model.Symbol.Name} Copy()"))
+        {
+            _code.Line($"var copy = ({model.Symbol.Name})MemberwiseClone();");
+            foreach (var field in model.Fields.Where(f => f.IsArray || f.Struct is not null))
+            {
+                var call = !field.IsArray ? "Copy()" : field.Struct is null ? $"GetRange(0, {field.Name}.Count)" : "ConvertAll(static item => item.Copy())";
+                _code.Line($"copy.{field.Name} = {field.Name}?.{call};");
+            }
+
+            _code.Line("return copy;");
         }
     }
 

@@ -20,8 +20,8 @@ public sealed record BrokerAccess
     private const long MaxSessionMs = 24 * 60 * 60 * 1000;
 
     /// <summary>
-    /// The default for all connections of this process. A process that connects to such a cluster serves one region, so all its brokers belong to this cluster. Set
-    /// before the first connection. Null: brokers need neither TLS nor a credential.
+    /// The default for connections that are not made from a <see cref="Clusters.ClusterAddress"/>, such as those of this process's brokers to the other brokers of
+    /// their cluster. Set before the first connection. Null: brokers need neither TLS nor a credential.
     /// </summary>
     public static BrokerAccess? OfProcess { get; set; }
 

@@ -58,6 +58,8 @@ public sealed class FrameClient : IAsyncDisposable
     /// <summary>The local port of the connection.</summary>
     public int LocalPort { get; private init; }
 
+    private ImportedNames? Names { get; init; }
+
     /// <summary>
     /// Connects, and signs in if <see cref="BrokerAccess.OfProcess"/> says so. Throws <see cref="System.Net.Sockets.SocketException"/>,
     /// <see cref="OperationCanceledException"/>, or <see cref="IOException"/> when the server is not trusted or refuses the credential.
@@ -74,7 +76,7 @@ public sealed class FrameClient : IAsyncDisposable
         var loop = EventLoop.Current ?? (options.Loops ?? EventLoops.Shared).Next();
         var addresses = await HostNames.FindAsync(host, cancel).ConfigureAwait(false);
         var (connection, localPort) = await HostNames.TryEachAsync(addresses, OpenAsync, cancel).ConfigureAwait(false);
-        var client = new FrameClient(connection, options.ClientId) { LocalPort = localPort };
+        var client = new FrameClient(connection, options.ClientId) { LocalPort = localPort, Names = options.Names };
         if (options.Access is { User: not null } access)
         {
             await client.BeginSessionAsync(access, cancel).ConfigureAwait(false);
@@ -176,8 +178,9 @@ public sealed class FrameClient : IAsyncDisposable
         cancel.ThrowIfCancellationRequested();
         var key = TRequest.Key ?? throw new ArgumentException($"{typeof(TRequest).Name} is no request");
         var correlationId = NextCorrelationId();
+        var sent = Names is null ? request : (TRequest)Names.ToCluster(request, version);
         var call = _connection.Send(
-            WriteRequest(request, key, version, correlationId, ClientId), correlationId, isOneWay: false, signsIn: key is ApiKey.SaslHandshake or ApiKey.SaslAuthenticate)
+            WriteRequest(sent, key, version, correlationId, ClientId), correlationId, isOneWay: false, signsIn: key is ApiKey.SaslHandshake or ApiKey.SaslAuthenticate)
             ?? throw _connection.Failure();
         var use = call.Use;
         ReceivedFrame frame;
@@ -192,6 +195,7 @@ public sealed class FrameClient : IAsyncDisposable
             ResponseHeader.ReadCorrelationId(ref reader, key, version);
             var response = new TResponse();
             response.Read(ref reader, version);
+            Names?.ToFederation(response, request, version);
             if (response is IThrottledResponse { ThrottleTimeMs: > 0 and var throttleMs })
             {
                 Volatile.Write(ref _throttledUntilMs, Environment.TickCount64 + Math.Min(throttleMs, MaxThrottleMs));

@@ -9,6 +9,9 @@ public sealed record FrameClientOptions
     /// <summary>The TLS settings and the credential that the server needs; null: it needs neither.</summary>
     public BrokerAccess? Access { get; init; } = BrokerAccess.OfProcess;
 
+    /// <summary>Translates the names in <see cref="FrameClient.CallAsync"/> for an imported cluster; null: they are sent as they are.</summary>
+    public Clusters.ImportedNames? Names { get; init; }
+
     /// <summary>A longer answer breaks the connection.</summary>
     public int MaxResponseFrameBytes { get; init; } = Kernel.Limits.MaxResponseFrameBytes;
 

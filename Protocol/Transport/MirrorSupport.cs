@@ -1,3 +1,5 @@
+using System.Net;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
 
 namespace Protocol.Transport;
@@ -12,15 +14,20 @@ public static class MirrorSupport
     /// Asks a broker. Throws <see cref="IOException"/>, <see cref="System.Net.Sockets.SocketException"/> or <see cref="OperationCanceledException"/> when it
     /// cannot be reached.
     /// </summary>
-    public static async Task<bool> AskAsync(string host, int port, string clientId, CancellationToken cancel)
+    public static async Task<bool> AskAsync(ClusterAddress cluster, DnsEndPoint broker, string clientId, CancellationToken cancel)
     {
         // Other brokers close the connection when they receive a request that they do not know. So does a broker that stops, but it accepts no second connection.
-        return await AnswersAsync(host, port, clientId, cancel).ConfigureAwait(false) || await AnswersAsync(host, port, clientId, cancel).ConfigureAwait(false);
+        var options = cluster.OptionsFor(clientId);
+        return await AnswersAsync(broker, options, cancel).ConfigureAwait(false) || await AnswersAsync(broker, options, cancel).ConfigureAwait(false);
     }
 
-    private static async Task<bool> AnswersAsync(string host, int port, string clientId, CancellationToken cancel)
+    /// <summary>The same for a broker that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    public static Task<bool> AskAsync(string host, int port, string clientId, CancellationToken cancel) =>
+        AskAsync(ClusterAddress.OfProcess([]), new DnsEndPoint(host, port), clientId, cancel);
+
+    private static async Task<bool> AnswersAsync(DnsEndPoint broker, FrameClientOptions options, CancellationToken cancel)
     {
-        var client = await FrameClient.ConnectAsync(host, port, clientId, cancel).ConfigureAwait(false);
+        var client = await FrameClient.ConnectAsync(broker.Host, broker.Port, options, cancel).ConfigureAwait(false);
         await using (client.ConfigureAwait(false))
         {
             // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.

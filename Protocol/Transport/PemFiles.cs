@@ -12,25 +12,33 @@ internal static class PemFiles
     /// A certificate with its key, and with the intermediate certificates of its file. No other certificates are downloaded: few threads do all handshakes, so they must
     /// not wait.
     /// </summary>
-    public static SslStreamCertificateContext ReadCertificate(TlsCertificateFiles files) => Read(files.Certificate, path =>
+    public static SslStreamCertificateContext ReadCertificate(TlsCertificateFiles files) =>
+        Read(files.Certificate, path => ParseCertificate(key: File.ReadAllText(files.Key), keySource: files.Key, certificate: File.ReadAllText(path)));
+
+    /// <summary>The same from the texts of such files. Throws <see cref="CryptographicException"/> or <see cref="ArgumentException"/>.</summary>
+    /// <param name="keySource">Where the key comes from, for messages.</param>
+    public static SslStreamCertificateContext ParseCertificate(string certificate, string key, string keySource)
     {
-        if (PemText.WhyNoKey(File.ReadAllText(files.Key)) is { } why)
+        if (PemText.WhyNoKey(key) is { } why)
         {
-            throw new CryptographicException($"{files.Key} {why}");
+            throw new CryptographicException($"{keySource} {why}");
         }
 
         var all = new X509Certificate2Collection();
-        all.ImportFromPemFile(path);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPemFile(path, files.Key), all, offline: true);
-    });
+        all.ImportFromPem(certificate);
+        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificate, key), all, offline: true);
+    }
 
     /// <summary>The file's CA certificates, at least one.</summary>
-    public static X509Certificate2Collection ReadAuthority(string file) => Read(file, static path =>
+    public static X509Certificate2Collection ReadAuthority(string file) => Read(file, static path => ParseAuthority(File.ReadAllText(path)));
+
+    /// <summary>The same from the text of such a file. Throws <see cref="CryptographicException"/>.</summary>
+    public static X509Certificate2Collection ParseAuthority(string text)
     {
         var certificates = new X509Certificate2Collection();
-        certificates.ImportFromPemFile(path);
+        certificates.ImportFromPem(text);
         return certificates.Count > 0 ? certificates : throw new CryptographicException("there is no certificate in it");
-    });
+    }
 
     /// <summary>Reads something from a file.</summary>
     public static T Read<T>(string path, Func<string, T> read)

@@ -6,11 +6,12 @@ namespace Protocol.Transport;
 
 /// <summary>
 /// A client's certificate and the CA certificates that it trusts, from PEM files. New connections use changed files after at most a second. While changed files
-/// are not usable, the old certificates stay in use. Thread-safe.
+/// are not usable, the old certificates stay in use. Two clients are equal if they have the same files, or the same texts. Thread-safe.
 /// </summary>
 public sealed partial class TlsClient
 {
     private readonly WatchedFiles<Loaded> _files;
+    private readonly (bool IsText, string? Authority, string? Certificate, string? Key) _source;
 
     /// <summary>Reads the files. Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
     /// <param name="own">The client's certificate; null if the servers ask for none.</param>
@@ -19,6 +20,7 @@ public sealed partial class TlsClient
     public TlsClient(TlsCertificateFiles? own, string? authority, ILogger? log = null)
     {
         string[] paths = [.. new[] { own?.Certificate, own?.Key, authority }.OfType<string>()];
+        _source = (false, authority, own?.Certificate, own?.Key);
         _files = new(paths, Read, renewed: null, problem =>
         {
             if (log is not null)
@@ -29,6 +31,25 @@ public sealed partial class TlsClient
 
         Loaded Read() => new(own is null ? null : PemFiles.ReadCertificate(own), TrustedAuthorities.Read(authority));
     }
+
+    private TlsClient(Loaded loaded, (bool, string?, string?, string?) source) =>
+        (_files, _source) = (new([], () => loaded, renewed: null, static _ => { }), source);
+
+    /// <summary>Uses PEM texts instead of files. Throws <see cref="InvalidDataException"/> with the unusable text and the reason.</summary>
+    /// <param name="authority">The CA certificates that must have signed the servers' certificates; null: the operating system's.</param>
+    /// <param name="certificate">The client's certificate; null if the servers ask for none.</param>
+    /// <param name="key">The private key of the certificate.</param>
+    public static TlsClient FromPem(string? authority, string? certificate = null, string? key = null)
+    {
+        var own = certificate is null && key is null ? null
+            : PemFiles.Read("the client's certificate", _ => PemFiles.ParseCertificate(certificate ?? "", key ?? "", "its key"));
+        var trusted = authority is null ? null : PemFiles.Read("the CA certificate", _ => PemFiles.ParseAuthority(authority));
+        return new(new Loaded(own, new(trusted, authority is null ? null : "the cluster's CA certificates")), (true, authority, certificate, key));
+    }
+
+    public override bool Equals(object? obj) => obj is TlsClient other && _source == other._source;
+
+    public override int GetHashCode() => _source.GetHashCode();
 
     /// <summary>
     /// Options for one connection to a host, with the newest files. The handshake never waits for other machines than this host, because few threads do all

@@ -1,4 +1,5 @@
 using Broker.Core.Metadata;
+using Kernel.Ids;
 using Protocol.Wire.Records;
 
 namespace Broker.Core.Bundles;
@@ -35,5 +36,5 @@ public sealed class CommitLogs
     /// <summary>The commit logs of the tenant that has a topic.</summary>
     public IEnumerable<TopicImage> OfTenantOf(string topic) => _byTenant[TenantOf(topic)].Select(static bundle => bundle.Log);
 
-    private static string TenantOf(string name) => name[..Math.Max(0, name.IndexOf('.'))];
+    private static string TenantOf(string name) => QualifiedName.Parse(name).Tenant;
 }

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 using Kernel;
+using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
 using Decision = Kernel.Machines.Decision<Broker.Core.Transactions.TransactionRecord, Broker.Core.Transactions.TransactionReply>;
@@ -28,7 +29,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
     internal TransactionBug Bug { get; set; }
 
     /// <summary>The tenant that gateways have put before an id; empty for an id without a prefix.</summary>
-    public static string TenantOf(string transactionalId) => transactionalId[..Math.Max(0, transactionalId.IndexOf('.'))];
+    public static string TenantOf(string transactionalId) => QualifiedName.Parse(transactionalId).Tenant;
 
     public Decision<TransactionRecord, TransactionReply> Decide(TransactionCommand command, Now now)
     {

@@ -3,6 +3,7 @@ using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
 
 namespace Federation.Control.Access;
 
@@ -63,7 +64,7 @@ internal sealed class SelfService(ControlNode control, Caller caller, string ten
         var local = more > 0 ? (await control.LocalTopics.ListAsync(tenant, cancel).ConfigureAwait(false)).Local! : [];
         foreach (var region in local.Where(other => other.Name != topic).GroupBy(static other => other.Region))
         {
-            var used = PartitionQuota.TopicsOf(_image, name => name == tenant, region.Select(other => ($"{tenant}.{other.Name}", other.Partitions)));
+            var used = PartitionQuota.TopicsOf(_image, name => name == tenant, region.Select(other => (QualifiedName.Of(tenant, other.Name), other.Partitions)));
             Refuse(added > 0 && mostTopics is { } topics ? PartitionQuota.WhyTopicsRefused(tenant, topics, used.Count, added) : null);
             Refuse(mostPartitions is { } limit ? PartitionQuota.WhyRefused(tenant, limit, used.Values.Sum(), more) : null);
         }

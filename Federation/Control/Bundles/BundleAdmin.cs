@@ -2,6 +2,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Topics;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Wire;
 
@@ -26,7 +27,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         var lists = Task.WhenAll(regions.Select(region => control.BundleTopics.TryListAsync(region, cancel)));
         var topics = await control.DescribeAsync([.. bundles.SelectMany(image.MembersOf)], cancel).ConfigureAwait(false);
         var clusters = regions.Zip(await lists.ConfigureAwait(false)).Where(static answer => answer.Second is not null).ToDictionary(static answer => answer.First, static answer => answer.Second!);
-        var byName = topics.ToDictionary(static topic => $"{topic.Tenant}.{topic.Name}");
+        var byName = topics.ToDictionary(static topic => QualifiedName.Of(topic.Tenant, topic.Name));
         return [.. bundles.Select(bundle => BundleStates.Describe(image, bundle, byName, clusters))];
     }
 
@@ -115,7 +116,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             return new(FederationError.Invalid, why);
         }
 
-        var unknown = required.Where(topic => !before.Topics.ContainsKey($"{bundle.Tenant}.{topic}")).ToList();
+        var unknown = required.Where(topic => !before.Topics.ContainsKey(QualifiedName.Of(bundle.Tenant, topic))).ToList();
         if (old is not null && unknown.Count == 0)
         {
             return null;
@@ -129,7 +130,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         }
 
         var present = await home.ListTopicsAsync(cancel).ConfigureAwait(false);
-        return unknown.Find(topic => !present.ContainsKey($"{bundle.Tenant}.{topic}")) is { } missing
+        return unknown.Find(topic => !present.ContainsKey(QualifiedName.Of(bundle.Tenant, topic))) is { } missing
             ? new(FederationError.NotFound, $"tenant {bundle.Tenant} has no topic {missing} in {log.Home}: create it first, with a Kafka client or with `fed topic create`")
             : null;
     }
@@ -147,7 +148,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         var asked = old is null || bundle.Topics.Except(old.Topics).Any() ? log.Mirrors : added;
         foreach (var (region, present) in asked.Zip(await Task.WhenAll(asked.Select(region => control.BundleTopics.TryListAsync(region, cancel))).ConfigureAwait(false)))
         {
-            var prefix = $"{bundle.Tenant}.";
+            var prefix = QualifiedName.PrefixOf(bundle.Tenant);
             var own = present?.Keys.Where(topic => topic.StartsWith(prefix, StringComparison.Ordinal) && before.Topics.GetValueOrDefault(topic)?.Replicas().Contains(region) != true)
                 .Select(topic => topic[prefix.Length..]).Where(topic => bundle.Covers(topic) && topic != log.Name && (added.Contains(region) || !old!.Covers(topic))).Order(StringComparer.Ordinal);
             if (own?.FirstOrDefault() is { } topic)

@@ -49,7 +49,7 @@ public sealed partial class BundleAdopter : IAsyncDisposable
         IControlLedger ledger, FederationImage before, FederatedBundle bundle, IReadOnlyDictionary<string, int> present, CancellationToken cancel)
     {
         var adopted = new List<string>();
-        foreach (var (name, partitions) in before.Unadopted(bundle, present).Where(topic => !before.Leaving.ContainsKey($"{bundle.Tenant}.{topic.Name}")))
+        foreach (var (name, partitions) in before.Unadopted(bundle, present).Where(topic => !before.Leaving.ContainsKey(QualifiedName.Of(bundle.Tenant, topic.Name))))
         {
             var (image, adoption) = (ledger.Image, before.AdoptionOf(bundle, name, partitions));
             if (image.BundleOfTopic(adoption.Tenant, name) is not null && FederationLedger.Preview(image, adoption, default).Error == FederationError.None

@@ -20,7 +20,7 @@ internal static class BundleEndpoints
         app.MapMethods("/v1/bundles", Reads.Methods, async (Caller caller, int? limit, int? offset, string? search, string? tenant, CancellationToken cancel) =>
         {
             var all = await bundles.ListAsync(tenant, null, cancel).ConfigureAwait(false);
-            var (items, page) = new ListQuery(limit, offset, search).Take(all.Where(bundle => caller.Sees(bundle.Tenant)), static bundle => $"{bundle.Tenant}.{bundle.Name}");
+            var (items, page) = new ListQuery(limit, offset, search).Take(all.Where(bundle => caller.Sees(bundle.Tenant)), static bundle => QualifiedName.Of(bundle.Tenant, bundle.Name));
             return Results.Json(new BundleList(items) { Page = page }, BundleJson.Default.BundleList);
         }).Produces<BundleList>().For(Scope.Filtered);
         app.MapMethods("/v1/bundles/{name}", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => DescribeAsync(bundles, tenant ?? DevelopmentTenant, name, cancel))

@@ -14,13 +14,11 @@ namespace Federation.Control.Clusters;
 /// Describes a region's cluster. Uses only the Kafka protocol, so the cluster may also be Apache Kafka. Each call connects to the first broker that answers and
 /// reads the present state. A broker without a controller has old metadata, so another one is preferred.
 /// </summary>
-/// <param name="brokers">Some of the cluster's brokers.</param>
-public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
+public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
 {
     private const sbyte TopicResource = 2;
     private const int MaxNames = 100;
     private const short ConfigsVersion = 4;
-    private const short MetadataVersion = 12;
     private const short ClusterVersion = 2;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
@@ -29,6 +27,12 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
 
     /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
+
+    /// <summary>For a cluster that needs <see cref="Protocol.Transport.BrokerAccess.OfProcess"/>.</summary>
+    public ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
+        : this(ClusterAddress.OfProcess(brokers), clock)
+    {
+    }
 
     /// <summary>The cluster's findings, and the names of its topics. If no broker answers or there is no controller, that is the finding, and the names are null.</summary>
     /// <param name="isMirror">See <see cref="ClusterChecks.Of"/>.</param>
@@ -59,20 +63,22 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
 
     /// <summary>Runs a function with a broker that has current metadata. Throws <see cref="IOException"/> when no broker answers in time, or the cluster has no controller.</summary>
     /// <param name="limit">The time that the function has with one broker.</param>
-    internal Task<T> AskAsync<T>(Func<ClusterCalls, CancellationToken, Task<T>> ask, TimeSpan limit, CancellationToken cancel) => InspectAsync(
+    internal Task<T> AskAsync<T>(Func<ClusterClient, CancellationToken, Task<T>> ask, TimeSpan limit, CancellationToken cancel) => InspectAsync(
         (calls, members, within) => members.Silent is { } silent ? throw new NoControllerException(ClusterChecks.WithoutController(silent).Evidence) : ask(calls, within),
         limit,
         cancel);
 
+    private ClusterClient Open(DnsEndPoint broker) => ControlClients.For(cluster.At(broker), clock).Open();
+
     /// <summary>Runs a function with the first broker that answers, or with another one if only that has a controller.</summary>
-    private async Task<T> InspectAsync<T>(Func<ClusterCalls, Members, CancellationToken, Task<T>> inspect, TimeSpan limit, CancellationToken cancel)
+    private async Task<T> InspectAsync<T>(Func<ClusterClient, Members, CancellationToken, Task<T>> inspect, TimeSpan limit, CancellationToken cancel)
     {
         var why = "";
-        foreach (var broker in brokers)
+        foreach (var broker in cluster.Bootstrap)
         {
             using var late = new CancellationTokenSource(limit, clock.Provider);
             using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-            var calls = new ClusterCalls(broker, clock);
+            var calls = Open(broker);
             await using (calls.ConfigureAwait(false))
             {
                 try
@@ -83,7 +89,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
                         return await inspect(calls, members, both.Token).ConfigureAwait(false);
                     }
 
-                    var other = new ClusterCalls(current, clock);
+                    var other = Open(current);
                     await using (other.ConfigureAwait(false))
                     {
                         return await inspect(other, members, both.Token).ConfigureAwait(false);
@@ -100,7 +106,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     /// <summary>The cluster's brokers. If the one that is asked has no controller and another one has, also the address of that one.</summary>
-    private async Task<(Members Members, DnsEndPoint? Current)> MembersAsync(ClusterCalls calls, CancellationToken cancel)
+    private async Task<(Members Members, DnsEndPoint? Current)> MembersAsync(ClusterClient calls, CancellationToken cancel)
     {
         var described = await BrokersAsync(calls, cancel).ConfigureAwait(false);
         if (described.ErrorCode != 0 || described.ControllerId >= 0)
@@ -120,7 +126,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     {
         using var late = new CancellationTokenSource(ProbeLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        var calls = new ClusterCalls(broker, clock);
+        var calls = Open(broker);
         await using (calls.ConfigureAwait(false))
         {
             try
@@ -135,17 +141,14 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     /// <summary>The cluster's brokers. Apache Kafka includes the fenced ones from version 4.0 on.</summary>
-    internal static Task<DescribeClusterResponse> BrokersAsync(ClusterCalls calls, CancellationToken cancel) =>
+    internal static Task<DescribeClusterResponse> BrokersAsync(ClusterClient calls, CancellationToken cancel) =>
         calls.AskAsync<DescribeClusterRequest, DescribeClusterResponse>(new() { IncludeFencedBrokers = true }, ClusterVersion, cancel);
 
     /// <summary>All topics, or one with its error if it does not exist.</summary>
-    internal static async Task<List<Topic>> TopicsAsync(ClusterCalls calls, string? clusterName, CancellationToken cancel)
-    {
-        var request = new MetadataRequest { Topics = clusterName is null ? null : [new() { Name = clusterName }], AllowAutoTopicCreation = false };
-        return (await calls.AskAsync<MetadataRequest, MetadataResponse>(request, MetadataVersion, cancel).ConfigureAwait(false)).Topics;
-    }
+    internal static async Task<List<Topic>> TopicsAsync(ClusterClient calls, string? clusterName, CancellationToken cancel) =>
+        (await calls.MetadataAsync(clusterName is null ? null : [clusterName], cancel).ConfigureAwait(false)).Topics;
 
-    private static async Task<PartitionList?> PartitionsAsync(ClusterCalls calls, string clusterName, CancellationToken cancel)
+    private static async Task<PartitionList?> PartitionsAsync(ClusterClient calls, string clusterName, CancellationToken cancel)
     {
         var topic = (await TopicsAsync(calls, clusterName, cancel).ConfigureAwait(false))[0];
         if (topic.ErrorCode != (short)ErrorCode.None)
@@ -159,7 +162,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
             p.PartitionIndex, p.LeaderId, [.. p.ReplicaNodes], [.. p.IsrNodes], Array.Find(moves, move => move.Partition == p.PartitionIndex)))]);
     }
 
-    private static async Task<ClusterResource> DescribeAsync(ClusterCalls calls, Members members, CancellationToken cancel)
+    private static async Task<ClusterResource> DescribeAsync(ClusterClient calls, Members members, CancellationToken cancel)
     {
         var described = members.Described;
         var topics = await TopicsAsync(calls, null, cancel).ConfigureAwait(false);
@@ -191,7 +194,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     private static async Task<(IReadOnlyList<Finding> Findings, IReadOnlySet<string>? Topics)> ExamineAsync(
-        ClusterCalls calls, Members members, Func<string, bool>? isMirror, CancellationToken cancel)
+        ClusterClient calls, Members members, Func<string, bool>? isMirror, CancellationToken cancel)
     {
         if (members.Silent is { } silent)
         {
@@ -211,7 +214,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     /// <summary>Reads min.insync.replicas only for topics with a replica that is not in sync: for the others, it decides nothing.</summary>
-    private static async Task<List<PartitionFacts>> FactsAsync(ClusterCalls calls, List<Topic> topics, CancellationToken cancel)
+    private static async Task<List<PartitionFacts>> FactsAsync(ClusterClient calls, List<Topic> topics, CancellationToken cancel)
     {
         var missing = topics.Where(t => t.Partitions.Exists(p => p.IsrNodes.Count < p.ReplicaNodes.Count)).ToList();
         var minimum = missing.Count == 0 ? [] : await MinimaAsync(calls, missing, cancel).ConfigureAwait(false);
@@ -223,7 +226,7 @@ public sealed class ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock c
     }
 
     /// <summary>min.insync.replicas by topic.</summary>
-    private static async Task<Dictionary<string, int>> MinimaAsync(ClusterCalls calls, IEnumerable<Topic> topics, CancellationToken cancel)
+    private static async Task<Dictionary<string, int>> MinimaAsync(ClusterClient calls, IEnumerable<Topic> topics, CancellationToken cancel)
     {
         var request = new DescribeConfigsRequest
         {

@@ -1,5 +1,7 @@
 using System.Net;
+using Hosting;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -23,9 +25,9 @@ internal static class PartitionFetches
     /// <summary>Throws <see cref="IOException"/> if the records do not arrive from the store in time.</summary>
     /// <param name="fetch">It has one partition.</param>
     /// <param name="limit">How long to wait for the store; null: 20 s.</param>
-    public static async Task<FrameReply<FetchResponse>> FetchAsync(this ClusterCalls calls, DnsEndPoint leader, FetchRequest fetch, CancellationToken cancel, TimeSpan? limit = null)
+    public static async Task<FrameReply<FetchResponse>> FetchAsync(this ClusterClient calls, DnsEndPoint leader, FetchRequest fetch, CancellationToken cancel, TimeSpan? limit = null)
     {
-        var (topic, asked, clock) = (fetch.Topics[0].Topic, fetch.Topics[0].Partitions[0], calls.Clock);
+        var (topic, asked, clock) = (fetch.Topics[0].Topic, fetch.Topics[0].Partitions[0], new Clock(calls.Time));
         for (var end = clock.Monotonic + (limit ?? DownloadLimit); ; (fetch.MaxWaitMs, fetch.MinBytes) = (WaitMs, 1))
         {
             var sent = clock.Monotonic;
@@ -60,7 +62,7 @@ internal static class PartitionFetches
     }
 
     /// <summary>Brokers that do not know the question have no tiered storage.</summary>
-    private static async Task<long> LocalStartAsync(ClusterCalls calls, DnsEndPoint leader, string topic, int partition, CancellationToken cancel)
+    private static async Task<long> LocalStartAsync(ClusterClient calls, DnsEndPoint leader, string topic, int partition, CancellationToken cancel)
     {
         var question = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Timestamp = EarliestLocal }] }] };
         using var reply = await calls.CallAsync<ListOffsetsRequest, ListOffsetsResponse>(leader, question, ListOffsetsVersion, cancel).ConfigureAwait(false);

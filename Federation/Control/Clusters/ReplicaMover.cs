@@ -1,6 +1,7 @@
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Protocol.Contracts.Control;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Broker = Protocol.Wire.Messages.DescribeClusterResponse.DescribeClusterBroker;
@@ -85,7 +86,7 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
         return outcome.Error == FederationError.None ? null : outcome;
     }
 
-    private static async Task<MoveOutcome> RequireInSyncAsync(ClusterCalls calls, int replicas, CancellationToken cancel)
+    private static async Task<MoveOutcome> RequireInSyncAsync(ClusterClient calls, int replicas, CancellationToken cancel)
     {
         var topics = await ClusterInspector.TopicsAsync(calls, null, cancel).ConfigureAwait(false);
         if (topics.Find(topic => topic.Partitions.Exists(partition => partition.IsrNodes.Count < replicas)) is { } behind)
@@ -103,7 +104,7 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
             : new(FederationError.None, null, []);
     }
 
-    private static async Task<MoveOutcome> MoveAsync(ClusterCalls calls, MoveReplicasBody body, string? topic, int? atMost, CancellationToken cancel)
+    private static async Task<MoveOutcome> MoveAsync(ClusterClient calls, MoveReplicasBody body, string? topic, int? atMost, CancellationToken cancel)
     {
         var brokers = (await ClusterInspector.BrokersAsync(calls, cancel).ConfigureAwait(false)).Brokers;
         var partitions = (await ClusterInspector.TopicsAsync(calls, null, cancel).ConfigureAwait(false))
@@ -161,7 +162,7 @@ internal sealed class ReplicaMover(ClusterInspector cluster)
     /// <summary>Changes the replicas of partitions. Returns null, or the first refusal.</summary>
     /// <param name="replicas">A partition's new replicas; null cancels its move.</param>
     private static async Task<MoveOutcome?> AlterAsync(
-        ClusterCalls calls, IEnumerable<ReplicaMove> moves, Func<ReplicaMove, List<int>?> replicas, CancellationToken cancel)
+        ClusterClient calls, IEnumerable<ReplicaMove> moves, Func<ReplicaMove, List<int>?> replicas, CancellationToken cancel)
     {
         foreach (var part in moves.Chunk(MaxPartitionsPerRequest))
         {

@@ -17,7 +17,7 @@ internal static class ReplicaMoves
     private static readonly TimeSpan SizesLimit = TimeSpan.FromSeconds(1);
 
     /// <summary>All moves in progress, without sizes.</summary>
-    public static async Task<List<ReplicaMove>> ListAsync(ClusterCalls calls, CancellationToken cancel)
+    public static async Task<List<ReplicaMove>> ListAsync(ClusterClient calls, CancellationToken cancel)
     {
         var answer = await calls.AskAsync<ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse>(new() { Topics = null }, ListVersion, cancel)
             .ConfigureAwait(false);
@@ -29,7 +29,7 @@ internal static class ReplicaMoves
     }
 
     /// <summary>The moves of these topics, with sizes.</summary>
-    public static async Task<ReplicaMove[]> ReadAsync(ClusterCalls calls, IEnumerable<Broker> brokers, IEnumerable<Topic> topics, CancellationToken cancel)
+    public static async Task<ReplicaMove[]> ReadAsync(ClusterClient calls, IEnumerable<Broker> brokers, IEnumerable<Topic> topics, CancellationToken cancel)
     {
         var leaders = topics.SelectMany(static topic => topic.Partitions.Select(p => (Name: (topic.Name!, p.PartitionIndex), p.LeaderId)))
             .ToDictionary(static p => p.Name, static p => p.LeaderId);
@@ -57,7 +57,7 @@ internal static class ReplicaMoves
 
     /// <summary>The sizes of the moving partitions on one broker; null if it does not answer, or denies the request.</summary>
     private static async Task<Dictionary<(string Topic, int Partition), long>?> SizesAsync(
-        ClusterCalls calls, Broker broker, List<ReplicaMove> moves, CancellationToken cancel)
+        ClusterClient calls, Broker broker, List<ReplicaMove> moves, CancellationToken cancel)
     {
         var request = new DescribeLogDirsRequest
         {

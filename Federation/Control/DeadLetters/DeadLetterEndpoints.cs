@@ -2,6 +2,7 @@ using Federation.Control.Access;
 using Federation.Control.Groups;
 using Federation.Control.Http;
 using Kernel;
+using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -24,7 +25,7 @@ internal static class DeadLetterEndpoints
         app.MapMethods("/v1/dead-letters", Reads.Methods, async (Caller caller, int? limit, int? offset, string? search, string? tenant, CancellationToken cancel) =>
         {
             var all = await topics.ListTopicsAsync(tenant is null ? null : regions.TenantOf(tenant), cancel).ConfigureAwait(false);
-            var (items, page) = new ListQuery(limit, offset, search).Take(all.Topics.Where(topic => caller.Sees(topic.Tenant)), static topic => $"{topic.Tenant}.{topic.Name}");
+            var (items, page) = new ListQuery(limit, offset, search).Take(all.Topics.Where(topic => caller.Sees(topic.Tenant)), static topic => QualifiedName.Of(topic.Tenant, topic.Name));
             return Results.Json(all with { Topics = items, Page = page }, DeadLetterJson.Default.DeadLetterTopicList);
         }).Produces<DeadLetterTopicList>().For(Scope.Filtered);
         app.MapMethods(

@@ -18,7 +18,7 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
     {
         var answers = await Task.WhenAll(regions.All.Select(region => ListTopicsAsync(region, tenant, cancel))).ConfigureAwait(false);
         return new(
-            [.. answers.SelectMany(static answer => answer.Topics).OrderBy(static topic => $"{topic.Tenant}.{topic.Name}", StringComparer.Ordinal)],
+            [.. answers.SelectMany(static answer => answer.Topics).OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal)],
             [.. answers.SelectMany(static answer => answer.Troubles)]);
     }
 
@@ -131,12 +131,12 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
         try
         {
             var image = regions.Image;
-            var names = (await regions.ListTopicsAsync(region, cancel).ConfigureAwait(false)).Where(topic => GroupRules.Split(topic) is var (owner, name)
+            var names = (await regions.ListTopicsAsync(region, cancel).ConfigureAwait(false)).Where(topic => QualifiedName.Parse(topic) is var (owner, name)
                 && owner == (tenant ?? owner) && image.Tenants.Find(owner) is not null && IsDeadLetterName(name) && (image.Topics.GetValueOrDefault(topic)?.Home ?? region) == region).ToList();
             var logs = names.Count == 0 ? [] : (await regions.AskAsync(region, new GroupCall.ReadLogs(names), cancel).ConfigureAwait(false)).Logs;
             return new(
                 [
-                    .. logs.GroupBy(static log => GroupRules.Split(log.Partition.Topic), static log => log.Bounds).Select(topic => new DeadLetterTopic(
+                    .. logs.GroupBy(static log => QualifiedName.Parse(log.Partition.Topic), static log => log.Bounds).Select(topic => new DeadLetterTopic(
                         topic.Key.Tenant, topic.Key.Name, region.Name, topic.Contains(null) ? -1 : topic.Sum(static log => log!.End - log.Start))),
                 ],
                 []);

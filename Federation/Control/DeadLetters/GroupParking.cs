@@ -21,7 +21,7 @@ internal sealed class GroupParking(GroupRegions regions, FoundGroup group, strin
     /// <summary>How long the command waits for the ledger. Without it, the group is not held, and the command usually works all the same.</summary>
     private static readonly TimeSpan LedgerTimeout = TimeSpan.FromSeconds(5);
 
-    private TopicPartition Source => new($"{group.Tenant}.{topic}", partition);
+    private TopicPartition Source => new(QualifiedName.Of(group.Tenant, topic), partition);
 
     private string Place => $"{topic}:{partition}:{offset}";
 

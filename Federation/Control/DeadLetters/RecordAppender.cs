@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
@@ -7,6 +6,7 @@ using Federation.Core.Quotas;
 using Hosting;
 using Kernel;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using QuotaService.Core.Quotas;
 
@@ -31,9 +31,9 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
 
     /// <summary>Appends records in their order, with the present time.</summary>
     /// <param name="done">Gets the offsets of those that are stored, also if later ones fail.</param>
-    public async Task AppendAsync(ClusterCalls calls, TopicPartition partition, IReadOnlyList<LogRecord> records, List<StoredRecord> done, CancellationToken cancel)
+    public async Task AppendAsync(ClusterClient calls, TopicPartition partition, IReadOnlyList<LogRecord> records, List<StoredRecord> done, CancellationToken cancel)
     {
-        var (tenant, topic) = GroupRules.Split(partition.Topic);
+        var (tenant, topic) = QualifiedName.Parse(partition.Topic);
         CheckTenant(tenant, topic);
         var (error, message, offset) = await SendAsync(calls, partition, [.. records.Select(record => record with { TimestampMs = clock.WallMs })], cancel).ConfigureAwait(false);
         var isTooLarge = error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge;
@@ -50,7 +50,7 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
         }
         else
         {
-            var why = $"topic {topic} does not accept the record: {message?.Replace($"{tenant}.", "", StringComparison.Ordinal) ?? $"{error}"}";
+            var why = $"topic {topic} does not accept the record: {message?.Replace(QualifiedName.PrefixOf(tenant), "", StringComparison.Ordinal) ?? $"{error}"}";
             throw isTooLarge ? RefusedException.Conflict($"a record of {records[0].CountBytes()} bytes with its headers is too large for topic {topic}: raise the topic's max.message.bytes")
                 : error is ErrorCode.PolicyViolation or ErrorCode.InvalidRecord or ErrorCode.CorruptMessage or ErrorCode.TopicAuthorizationFailed ? RefusedException.Conflict(why)
                 : RefusedException.Unavailable(why);
@@ -58,12 +58,12 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
     }
 
     /// <summary>See <see cref="GroupCall.StoreDeadLetters"/>.</summary>
-    public async Task<List<StoredRecord>> StoreOnceAsync(ClusterCalls calls, GroupCall.StoreDeadLetters store, CancellationToken cancel)
+    public async Task<List<StoredRecord>> StoreOnceAsync(ClusterClient calls, GroupCall.StoreDeadLetters store, CancellationToken cancel)
     {
         await _one.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            var (logs, topic) = (await ClusterLogs.OpenAsync(calls, [store.Partition.Topic], cancel).ConfigureAwait(false), GroupRules.Split(store.Partition.Topic).Name);
+            var (logs, topic) = (await ClusterLogs.OpenAsync(calls, [store.Partition.Topic], cancel).ConfigureAwait(false), QualifiedName.Parse(store.Partition.Topic).Name);
             if ((await logs.CleanupAsync([store.Partition.Topic], cancel).ConfigureAwait(false)).Values.Any(static cleanup => cleanup.IsCompacted))
             {
                 throw RefusedException.Conflict($"topic {topic} is compacted, so a dead letter would replace earlier ones with the same key: use a topic with cleanup.policy=delete");
@@ -104,7 +104,7 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
     private static async Task<Dictionary<Identity, long>> FindAsync(ClusterLogs logs, TopicPartition partition, HashSet<Identity> wanted, CancellationToken cancel)
     {
         var (start, end) = (await logs.BoundsAsync([partition], cancel).ConfigureAwait(false)).GetValueOrDefault(partition)
-            ?? throw new IOException($"partition {partition.Partition} of {GroupRules.Split(partition.Topic).Name} has no leader");
+            ?? throw new IOException($"partition {partition.Partition} of {QualifiedName.Parse(partition.Topic).Name} has no leader");
         var found = new Dictionary<Identity, long>();
         for (var next = Math.Max(start, end - SearchedOffsets); next < end;)
         {
@@ -124,7 +124,7 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
     }
 
     /// <summary>Tries again only while the partition has no leader. After other errors, the records may be stored.</summary>
-    private async Task<(ErrorCode Error, string? Message, long Offset)> SendAsync(ClusterCalls calls, TopicPartition partition, List<LogRecord> records, CancellationToken cancel)
+    private async Task<(ErrorCode Error, string? Message, long Offset)> SendAsync(ClusterClient calls, TopicPartition partition, List<LogRecord> records, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {

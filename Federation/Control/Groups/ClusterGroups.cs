@@ -1,7 +1,7 @@
 using System.Net;
-using Federation.Control.Clusters;
 using Federation.Core.Consumers;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -16,7 +16,7 @@ internal sealed record GroupsSample(List<GroupSample> Groups, Dictionary<string,
 /// Reads groups of all types from the broker that coordinates them. Names are the cluster's. Create one for each piece of work. Methods throw <see cref="IOException"/> when the
 /// broker does not answer.
 /// </summary>
-internal sealed class ClusterGroups(ClusterCalls calls, DnsEndPoint coordinator)
+internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator)
 {
     // The highest versions that this class understands.
     private const short ListVersion = 5;
@@ -31,7 +31,7 @@ internal sealed class ClusterGroups(ClusterCalls calls, DnsEndPoint coordinator)
     private readonly Dictionary<string, ErrorCode> _errors = new(StringComparer.Ordinal);
 
     /// <summary>Reads the wanted groups from all brokers, with their offsets.</summary>
-    public static async Task<GroupsSample> ReadAsync(ClusterCalls calls, IEnumerable<DnsEndPoint> brokers, Func<string, bool> isWanted, CancellationToken cancel)
+    public static async Task<GroupsSample> ReadAsync(ClusterClient calls, IEnumerable<DnsEndPoint> brokers, Func<string, bool> isWanted, CancellationToken cancel)
     {
         var (groups, errors) = (new Dictionary<string, GroupSample>(StringComparer.Ordinal), new Dictionary<string, ErrorCode>(StringComparer.Ordinal));
         foreach (var broker in brokers)
@@ -93,13 +93,13 @@ internal sealed class ClusterGroups(ClusterCalls calls, DnsEndPoint coordinator)
         try
         {
             // All versions begin like the first one.
-            var (assignment, tenant) = (new ConsumerProtocolAssignment(), GroupRules.Split(group).Tenant);
+            var (assignment, tenant) = (new ConsumerProtocolAssignment(), QualifiedName.Parse(group).Tenant);
             var reader = new WireReader(bytes);
             _ = reader.ReadInt16();
             assignment.Read(ref reader, 0);
             return
             [
-                .. assignment.AssignedPartitions.Where(topic => topic.Topic.Length <= Kernel.Limits.MaxTopicNameChars && GroupRules.Split(topic.Topic).Tenant == tenant)
+                .. assignment.AssignedPartitions.Where(topic => topic.Topic.Length <= Kernel.Limits.MaxTopicNameChars && QualifiedName.Parse(topic.Topic).Tenant == tenant)
                     .SelectMany(static topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition))),
             ];
         }

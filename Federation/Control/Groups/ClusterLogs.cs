@@ -3,6 +3,7 @@ using System.Text;
 using Federation.Control.Clusters;
 using Federation.Core.Consumers;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
@@ -28,7 +29,7 @@ internal sealed record TopicCleanup(long RetentionMs, long RetentionBytes, bool 
 /// Reads and writes some topics of one cluster at the leaders of their partitions. Names are the cluster's. Create one for each piece of work. Methods throw
 /// <see cref="IOException"/> when a broker does not answer.
 /// </summary>
-internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
+internal sealed class ClusterLogs(ClusterClient calls, ClusterLayout layout)
 {
     /// <summary>The timestamps that mean the start and the end of a log.</summary>
     public const long Earliest = -2, Latest = -1;
@@ -45,7 +46,7 @@ internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
     private const int MaxPlainBatchBytes = 512 * 1024;
 
     /// <summary>Finds the leaders of the topics.</summary>
-    public static async Task<ClusterLogs> OpenAsync(ClusterCalls calls, IEnumerable<string> topics, CancellationToken cancel) =>
+    public static async Task<ClusterLogs> OpenAsync(ClusterClient calls, IEnumerable<string> topics, CancellationToken cancel) =>
         new(calls, await calls.LayoutAsync(topics, cancel).ConfigureAwait(false));
 
     /// <summary>The partitions of those of the topics that exist.</summary>
@@ -126,11 +127,11 @@ internal sealed class ClusterLogs(ClusterCalls calls, ClusterLayout layout)
             IsolationLevel = range.WithUncommitted ? (sbyte)0 : (sbyte)1,
             Topics = [new() { Topic = topic, Partitions = [new() { Partition = partition, FetchOffset = range.From, PartitionMaxBytes = maxBytes }] }],
         };
-        var leader = layout.Leaders.GetValueOrDefault((topic, partition)) ?? throw new IOException($"partition {partition} of {GroupRules.Split(topic).Name} has no leader");
+        var leader = layout.Leaders.GetValueOrDefault((topic, partition)) ?? throw new IOException($"partition {partition} of {QualifiedName.Parse(topic).Name} has no leader");
         using var reply = await calls.FetchAsync(leader, fetch, cancel, downloadLimit).ConfigureAwait(false);
         var fetched = reply.Message.Responses is [{ Partitions: [var one] }] ? one : null;
         var page = fetched is { ErrorCode: 0 } ? PageOf(fetched.Records.Memory.Span, new(fetched.AbortedTransactions), range, maxBytes) : null;
-        return page ?? throw new IOException($"partition {partition} of {GroupRules.Split(topic).Name} cannot be read from offset {range.From} on: "
+        return page ?? throw new IOException($"partition {partition} of {QualifiedName.Parse(topic).Name} cannot be read from offset {range.From} on: "
             + (fetched is { ErrorCode: 0 } ? "a batch is damaged" : $"{(ErrorCode)(fetched?.ErrorCode ?? reply.Message.ErrorCode)}"));
     }
 

@@ -25,7 +25,7 @@ public sealed class GroupAdmin(Func<IReadOnlyList<RegionAddresses>> regions, Fun
     {
         var answers = await Task.WhenAll(regions().Select(region => ReadAsync(region.Region, tenant, name, cancel))).ConfigureAwait(false);
         var groups = answers.SelectMany(static answer => answer.Groups).GroupBy(static group => (group.Tenant, group.Name), static group => group.Regions)
-            .OrderBy(static group => $"{group.Key.Tenant}.{group.Key.Name}", StringComparer.Ordinal);
+            .OrderBy(static group => QualifiedName.Of(group.Key.Tenant, group.Key.Name), StringComparer.Ordinal);
         return new(
             [.. groups.Select(static group => Merge(group.Key.Tenant, group.Key.Name, [.. group.SelectMany(static places => places)]))],
             [.. answers.SelectMany(static answer => answer.Troubles)]);

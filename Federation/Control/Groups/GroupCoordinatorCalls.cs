@@ -1,17 +1,16 @@
 using System.Net;
-using Federation.Control.Clusters;
 using Federation.Core.Consumers;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Groups;
 
 /// <summary>The requests that change one group, of any type, at its coordinator. Names are the cluster's. Methods throw <see cref="IOException"/> when the broker does not answer.</summary>
-internal sealed class GroupCoordinatorCalls(ClusterCalls calls, DnsEndPoint coordinator, string group)
+internal sealed class GroupCoordinatorCalls(ClusterClient calls, DnsEndPoint coordinator, string group)
 {
     // The highest versions that this class understands.
-    private const short FindCoordinatorVersion = 4;
     private const short LeaveGroupVersion = 4;
     private const short HeartbeatVersion = 1;
     private const short OffsetCommitVersion = 9;
@@ -21,11 +20,8 @@ internal sealed class GroupCoordinatorCalls(ClusterCalls calls, DnsEndPoint coor
     private const int LeavingEpoch = -1;
 
     /// <summary>Null while the group has no coordinator.</summary>
-    public static async Task<GroupCoordinatorCalls?> FindAsync(ClusterCalls calls, string group, CancellationToken cancel)
-    {
-        var found = await calls.AskAsync<FindCoordinatorRequest, FindCoordinatorResponse>(new() { CoordinatorKeys = [group] }, FindCoordinatorVersion, cancel).ConfigureAwait(false);
-        return found.Coordinators is [{ ErrorCode: 0 } broker] ? new(calls, new(broker.Host, broker.Port), group) : null;
-    }
+    public static async Task<GroupCoordinatorCalls?> FindAsync(ClusterClient calls, string group, CancellationToken cancel) =>
+        await calls.FindCoordinatorAsync(group, cancel).ConfigureAwait(false) is { } broker ? new(calls, broker, group) : null;
 
     /// <summary>The group with its members and offsets.</summary>
     public Task<GroupsSample> ReadAsync(CancellationToken cancel) => ClusterGroups.ReadAsync(calls, [coordinator], name => name == group, cancel);

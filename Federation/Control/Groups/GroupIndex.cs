@@ -1,4 +1,5 @@
 using Federation.Core.Consumers;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Groups;
@@ -28,7 +29,7 @@ internal sealed class GroupIndex(GroupList list)
 
     /// <summary>The groups that read a topic of their tenant with one of these names, in the same order.</summary>
     public IEnumerable<GroupResource> Reading(IEnumerable<string> topics) =>
-        topics.Distinct().SelectMany(topic => _byTopic[topic]).DistinctBy(static group => (group.Tenant, group.Name)).OrderBy(static group => $"{group.Tenant}.{group.Name}", StringComparer.Ordinal);
+        topics.Distinct().SelectMany(topic => _byTopic[topic]).DistinctBy(static group => (group.Tenant, group.Name)).OrderBy(static group => QualifiedName.Of(group.Tenant, group.Name), StringComparer.Ordinal);
 
     /// <summary>Sums up the groups of a topic; null if it has none.</summary>
     public TopicGroups? Describe(string tenant, string topic)
@@ -39,5 +40,5 @@ internal sealed class GroupIndex(GroupList list)
 
     /// <summary>The messages about regions, and about the groups of some tenants.</summary>
     public string[] Troubles(Func<string, bool> isWanted) =>
-        [.. list.Troubles.Where(text => !text.StartsWith(AboutGroup, StringComparison.Ordinal) || isWanted(GroupRules.Split(text[AboutGroup.Length..]).Tenant))];
+        [.. list.Troubles.Where(text => !text.StartsWith(AboutGroup, StringComparison.Ordinal) || isWanted(QualifiedName.Parse(text[AboutGroup.Length..]).Tenant))];
 }

@@ -3,6 +3,7 @@ using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Hosting;
+using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 
@@ -60,7 +61,7 @@ public sealed class GroupMonitor : IAsyncDisposable
             metrics.Begin(name, "gauge", help);
             foreach (var group in groups)
             {
-                var (tenant, own) = GroupRules.Split(group.Name);
+                var (tenant, own) = QualifiedName.Parse(group.Name);
                 (string, string)[] names = [("tenant", tenant), ("group", MeasuredGroups.LabelOf(own)), ("status", GroupResources.NameOf(group.Total.Status))];
                 if (valueOf(group) is { } value)
                 {
@@ -88,7 +89,7 @@ public sealed class GroupMonitor : IAsyncDisposable
         {
             var (all, unreadable) = await _region.Groups.SampleAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
             var image = _ledger.Image;
-            var groups = all.FindAll(group => GroupRules.Split(group.Name) is var (tenant, name)
+            var groups = all.FindAll(group => QualifiedName.Parse(group.Name) is var (tenant, name)
                 && image.Tenants.Find(tenant) is not null && MeasuredGroups.IsCurrentIn(image, _region.Region, tenant, name));
             var measured = MeasuredGroups.Choose(groups, image);
             var findings = FindingSummary.WithEachTenant(groups.Select(GroupChecks.Of).OfType<Finding>());

@@ -15,7 +15,7 @@ namespace Federation.Control.Groups;
 /// <param name="Troubles">A message for each other region.</param>
 internal sealed record FoundGroup(string Tenant, string Name, IReadOnlyList<GroupInRegion> Places, IReadOnlyList<RegionId> Reached, IReadOnlyList<string> Troubles)
 {
-    public string ClusterName => $"{Tenant}.{Name}";
+    public string ClusterName => QualifiedName.Of(Tenant, Name);
 
     /// <summary>Throws unless some region has the group.</summary>
     /// <param name="advice">Added to the message if no region has it.</param>
@@ -49,7 +49,7 @@ internal sealed record FoundGroup(string Tenant, string Name, IReadOnlyList<Grou
 internal sealed record FoundTopic(RegionId Region, IReadOnlyList<PartitionLog> Logs)
 {
     /// <summary>The tenant's name for it.</summary>
-    public string Name => GroupRules.Split(Logs[0].Partition.Topic).Name;
+    public string Name => QualifiedName.Parse(Logs[0].Partition.Topic).Name;
 
     /// <summary>Where a partition starts and ends. Throws if it does not exist or has no leader.</summary>
     public LogSample BoundsOf(int partition) => partition < 0 || partition >= Logs.Count
@@ -93,14 +93,14 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
     {
         name = ActiveActiveTopic.NameIn(region, Image, new(tenant), name) ?? name;
         return name == FederatedTopic.SchemaLogName ? throw RefusedException.Invalid($"{name} is the log of the schema registry")
-            : FindTopicAsync(Image.Topics.GetValueOrDefault($"{tenant}.{name}")?.Home ?? region, tenant, name, cancel);
+            : FindTopicAsync(Image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name))?.Home ?? region, tenant, name, cancel);
     }
 
     /// <summary>A topic's name on the clusters. Throws if no topic can have it.</summary>
     public static string ClusterNameOf(string tenant, string? name) =>
         name is [_, ..] && tenant.Length + 1 + name.Length <= Kernel.Limits.MaxTopicNameChars && !TenantNames.IsKafkasOwn(name)
         && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
-            ? $"{tenant}.{name}"
+            ? QualifiedName.Of(tenant, name)
             : throw RefusedException.Invalid($"'{name}' is not the name of a topic of tenant {tenant}. Write it without the tenant: topics of other tenants cannot be used");
 
     /// <summary>Throws while a topic or the group's bundle gets another home. Regions may then have different records at the same offsets, and a bundle's move restores offsets.</summary>
@@ -112,7 +112,7 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
             throw RefusedException.Conflict($"the group's bundle {bundle.Name} is moving to another region; try again when `fed moves` shows that it has ended");
         }
 
-        if (topics.FirstOrDefault(topic => image.Topics.GetValueOrDefault($"{group.Tenant}.{topic}") is { } known
+        if (topics.FirstOrDefault(topic => image.Topics.GetValueOrDefault(QualifiedName.Of(group.Tenant, topic)) is { } known
             && (known.Move is { IsCancelled: false } || group.Reached.Any(known.IsCutDue))) is { } moving)
         {
             throw RefusedException.Conflict($"the home of topic {moving} is moving to another region; try again when `fed moves` shows that it has ended");

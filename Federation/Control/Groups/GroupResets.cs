@@ -95,7 +95,7 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
     /// </summary>
     private List<List<FoundTopic>> ReplicasOf(string topic, List<FoundTopic> found)
     {
-        if (regions.Image.Topics.GetValueOrDefault($"{group.Tenant}.{topic}") is { } federated)
+        if (regions.Image.Topics.GetValueOrDefault(QualifiedName.Of(group.Tenant, topic)) is { } federated)
         {
             return found.Where(replica => federated.IsIn(replica.Region)).OrderBy(replica => replica.Region != federated.Home).ToList() is [_, ..] replicas ? [replicas] : [];
         }
@@ -134,7 +134,7 @@ internal sealed class GroupResets(GroupRegions regions, FoundGroup group, Offset
         {
             var isShare = (PlaceIn(changes.Key) ?? group.Places.FirstOrDefault())?.Details?.Type == share;
             var set = new GroupCall.SetOffsets(
-                group.ClusterName, isShare, [.. changes.Select(change => new PartitionOffset(new($"{group.Tenant}.{change.Topic}", change.Partition), change.To))]);
+                group.ClusterName, isShare, [.. changes.Select(change => new PartitionOffset(new(QualifiedName.Of(group.Tenant, change.Topic), change.Partition), change.To))]);
             return (Region: changes.Key.Name, (await regions.CallAsync(changes.Key, set, cancel).ConfigureAwait(false)).Refusal);
         })).ConfigureAwait(false);
         var failed = answers.Where(static answer => answer.Refusal is not null).ToDictionary(static answer => answer.Region, static answer => answer.Refusal!);

@@ -12,7 +12,7 @@ internal static class GroupResources
     /// <summary>A group with one region.</summary>
     public static GroupResource Describe(GroupLag group, RegionId region, FederationImage image)
     {
-        var (tenant, name) = GroupRules.Split(group.Name);
+        var (tenant, name) = QualifiedName.Parse(group.Name);
         var (isCurrent, isKnown) = (MeasuredGroups.IsCurrentIn(image, region, tenant, name), group.Partitions.All(static at => at.Lag is not null));
         return new()
         {
@@ -56,7 +56,7 @@ internal static class GroupResources
 
     public static string NameOf(LagStatus status) => status == LagStatus.FallingBehind ? "falling-behind" : status.ToString().ToLowerInvariant();
 
-    private static string NameOf(string clusterName) => GroupRules.Split(clusterName).Name;
+    private static string NameOf(string clusterName) => QualifiedName.Parse(clusterName).Name;
 
     private static LagResource Describe(Lag lag) => new(
         NameOf(lag.Status), lag.Records, Math.Round(lag.Seconds, 1), lag.CatchUpSeconds is { } catchUp ? Math.Ceiling(catchUp) : null,

@@ -1,4 +1,3 @@
-using System.Net;
 using Federation.Control.Clusters;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
@@ -13,8 +12,7 @@ namespace Federation.Control.Groups;
 /// Takes samples of the groups of a region's cluster, and passes them to its <see cref="GroupWatch"/>. Requests of operators and the background loop share the watch, so that
 /// answers are both current and based on the past. Thread-safe: it takes one sample at a time.
 /// </summary>
-/// <param name="brokers">Some of the cluster's brokers.</param>
-internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederationView ledger, Clock clock) : IAsyncDisposable
+internal sealed class GroupSampler(ClusterAddress address, IFederationView ledger, Clock clock) : IAsyncDisposable
 {
     // Each of these reads fetches a whole batch. The other partitions have their turn in the next samples.
     private const int MaxRecordReads = 100;
@@ -26,11 +24,11 @@ internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederati
 
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly GroupWatch _watch = new();
-    private ClusterCalls? _calls;
-    private int _turn;
+    private readonly ClusterConnector _connector = ControlClients.For(address, clock);
+    private ClusterClient? _calls;
 
     /// <summary>Connections of their own for other work. They begin at the broker that has answered last.</summary>
-    public ClusterCalls Open() => new(brokers[Volatile.Read(ref _turn)], clock);
+    public ClusterClient Open() => _connector.Open();
 
     /// <summary>Reads groups now. Throws <see cref="IOException"/> when the cluster does not answer.</summary>
     /// <param name="tenant">The tenant whose groups to read; null for all tenants.</param>
@@ -39,13 +37,14 @@ internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederati
     public async Task<(List<GroupLag> Groups, Dictionary<string, ErrorCode> Unreadable)> SampleAsync(string? tenant, string? name, CancellationToken cancel)
     {
         bool IsWanted(string group) =>
-            name is not null ? group == $"{tenant}.{name}"
-            : tenant is not null ? group.StartsWith($"{tenant}.", StringComparison.Ordinal)
+            name is not null ? group == QualifiedName.Of(tenant!, name)
+            : tenant is not null ? QualifiedName.IsOf(group, tenant)
             : group.Contains('.', StringComparison.Ordinal);
         await _one.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            var (calls, all) = await ConnectAsync(cancel).ConfigureAwait(false);
+            var calls = _calls ??= Open();
+            var all = (await calls.WithAnyBrokerAsync(() => calls.LayoutAsync([], cancel)).ConfigureAwait(false)).Brokers;
             var (groups, unreadable) = await ClusterGroups.ReadAsync(calls, all, IsWanted, cancel).ConfigureAwait(false);
             await ObserveAsync(calls, groups, cancel).ConfigureAwait(false);
             if (tenant is null)
@@ -71,24 +70,7 @@ internal sealed class GroupSampler(IReadOnlyList<DnsEndPoint> brokers, IFederati
 
     public ValueTask DisposeAsync() => CloseAsync();
 
-    private async Task<(ClusterCalls Calls, IReadOnlyList<DnsEndPoint> Brokers)> ConnectAsync(CancellationToken cancel)
-    {
-        for (var left = brokers.Count; ; left--)
-        {
-            var calls = _calls ??= Open();
-            try
-            {
-                return (calls, (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers);
-            }
-            catch (IOException) when (left > 1)
-            {
-                await CloseAsync().ConfigureAwait(false);
-                Volatile.Write(ref _turn, (_turn + 1) % brokers.Count);
-            }
-        }
-    }
-
-    private async Task ObserveAsync(ClusterCalls calls, List<GroupSample> groups, CancellationToken cancel)
+    private async Task ObserveAsync(ClusterClient calls, List<GroupSample> groups, CancellationToken cancel)
     {
         var wanted = groups.SelectMany(_watch.PartitionsOf).ToHashSet();
         if (wanted.Count == 0)

@@ -1,8 +1,8 @@
-using Federation.Control.Clusters;
 using Federation.Control.DeadLetters;
 using Federation.Control.Regions;
 using Federation.Core.Consumers;
 using Hosting;
+using Kernel.Ids;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 
@@ -10,7 +10,7 @@ namespace Federation.Control.Groups;
 
 /// <summary>Carries out <see cref="GroupCall"/>s on a region's cluster, with Kafka's public requests alone. Thread-safe.</summary>
 /// <param name="open">Returns new connections to the cluster.</param>
-internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versions, RecordAppender appender, Clock clock)
+internal sealed class GroupSteps(Func<ClusterClient> open, ReportedVersions versions, RecordAppender appender, Clock clock)
 {
     private const int PageBytes = 4 * 1024 * 1024;
 
@@ -61,7 +61,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
         }
     }
 
-    private static async Task<List<PartitionLog>> ReadLogsAsync(ClusterCalls calls, GroupCall.ReadLogs read, CancellationToken cancel)
+    private static async Task<List<PartitionLog>> ReadLogsAsync(ClusterClient calls, GroupCall.ReadLogs read, CancellationToken cancel)
     {
         var logs = await ClusterLogs.OpenAsync(calls, read.Topics, cancel).ConfigureAwait(false);
 
@@ -75,7 +75,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
         ];
     }
 
-    private async Task DeleteAsync(ClusterCalls calls, GroupCall.Delete delete, CancellationToken cancel)
+    private async Task DeleteAsync(ClusterClient calls, GroupCall.Delete delete, CancellationToken cancel)
     {
         // A process that does not confirm the version is probably down. It has the version before it imports offsets again.
         await versions.AwaitWritersAsync(delete.LedgerVersion, cancel).ConfigureAwait(false);
@@ -84,7 +84,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
             .ConfigureAwait(false);
     }
 
-    private async Task<long> AdvanceAsync(ClusterCalls calls, GroupCall.Advance advance, CancellationToken cancel)
+    private async Task<long> AdvanceAsync(ClusterClient calls, GroupCall.Advance advance, CancellationToken cancel)
     {
         var (partition, to) = advance.To;
         var start = (await UntilLogsHaveAsync(calls, [advance.To], cancel).ConfigureAwait(false))[partition].Start;
@@ -129,7 +129,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
     }
 
     /// <summary>A consumer whose offset is beyond the end of a mirror would start again at its `auto.offset.reset`.</summary>
-    private async Task<Dictionary<Kernel.Ids.TopicPartition, LogSample>> UntilLogsHaveAsync(ClusterCalls calls, IReadOnlyList<PartitionOffset> offsets, CancellationToken cancel)
+    private async Task<Dictionary<Kernel.Ids.TopicPartition, LogSample>> UntilLogsHaveAsync(ClusterClient calls, IReadOnlyList<PartitionOffset> offsets, CancellationToken cancel)
     {
         var end = clock.Monotonic + Timeout;
         while (true)
@@ -143,7 +143,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
 
             if (clock.Monotonic >= end)
             {
-                throw RefusedException.Unavailable($"partition {partition} of {GroupRules.Split(topic).Name} has no leader, or has not reached offset {offset} yet");
+                throw RefusedException.Unavailable($"partition {partition} of {QualifiedName.Parse(topic).Name} has no leader, or has not reached offset {offset} yet");
             }
 
             await Task.Delay(RetryAfter, clock.Provider, cancel).ConfigureAwait(false);
@@ -152,7 +152,7 @@ internal sealed class GroupSteps(Func<ClusterCalls> open, ReportedVersions versi
 
     /// <summary>Repeats a change while the group has no coordinator that is ready.</summary>
     /// <param name="removesMembers">Also repeat it while the group has members.</param>
-    private async Task ChangeAsync(ClusterCalls calls, string group, Func<GroupCoordinatorCalls, Task<ErrorCode>> change, CancellationToken cancel, bool removesMembers = false)
+    private async Task ChangeAsync(ClusterClient calls, string group, Func<GroupCoordinatorCalls, Task<ErrorCode>> change, CancellationToken cancel, bool removesMembers = false)
     {
         var end = clock.Monotonic + Timeout;
         while (true)

@@ -20,7 +20,7 @@ internal static class GroupEndpoints
     {
         GroupLimits LimitsOf(string tenant, string name)
         {
-            var (records, seconds) = GroupRules.LimitsOf(regions.Image, $"{tenant}.{name}");
+            var (records, seconds) = GroupRules.LimitsOf(regions.Image, QualifiedName.Of(tenant, name));
             return new(records, seconds);
         }
 
@@ -39,7 +39,7 @@ internal static class GroupEndpoints
             var found = (topic is null ? index.Groups : index.Reading(regional.Append(topic))).Where(group => caller.Lists(group.Tenant, tenant));
             var (items, page) = new ListQuery(limit, offset, search).Take(
                 isByLag ? found.OrderByDescending(static group => GroupIndex.LagOf(group) is { } known ? (known.LagSeconds, known.LagRecords) : (-1, -1)) : found,
-                static group => $"{group.Tenant}.{group.Name}");
+                static group => QualifiedName.Of(group.Tenant, group.Name));
             return Show(new(items, index.Troubles(name => caller.Lists(name, tenant))) { Page = page, AgeMs = page is null ? null : (long)age.TotalMilliseconds }, lag);
         }).Produces<GroupList>().For(Scope.Filtered);
         app.MapMethods("/v1/groups/{name}", Reads.Methods, async (HttpContext http, string? tenant, bool? lag, CancellationToken cancel) =>

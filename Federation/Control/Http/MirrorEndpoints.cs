@@ -1,5 +1,6 @@
 using Federation.Control.Access;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -19,7 +20,7 @@ internal static class MirrorEndpoints
             state = Parameters.OneOf(nameof(state), state, "connecting", "catching-up", "following", "failed");
             var all = (await options.Control.ReadMirrorsAsync(cancel).ConfigureAwait(false)).Partitions(name => caller.Lists(name, tenant), hidesLinkErrors: !caller.SeesAll);
             var (items, page) = new ListQuery(limit, offset, search).Take(
-                all.Where(m => (m.Topic, m.Source, m.Region, m.State) == (topic ?? m.Topic, source ?? m.Source, region ?? m.Region, state ?? m.State)), static m => $"{m.Tenant}.{m.Topic}");
+                all.Where(m => (m.Topic, m.Source, m.Region, m.State) == (topic ?? m.Topic, source ?? m.Source, region ?? m.Region, state ?? m.State)), static m => QualifiedName.Of(m.Tenant, m.Topic));
             return Results.Json(new MirrorList(items) { Page = page }, ControlJson.Default.MirrorList);
         }).Produces<MirrorList>().For(Scope.Filtered);
         app.MapMethods("/v1/mirrors/links", Reads.Methods, async (Caller caller, string? tenant, CancellationToken cancel) =>

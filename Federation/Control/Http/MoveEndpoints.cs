@@ -26,7 +26,7 @@ internal static class MoveEndpoints
         {
             state = Parameters.OneOf(nameof(state), state, "fencing", "draining", "promoting", "cancelling", "altering", "done");
             var (items, page) = new ListQuery(limit, offset, search).Take(
-                moves.List(tenant).Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)), static move => $"{move.Tenant}.{move.Topic}");
+                moves.List(tenant).Where(move => caller.Sees(move.Tenant) && move.State == (state ?? move.State)), static move => QualifiedName.Of(move.Tenant, move.Topic));
             return Results.Json(
                 ListOf(items, evidence) with { Forks = evidence == true ? Array.FindAll(forks.List(tenant), fork => caller.Sees(fork.Tenant)) : null, Page = page }, MoveJson.Default.MoveList);
         }).Produces<MoveList>().For(Scope.Filtered);

@@ -111,7 +111,7 @@ internal static class TopicEndpoints
         }
 
         // The adoption may replace a topic that only the ledger has.
-        var replaced = control.Tenants.Ledger.Image.Topics.GetValueOrDefault($"{command.Tenant}.{command.Name}")?.HomeId;
+        var replaced = control.Tenants.Ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(command.Tenant, command.Name))?.HomeId;
         var refusal = control.Preview(command with { Replaces = replaced }).Topic is { } wanted
             ? await control.Settings.WhyNotAdoptedAsync(wanted, settings, cancel).ConfigureAwait(false)
             : null;

@@ -1,5 +1,6 @@
 using Federation.Control.Access;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
@@ -41,7 +42,7 @@ internal static class TopicListEndpoint
     private static IEnumerable<Row> RowsOf(FederationImage image, LocalTopicResource[] local) =>
     [
         .. image.Topics.Select(static topic => new Row(topic.Key, topic.Value.Tenant.Name, topic.Value.Name, topic.Value.Home.Name, topic.Value, Local: null)),
-        .. local.Select(static topic => new Row($"{topic.Tenant}.{topic.Name}", topic.Tenant, topic.Name, topic.Region, Federated: null, topic))
+        .. local.Select(static topic => new Row(QualifiedName.Of(topic.Tenant, topic.Name), topic.Tenant, topic.Name, topic.Region, Federated: null, topic))
             .Where(row => image.Topics.GetValueOrDefault(row.ClusterName)?.IsIn(new(row.Region)) != true),
     ];
 

@@ -16,14 +16,14 @@ namespace Federation.Control.Measurements;
 /// can be the reason why there is none. Not thread-safe.
 /// </summary>
 /// <param name="open">Connects to a broker that has lately answered.</param>
-internal sealed class ClusterSampler(Func<ClusterCalls> open, Clock clock) : IAsyncDisposable
+internal sealed class ClusterSampler(Func<ClusterClient> open, Clock clock) : IAsyncDisposable
 {
     private const short DescribeLogDirsVersion = 4;
     private const int SampledRecords = 500;
     private const int SampledBytes = 1024 * 1024;
     private static readonly TimeSpan BrokerLimit = TimeSpan.FromSeconds(5);
 
-    private ClusterCalls? _calls;
+    private ClusterClient? _calls;
     private ClusterLogs? _logs;
 
     /// <summary>Throws <see cref="IOException"/> when the cluster does not answer. If only some brokers do not, the sample lacks what they know.</summary>
@@ -57,7 +57,7 @@ internal sealed class ClusterSampler(Func<ClusterCalls> open, Clock clock) : IAs
 
     public ValueTask DisposeAsync() => Interlocked.Exchange(ref _calls, null)?.DisposeAsync() ?? default;
 
-    private async Task<ClusterSample> SampleAsync(ClusterCalls calls, CancellationToken cancel)
+    private async Task<ClusterSample> SampleAsync(ClusterClient calls, CancellationToken cancel)
     {
         var described = await ClusterInspector.BrokersAsync(calls, cancel).ConfigureAwait(false);
         if (described.ErrorCode != 0)
@@ -117,7 +117,7 @@ internal sealed class ClusterSampler(Func<ClusterCalls> open, Clock clock) : IAs
     }
 
     /// <summary>Null if the broker does not answer.</summary>
-    private static async Task<Directories?> DirectoriesAsync(ClusterCalls calls, DnsEndPoint broker, CancellationToken cancel)
+    private static async Task<Directories?> DirectoriesAsync(ClusterClient calls, DnsEndPoint broker, CancellationToken cancel)
     {
         try
         {

@@ -1,5 +1,6 @@
 using Federation.Core.Health;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Measurements;
@@ -35,7 +36,7 @@ internal sealed class TrafficAdmin(IFederationView ledger, ControlOptions option
         var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.ReadBusiest(audience, limit), cancel).ConfigureAwait(false);
         var list = await TopicsAsync(audience, [.. regions.All(static answer => answer.Topics).Select(static topic => (topic.Tenant, topic.Name)).Distinct()], cancel).ConfigureAwait(false);
         var busiest = list.Topics.OrderByDescending(static topic => TrafficResources.WeightOf(topic.Rate, topic.SizeBytes))
-            .ThenBy(static topic => $"{topic.Tenant}.{topic.Name}", StringComparer.Ordinal).Take(limit);
+            .ThenBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal).Take(limit);
         return new([.. busiest], [.. regions.Unknown.UnionBy(list.Unknown, static region => region.Region)]);
     }
 
@@ -44,10 +45,10 @@ internal sealed class TrafficAdmin(IFederationView ledger, ControlOptions option
     {
         var wholes = ledger.Image.ActiveActive;
         IEnumerable<string> PartsOf((string Tenant, string Name) topic) =>
-            (wholes.GetValueOrDefault($"{topic.Tenant}.{topic.Name}")?.AllNames() ?? [topic.Name]).Select(name => $"{topic.Tenant}.{name}");
+            (wholes.GetValueOrDefault(QualifiedName.Of(topic.Tenant, topic.Name))?.AllNames() ?? [topic.Name]).Select(name => QualifiedName.Of(topic.Tenant, name));
 
         var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.ReadTopics([.. topics.SelectMany(PartsOf).Distinct()]), cancel).ConfigureAwait(false);
-        var known = regions.All(static answer => answer.Topics).ToLookup(static topic => $"{topic.Tenant}.{topic.Name}");
+        var known = regions.All(static answer => answer.Topics).ToLookup(static topic => QualifiedName.Of(topic.Tenant, topic.Name));
         return new(
             [
                 .. topics.Select(topic => (Topic: topic, Parts: PartsOf(topic).Where(known.Contains).Select(part => known[part]).ToList())).Where(static one => one.Parts.Count > 0)

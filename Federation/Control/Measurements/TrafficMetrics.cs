@@ -2,6 +2,7 @@ using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Measurements;
 using Hosting;
+using Kernel.Ids;
 
 namespace Federation.Control.Measurements;
 
@@ -15,7 +16,7 @@ internal static class TrafficMetrics
         Write(metrics, "federation_tenant_stored_bytes", "What the tenant has on the brokers' disks, without replicas.", tenants, static t => t.Value.Bytes, static t => [("tenant", t.Key)]);
         Write(metrics, "federation_tenant_remote_bytes", "What the tenant has in tiered storage.", tenants, static t => t.Value.RemoteBytes, static t => [("tenant", t.Key)]);
 
-        var all = facts.Cluster.Topics.Keys.Union(traffic.Topics.Keys).Select(name => (Name: name, Parts: GroupRules.Split(name))).Where(topic => IsTenant(topic.Parts.Tenant))
+        var all = facts.Cluster.Topics.Keys.Union(traffic.Topics.Keys).Select(name => (Name: name, Parts: QualifiedName.Parse(name))).Where(topic => IsTenant(topic.Parts.Tenant))
             .Select(topic => new Row(
                 topic.Parts.Tenant, topic.Parts.Name, Partition: null, traffic.Topics.GetValueOrDefault(topic.Name)?.Total ?? default,
                 facts.Cluster.Topics.GetValueOrDefault(topic.Name)?.SizeBytes)).ToList();
@@ -30,8 +31,8 @@ internal static class TrafficMetrics
 
         IEnumerable<Row> PartitionsOf(Row topic)
         {
-            var watch = traffic.Topics.GetValueOrDefault($"{topic.Tenant}.{topic.Topic}");
-            var sizes = (facts.Cluster.Topics.GetValueOrDefault($"{topic.Tenant}.{topic.Topic}")?.Partitions ?? []).ToDictionary(static at => at.Index, static at => at.SizeBytes);
+            var watch = traffic.Topics.GetValueOrDefault(QualifiedName.Of(topic.Tenant, topic.Topic));
+            var sizes = (facts.Cluster.Topics.GetValueOrDefault(QualifiedName.Of(topic.Tenant, topic.Topic))?.Partitions ?? []).ToDictionary(static at => at.Index, static at => at.SizeBytes);
             return sizes.Keys.Union(watch?.Partitions ?? [])
                 .Select(index => topic with { Partition = index, Total = watch?.TotalOf(index) ?? default, SizeBytes = sizes.GetValueOrDefault(index) });
         }

@@ -4,6 +4,7 @@ using Federation.Core.Homes;
 using Federation.Core.Measurements;
 using Federation.Core.Mirroring;
 using Federation.Core.Tenancy;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Measurements;
@@ -30,7 +31,7 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
     /// <summary>The bytes and the history of a link are those of all tenants, so only operators of the whole federation get them.</summary>
     public List<LinkTraffic> Links(IEnumerable<PartitionMirrorStatus> mirrors, LinkWatch links, Audience audience, bool withSamples) =>
     [
-        .. LinkState.Of(audience.Tenants is null ? mirrors : mirrors.Where(mirror => audience.Sees(GroupRules.Split(mirror.Topic).Tenant)))
+        .. LinkState.Of(audience.Tenants is null ? mirrors : mirrors.Where(mirror => audience.Sees(QualifiedName.Parse(mirror.Topic).Tenant)))
             .OrderBy(static link => link.Source, StringComparer.Ordinal).Select(link => new LinkTraffic(
                 link.Source, facts.Region.Name, link.State == MirrorState.CatchingUp ? "catching-up" : link.State.ToString().ToLowerInvariant(), link.Partitions,
                 audience.Tenants is null ? Round(links.BytesPerSecondOf(link.Source)) : null, link.LagMs, link.LagRecords,
@@ -47,7 +48,7 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
 
     public List<TopicTraffic> Busiest(Audience audience, int limit) =>
     [
-        .. Topics(Cluster.Topics.Keys.Union(traffic.Topics.Keys).Where(topic => GroupRules.Split(topic) is var (tenant, name) && IsShown(tenant, audience) && !TenantNames.IsInternalTopic(name)))
+        .. Topics(Cluster.Topics.Keys.Union(traffic.Topics.Keys).Where(topic => QualifiedName.Parse(topic) is var (tenant, name) && IsShown(tenant, audience) && !TenantNames.IsInternalTopic(name)))
             .OrderByDescending(static topic => WeightOf(topic.Rate, topic.SizeBytes)).Take(limit),
     ];
 
@@ -56,7 +57,7 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
     /// <summary>Null if the region neither has the topic, nor has forwarded writes to it.</summary>
     public TopicInRegion? Topic(string tenant, string name)
     {
-        var clusterName = $"{tenant}.{ActiveActiveTopic.NameIn(facts.Region, facts.Image, new(tenant), name) ?? name}";
+        var clusterName = QualifiedName.Of(tenant, ActiveActiveTopic.NameIn(facts.Region, facts.Image, new(tenant), name) ?? name);
         if (Summarize(clusterName) is not { } summary)
         {
             return null;
@@ -95,7 +96,7 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
 
     private TopicTraffic? Summarize(string clusterName)
     {
-        var (sampled, watch, (tenant, name)) = (Cluster.Topics.GetValueOrDefault(clusterName), traffic.Topics.GetValueOrDefault(clusterName), GroupRules.Split(clusterName));
+        var (sampled, watch, (tenant, name)) = (Cluster.Topics.GetValueOrDefault(clusterName), traffic.Topics.GetValueOrDefault(clusterName), QualifiedName.Parse(clusterName));
         return sampled is null && watch is null ? null : new(tenant, name, Describe(watch?.RatesAt(nowMs) ?? default), sampled?.SizeBytes, sampled?.RemoteBytes ?? 0);
     }
 }

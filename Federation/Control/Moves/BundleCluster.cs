@@ -1,7 +1,7 @@
 using System.Net;
-using Federation.Control.Clusters;
 using Federation.Core.RegionControl;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -11,9 +11,8 @@ namespace Federation.Control.Moves;
 
 /// <summary>Carries out a <see cref="BundleCall"/> on a cluster. Throws <see cref="IOException"/> if the cluster refuses it or does not answer. Not thread-safe.</summary>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> secret, CancellationToken cancel)
+internal sealed class BundleCluster(ClusterClient calls, ReadOnlyMemory<byte> secret, CancellationToken cancel)
 {
-    private const short FindCoordinatorVersion = 4;
     private const short DeleteRecordsVersion = 2;
     private const short OffsetFetchVersion = 8;
     private const int TimeoutMs = 5000;
@@ -55,8 +54,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
 
         // The layout leaves out partitions without a leader. Their open transactions would be aborted.
         var described = all.Ranges.CountBy(static range => range.Topic).ToDictionary();
-        var question = new MetadataRequest { Topics = [.. describe.Topics.Select(static topic => new MetadataRequest.MetadataRequestTopic { Name = topic.ClusterName })], AllowAutoTopicCreation = false };
-        var present = await calls.AskAsync<MetadataRequest, MetadataResponse>(question, ClusterCalls.MetadataVersion, cancel).ConfigureAwait(false);
+        var present = await calls.MetadataAsync(describe.Topics.Select(static topic => topic.ClusterName), cancel).ConfigureAwait(false);
         return present.Topics.Find(topic => topic.Partitions.Count == 0 || described.GetValueOrDefault(topic.Name!) < topic.Partitions.Count) is { } missing
             ? throw new IOException($"a partition of {missing.Name} has no leader") : all;
     }
@@ -152,10 +150,9 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
 
     private async Task<ILookup<DnsEndPoint, string>> FindCoordinatorsAsync(IEnumerable<string> groups)
     {
-        var question = new FindCoordinatorRequest { CoordinatorKeys = [.. groups] };
-        var found = await calls.AskAsync<FindCoordinatorRequest, FindCoordinatorResponse>(question, FindCoordinatorVersion, cancel).ConfigureAwait(false);
-        found.Coordinators.ForEach(static coordinator => Check(coordinator.ErrorCode, $"name the coordinator of group {coordinator.Key}"));
-        return found.Coordinators.ToLookup(static coordinator => new DnsEndPoint(coordinator.Host, coordinator.Port), static coordinator => coordinator.Key);
+        var found = await calls.FindCoordinatorsAsync(groups, cancel).ConfigureAwait(false);
+        return found.ToLookup(
+            static one => one.Broker ?? throw new IOException($"the cluster cannot name the coordinator of group {one.Key}: {one.Error}"), static one => one.Key);
     }
 
     private async Task<object?> HoldAsync(BundleCall.HoldRecords hold)
@@ -173,7 +170,7 @@ internal sealed class BundleCluster(ClusterCalls calls, ReadOnlyMemory<byte> sec
     }
 
     private async Task<DnsEndPoint> LeaderAsync(string log) =>
-        (await calls.LayoutAsync([log], cancel).ConfigureAwait(false)).Leaders.GetValueOrDefault((log, 0)) ?? throw new IOException($"{log} has no leader");
+        await calls.LeaderAsync(log, 0, cancel).ConfigureAwait(false) ?? throw new IOException($"{log} has no leader");
 
     private async Task<TResponse> AskAsync<TRequest, TResponse>(DnsEndPoint broker, TRequest request, short version)
         where TRequest : IWireMessage<TRequest>, new()

@@ -1,8 +1,7 @@
 using System.Net;
-using Federation.Control.Clusters;
 using Federation.Core.Homes;
-using Hosting;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -13,13 +12,11 @@ namespace Federation.Control.Moves;
 /// Copies records of a topic to a read-only topic of the same cluster, batch by batch and unchanged. Continues where an interrupted copy ended. Create one for
 /// each copy. Throws <see cref="IOException"/> when the cluster cannot be reached.
 /// </summary>
-/// <param name="bootstrap">A broker of the cluster.</param>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopic topic, TopicFork fork, ReadOnlyMemory<byte> secret) : IAsyncDisposable
+internal sealed class ForkCopy(ClusterClient calls, FederatedTopic topic, TopicFork fork, ReadOnlyMemory<byte> secret)
 {
     // Appends to a mirror need a fencing epoch. Nothing else writes to this one, so the epoch never changes.
     private const long FencingEpoch = 1;
-    private readonly ClusterCalls _calls = new(bootstrap, clock);
 
     private string Name { get; } = fork.ClusterNameOf(topic.Tenant);
 
@@ -38,14 +35,14 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
             Configs = [new() { Name = "cleanup.policy", Value = "delete" }, new() { Name = "retention.ms", Value = "-1" }, new() { Name = "retention.bytes", Value = "-1" }],
             Proof = LinkProof.Of(secret.Span, Id, FencingEpoch),
         };
-        using var opened = await _calls.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(_calls.Bootstrap, open, 0, cancel).ConfigureAwait(false);
+        using var opened = await calls.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(calls.Current, open, 0, cancel).ConfigureAwait(false);
         if (opened.Message.ErrorCode != 0)
         {
             return opened.Message.ErrorMessage ?? $"{(ErrorCode)opened.Message.ErrorCode}";
         }
 
-        var source = new TopicReader(_calls, topic.ClusterName);
-        var leaders = (await _calls.LayoutAsync([Name], cancel).ConfigureAwait(false)).Leaders;
+        var source = new TopicReader(calls, topic.ClusterName);
+        var leaders = (await calls.LayoutAsync([Name], cancel).ConfigureAwait(false)).Leaders;
         foreach (var range in fork.Ranges)
         {
             if (!leaders.TryGetValue((Name, range.Partition), out var target))
@@ -61,8 +58,6 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
 
         return null;
     }
-
-    public ValueTask DisposeAsync() => _calls.DisposeAsync();
 
     private async Task<string?> CopyAsync(OffsetRange range, TopicReader source, DnsEndPoint target, CancellationToken cancel)
     {
@@ -112,7 +107,7 @@ internal sealed class ForkCopy(DnsEndPoint bootstrap, Clock clock, FederatedTopi
             Proof = LinkProof.Of(secret.Span, Id, FencingEpoch),
             Partitions = [new() { Index = range.Partition, SourceLogStartOffset = logStart, CompleteFrom = completeFrom, Records = records }],
         };
-        using var reply = await _calls.CallAsync<MirrorAppendRequest, MirrorAppendResponse>(target, append, 0, cancel).ConfigureAwait(false);
+        using var reply = await calls.CallAsync<MirrorAppendRequest, MirrorAppendResponse>(target, append, 0, cancel).ConfigureAwait(false);
         var result = reply.Message.Partitions[0];
         return (result.LogEndOffset, result.ErrorCode == 0 ? null : result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}");
     }

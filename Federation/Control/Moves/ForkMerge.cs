@@ -1,9 +1,7 @@
-using System.Net;
-using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
-using Hosting;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
@@ -19,20 +17,17 @@ namespace Federation.Control.Moves;
 /// are read from the topic, so that the whole transaction is appended.
 /// </para>
 /// </summary>
-/// <param name="bootstrap">A broker of the home's cluster.</param>
+/// <param name="calls">The home's cluster.</param>
 /// <param name="keeper">The region that keeps the fork.</param>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTopic topic, TopicFork fork, IRegionPeer keeper, ReadOnlyMemory<byte> secret)
-    : IAsyncDisposable
+internal sealed class ForkMerge(ClusterClient calls, FederatedTopic topic, TopicFork fork, IRegionPeer keeper, ReadOnlyMemory<byte> secret)
 {
-    private readonly ClusterCalls _calls = new(bootstrap, clock);
-
     /// <param name="range">The fork's records of one partition.</param>
     public async Task<ReconciledRange> RunAsync(OffsetRange range, CancellationToken cancel)
     {
         var name = fork.ClusterNameOf(topic.Tenant);
         Task<(byte[] Records, long From)> ReadForkAsync(long offset) => keeper.ReadForkAsync(name, range.Partition, offset, cancel);
-        var log = new TopicReader(_calls, topic.ClusterName);
+        var log = new TopicReader(calls, topic.ClusterName);
         Task<(byte[] Records, long From)> ReadLogAsync(long offset) => log.ReadAsync(range.Partition, offset, cancel);
         var begun = await log.AbortedAcrossAsync(range.Partition, range.From, cancel).ConfigureAwait(false);
         async IAsyncEnumerable<List<Batch>> ReadOldHomeAsync()
@@ -75,8 +70,6 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
 
         return new(range.Partition, appended, present);
     }
-
-    public ValueTask DisposeAsync() => _calls.DisposeAsync();
 
     private static async Task AddAllAsync(IAsyncEnumerable<List<Batch>> log, CommittedBatches committed)
     {
@@ -126,8 +119,7 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
     /// <summary>Returns the end of the topic's log, and how many of the records it already had.</summary>
     private async Task<(long End, int Present)> AppendAsync(int partition, byte[] records, CancellationToken cancel)
     {
-        var leaders = (await _calls.LayoutAsync([topic.ClusterName], cancel).ConfigureAwait(false)).Leaders;
-        if (!leaders.TryGetValue((topic.ClusterName, partition), out var leader))
+        if (await calls.LeaderAsync(topic.ClusterName, partition, cancel).ConfigureAwait(false) is not { } leader)
         {
             throw new IOException($"partition {partition} has no leader");
         }
@@ -140,7 +132,7 @@ internal sealed class ForkMerge(DnsEndPoint bootstrap, Clock clock, FederatedTop
             Proof = LinkProof.Of(secret.Span, topic.HomeId!.Value, topic.FencingEpoch),
             Partitions = [new() { Index = partition, Records = new(records) }],
         };
-        using var reply = await _calls.CallAsync<MirrorAppendRequest, MirrorAppendResponse>(leader, append, 0, cancel).ConfigureAwait(false);
+        using var reply = await calls.CallAsync<MirrorAppendRequest, MirrorAppendResponse>(leader, append, 0, cancel).ConfigureAwait(false);
         var result = reply.Message.Partitions[0];
         return result.ErrorCode == 0
             ? (result.LogEndOffset, result.PresentRecords)

@@ -89,7 +89,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         // A home that a failover has given up does not answer.
         var image = ledger.Image;
         var homes = moves.Where(static move => move is { State: not "refused", AtRisk: null } && move.From != move.To)
-            .ToLookup(static move => new RegionId(move.From), move => image.Topics.GetValueOrDefault($"{move.Tenant}.{move.Topic}"));
+            .ToLookup(static move => new RegionId(move.From), move => image.Topics.GetValueOrDefault(QualifiedName.Of(move.Tenant, move.Topic)));
         return (await Task.WhenAll(homes.Select(home => UnadoptedAsync(home.Key, home.OfType<FederatedTopic>(), cancel))).ConfigureAwait(false)).SelectMany(static topics => topics);
     }
 

@@ -9,7 +9,6 @@ using Hosting;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
-using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Moves;
@@ -18,20 +17,21 @@ namespace Federation.Control.Moves;
 /// A region's cluster of Federation's own brokers. AlterHome goes to every broker, because each broker refuses or accepts writes for the partitions that it
 /// leads. Other clusters, such as Apache Kafka, do not know the request: moves of their topics fail with that reason, and can be cancelled.
 /// </summary>
-/// <param name="bootstrap">One or more brokers of the cluster. The first that answers names the others.</param>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret = default) : IHomeCluster
+public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret = default) : IHomeCluster
 {
-    private const short MetadataVersion = 12;
     private const short DeleteTopicsVersion = 6;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
     // Each partition of a returned topic waits for at least one answer of another region.
     private const int ComparisonsAtOnce = 8;
-    private int _turn;
+    private readonly ClusterConnector _connector = ControlClients.For(cluster, clock);
 
-    /// <summary>The broker that is asked first.</summary>
-    private DnsEndPoint First => bootstrap[(int)((uint)_turn % (uint)bootstrap.Count)];
+    /// <summary>For a cluster that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    public KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret = default)
+        : this(ClusterAddress.OfProcess(bootstrap), clock, secret)
+    {
+    }
 
     public Task<int> PartitionsAsync(Guid topicId, CancellationToken cancel) =>
         InTimeAsync(async limited => (await FindAsync(topicId, limited).ConfigureAwait(false)).Partitions, cancel);
@@ -57,7 +57,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
                 if (answers.SelectMany(static answer => answer?.OpenProducerIds ?? []).Distinct().ToList() is { Count: > 0 } open)
                 {
                     // The brokers have waited for these transactions. The next attempt finds out whether they have ended.
-                    var calls = new ClusterCalls(First, clock);
+                    var calls = _connector.Open();
                     await using (calls.ConfigureAwait(false))
                     {
                         await TransactionAborts.BeginAsync(calls, brokers, open, limited).ConfigureAwait(false);
@@ -71,7 +71,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
     }
 
     public Task<ReplicaCut> CompareAsync(FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel) =>
-        WithOneAsync(async broker =>
+        _connector.UseAsync(async first =>
         {
             var offsets = new long[ends.Count];
             await Task.WhenAll(Enumerable.Range(0, ends.Count).Chunk((ends.Count / ComparisonsAtOnce) + 1).Select(CompareSomeAsync)).ConfigureAwait(false);
@@ -79,7 +79,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
 
             async Task CompareSomeAsync(int[] partitions)
             {
-                var calls = new ClusterCalls(broker, clock);
+                var calls = first.OpenAnother();
                 await using (calls.ConfigureAwait(false))
                 {
                     var log = new TopicReader(calls, topic.ClusterName);
@@ -98,9 +98,9 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
         });
 
     public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) =>
-        InTimeAsync(limited => WithCallsAsync(calls => ReplicaReader.ReadAsync(calls, topics, clock, limited)), cancel);
+        InTimeAsync(limited => _connector.UseAsync(calls => ReplicaReader.ReadAsync(calls, topics, limited)), cancel);
 
-    public Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel) => WithCallsAsync<string?>(async calls =>
+    public Task<string?> OpenAsync(FederatedTopic topic, int partitions, CancellationToken cancel) => _connector.UseAsync<string?>(async calls =>
     {
         var open = new MirrorOpenRequest
         {
@@ -137,13 +137,12 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
     }
 
     /// <summary>Does work with the cluster's bucket.</summary>
-    internal Task<T> WithBucketAsync<T>(Func<BucketCalls, Task<T>> work) => WithCallsAsync(calls => work(new(calls, secret)));
+    internal Task<T> WithBucketAsync<T>(Func<BucketCalls, Task<T>> work) => _connector.UseAsync(calls => work(new(calls, secret)));
 
-    public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => WithCallsAsync(async calls =>
+    public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) => _connector.UseAsync(async calls =>
     {
         var (topic, partition) = (append.Topic, append.Partition);
-        var leaders = (await calls.LayoutAsync([topic.ClusterName], cancel).ConfigureAwait(false)).Leaders;
-        var leader = leaders.GetValueOrDefault((topic.ClusterName, partition)) ?? throw new IOException($"partition {partition} has no leader");
+        var leader = await calls.LeaderAsync(topic.ClusterName, partition, cancel).ConfigureAwait(false) ?? throw new IOException($"partition {partition} has no leader");
         var request = new MirrorAppendRequest
         {
             TopicId = topic.HomeId!.Value,
@@ -156,38 +155,21 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
         return new AppendAnswer((ErrorCode)result.ErrorCode, result.ErrorMessage, result.LogEndOffset);
     });
 
-    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => WithCallsAsync(calls => new BundleCluster(calls, secret, cancel).CarryOutAsync(bundleCall));
+    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => _connector.UseAsync(calls => new BundleCluster(calls, secret, cancel).CarryOutAsync(bundleCall));
 
-    public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
-    {
-        var copy = new ForkCopy(broker, clock, topic, fork, secret);
-        await using (copy.ConfigureAwait(false))
-        {
-            return await copy.RunAsync(cancel).ConfigureAwait(false);
-        }
-    });
+    public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) =>
+        _connector.UseAsync(calls => new ForkCopy(calls, topic, fork, secret).RunAsync(cancel));
 
     public Task<ReconciledRange> ReconcileAsync(FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel) =>
-        WithOneAsync(async broker =>
-        {
-            var merge = new ForkMerge(broker, clock, topic, fork, keeper, secret);
-            await using (merge.ConfigureAwait(false))
-            {
-                return await merge.RunAsync(range, cancel).ConfigureAwait(false);
-            }
-        });
+        _connector.UseAsync(calls => new ForkMerge(calls, topic, fork, keeper, secret).RunAsync(range, cancel));
 
     public Task<string?> DiscardAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) => DeleteAsync(fork.IdOf(topic), cancel);
 
-    public Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => WithOneAsync<string?>(async broker =>
+    public Task<string?> DeleteAsync(Guid topicId, CancellationToken cancel) => _connector.UseAsync<string?>(async calls =>
     {
-        var calls = new ClusterCalls(broker, clock);
-        await using (calls.ConfigureAwait(false))
-        {
-            var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = topicId }] };
-            var result = (await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false)).Responses[0];
-            return (ErrorCode)result.ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId ? null : result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
-        }
+        var request = new DeleteTopicsRequest { TimeoutMs = (int)Limit.TotalMilliseconds, Topics = [new() { TopicId = topicId }] };
+        var result = (await calls.AskAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel).ConfigureAwait(false)).Responses[0];
+        return (ErrorCode)result.ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId ? null : result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
     });
 
     /// <summary>
@@ -235,7 +217,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
     {
         using var late = new CancellationTokenSource(Limit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        var first = First;
+        var first = _connector.Current;
         try
         {
             return await call(both.Token).ConfigureAwait(false);
@@ -247,41 +229,10 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
     }
 
     /// <summary>The cluster's brokers, and how many partitions the topic has there.</summary>
-    private Task<(List<DnsEndPoint> Brokers, int Partitions)> FindAsync(Guid topicId, CancellationToken cancel) =>
-        WithOneAsync(broker => FindAsync(broker, topicId, cancel));
-
-    /// <summary>Does work that begins with one broker. If it fails, the next attempt begins with another one.</summary>
-    private async Task<T> WithOneAsync<T>(Func<DnsEndPoint, Task<T>> work)
+    private async Task<(List<DnsEndPoint> Brokers, int Partitions)> FindAsync(Guid topicId, CancellationToken cancel)
     {
-        try
-        {
-            return await work(First).ConfigureAwait(false);
-        }
-        catch
-        {
-            _turn++;
-            throw;
-        }
-    }
-
-    private Task<T> WithCallsAsync<T>(Func<ClusterCalls, Task<T>> work) => WithOneAsync(async broker =>
-    {
-        var calls = new ClusterCalls(broker, clock);
-        await using (calls.ConfigureAwait(false))
-        {
-            return await work(calls).ConfigureAwait(false);
-        }
-    });
-
-    private async Task<(List<DnsEndPoint> Brokers, int Partitions)> FindAsync(DnsEndPoint first, Guid topicId, CancellationToken cancel)
-    {
-        var calls = new ClusterCalls(first, clock);
-        await using (calls.ConfigureAwait(false))
-        {
-            var question = new MetadataRequest { Topics = [new() { TopicId = topicId, Name = null }], AllowAutoTopicCreation = false };
-            var found = await calls.AskAsync<MetadataRequest, MetadataResponse>(question, MetadataVersion, cancel).ConfigureAwait(false);
-            return (found.Brokers.ConvertAll(broker => new DnsEndPoint(broker.Host, broker.Port)), found.Topics.Sum(topic => topic.Partitions.Count));
-        }
+        var found = await _connector.UseAsync(calls => calls.MetadataAsync(topicId, cancel)).ConfigureAwait(false);
+        return (found.Brokers.ConvertAll(broker => new DnsEndPoint(broker.Host, broker.Port)), found.Topics.Sum(topic => topic.Partitions.Count));
     }
 
     /// <summary>Sends the request to a broker. Returns null if it only asks for writes to be accepted, and the broker does not know it but always accepts writes.</summary>
@@ -289,7 +240,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
     {
         // Brokers of an older version accept writes without a lease, and do not know version 1.
         var version = (short)(request.NeedsLease ? 1 : 0);
-        var connection = new ClusterConnection(broker.Host, broker.Port, ClusterCalls.ClientId, hasFixedVersions: true, time: clock.Provider);
+        var connection = cluster.Connect(broker, ControlClients.ClientId, hasFixedVersions: true, time: clock.Provider);
         await using (connection.ConfigureAwait(false))
         {
             try
@@ -301,7 +252,7 @@ public sealed class KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock
             {
                 // Apache Kafka closes the connection when it receives an unknown request. A cancelled move ends when the home's region confirms that its cluster accepts
                 // writes. Apache Kafka always accepts them, so the region can confirm that.
-                if (request is { HomeRegion: null, NeedsLease: false } && !await MirrorSupport.AskAsync(broker.Host, broker.Port, ClusterCalls.ClientId, cancel).ConfigureAwait(false))
+                if (request is { HomeRegion: null, NeedsLease: false } && !await MirrorSupport.AskAsync(cluster, broker, ControlClients.ClientId, cancel).ConfigureAwait(false))
                 {
                     return null;
                 }

@@ -21,14 +21,19 @@ public interface ILeasedBrokers
 }
 
 /// <inheritdoc cref="ILeasedBrokers"/>
-/// <param name="bootstrap">One or more brokers of the cluster. The first that answers names the others.</param>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret) : ILeasedBrokers
+public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret) : ILeasedBrokers
 {
     // Brokers answer from memory. If one broker does not answer, the other brokers must still get their lease in time.
     private static readonly TimeSpan Limit = TimeSpan.FromMilliseconds(800);
     private readonly byte[] _proof = LinkProof.Of(secret.Span, ApiKey.GrantLease);
-    private int _turn;
+    private readonly ClusterConnector _connector = ControlClients.For(cluster, clock, Limit);
+
+    /// <summary>For a cluster that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    public LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret)
+        : this(ClusterAddress.OfProcess(bootstrap), clock, secret)
+    {
+    }
 
     /// <summary>For brokers that do not ask for the federation's secret.</summary>
     public LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock)
@@ -67,27 +72,13 @@ public sealed class LeasedBrokers(IReadOnlyList<DnsEndPoint> bootstrap, Clock cl
     }
 
     /// <summary>The cluster's brokers. If this fails, the next attempt asks another one.</summary>
-    private async Task<IReadOnlyList<DnsEndPoint>> FindAsync(CancellationToken cancel)
-    {
-        var calls = new ClusterCalls(bootstrap[(int)((uint)_turn % (uint)bootstrap.Count)], clock, Limit);
-        await using (calls.ConfigureAwait(false))
-        {
-            try
-            {
-                return (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
-            }
-            catch (IOException)
-            {
-                _turn++;
-                throw;
-            }
-        }
-    }
+    private async Task<IReadOnlyList<DnsEndPoint>> FindAsync(CancellationToken cancel) =>
+        (await _connector.UseAsync(calls => calls.LayoutAsync([], cancel)).ConfigureAwait(false)).Brokers;
 
     /// <summary>Connects to a broker and reads its clock; null if it does not answer.</summary>
     private async Task<Broker?> OpenAsync(DnsEndPoint broker, CancellationToken cancel)
     {
-        var connection = new ClusterConnection(broker.Host, broker.Port, ClusterCalls.ClientId, hasFixedVersions: true, Limit, clock.Provider);
+        var connection = cluster.Connect(broker, ControlClients.ClientId, hasFixedVersions: true, Limit, clock.Provider);
         if (await AskAsync(connection, new(), cancel).ConfigureAwait(false) is { } start)
         {
             return new(connection, start);

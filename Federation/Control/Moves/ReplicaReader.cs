@@ -1,6 +1,5 @@
-using Federation.Control.Clusters;
 using Federation.Core.Homes;
-using Hosting;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Moves;
@@ -12,11 +11,11 @@ internal static class ReplicaReader
     /// Returns the topics that the cluster has; null if it does not know the request. Throws <see cref="IOException"/> when a broker does not answer: it may have a topic that the
     /// others do not know yet.
     /// </summary>
-    public static async Task<IReadOnlyList<ReplicaState>?> ReadAsync(ClusterCalls calls, IReadOnlyList<Guid> topics, Clock clock, CancellationToken cancel)
+    public static async Task<IReadOnlyList<ReplicaState>?> ReadAsync(ClusterClient calls, IReadOnlyList<Guid> topics, CancellationToken cancel)
     {
         var brokers = (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
         var request = new DescribeHomesRequest { Topics = [.. topics] };
-        var answers = await Task.WhenAll(brokers.Select(broker => PrivateCalls.AskAsync<DescribeHomesRequest, DescribeHomesResponse>(broker, request, clock, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(brokers.Select(broker => calls.AskPrivateAsync<DescribeHomesRequest, DescribeHomesResponse>(broker, request, cancel))).ConfigureAwait(false);
         return answers.Length == 0 ? throw new IOException("the cluster has no broker yet")
             : Array.Exists(answers, static answer => answer is null) ? null
             : Join(answers.OfType<DescribeHomesResponse>());

@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Control.Clusters;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -8,13 +9,12 @@ namespace Federation.Control.Moves;
 /// <summary>Reads the committed batches of one topic from the leaders of its partitions. Not thread-safe.</summary>
 /// <param name="calls">The topic's cluster.</param>
 /// <param name="name">The topic's name on the cluster.</param>
-internal sealed class TopicReader(ClusterCalls calls, string name)
+internal sealed class TopicReader(ClusterClient calls, string name)
 {
     private const short ListOffsetsVersion = 7;
     private const sbyte ReadCommitted = 1;
     private const long EarliestTimestamp = -2;
     private const int MaxFetchBytes = 4 * 1024 * 1024;
-    private IReadOnlyDictionary<(string Topic, int Partition), DnsEndPoint>? _leaders;
 
     /// <summary>
     /// Returns whole batches from an offset on, and this offset; no batches at the end of the log, or beyond it. If the records there were deleted, returns no batches, and the higher
@@ -69,11 +69,8 @@ internal sealed class TopicReader(ClusterCalls calls, string name)
         Topics = [new() { Topic = name, Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }] }],
     };
 
-    private async Task<DnsEndPoint> LeaderAsync(int partition, CancellationToken cancel)
-    {
-        _leaders ??= (await calls.LayoutAsync([name], cancel).ConfigureAwait(false)).Leaders;
-        return _leaders.GetValueOrDefault((name, partition)) ?? throw new IOException($"partition {partition} of {name} has no leader");
-    }
+    private async Task<DnsEndPoint> LeaderAsync(int partition, CancellationToken cancel) =>
+        await calls.LeaderAsync(name, partition, cancel).ConfigureAwait(false) ?? throw new IOException($"partition {partition} of {name} has no leader");
 
     /// <summary>The partition's log start offset.</summary>
     private async Task<long> StartAsync(DnsEndPoint leader, int partition, CancellationToken cancel)

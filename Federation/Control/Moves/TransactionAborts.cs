@@ -1,5 +1,5 @@
 using System.Net;
-using Federation.Control.Clusters;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Moves;
@@ -19,7 +19,7 @@ internal static class TransactionAborts
     /// Asks the coordinators to abort those transactions that are not ending already. Does not report whether they have: the partitions show that. Throws
     /// <see cref="IOException"/> when a broker cannot be reached.
     /// </summary>
-    public static async Task BeginAsync(ClusterCalls calls, IEnumerable<DnsEndPoint> brokers, List<long> producerIds, CancellationToken cancel)
+    public static async Task BeginAsync(ClusterClient calls, IEnumerable<DnsEndPoint> brokers, List<long> producerIds, CancellationToken cancel)
     {
         foreach (var broker in producerIds.Count == 0 ? [] : brokers)
         {

@@ -9,6 +9,7 @@ using Federation.Core.Quotas;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Control;
@@ -388,7 +389,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
         var outcome = await _options.Control.CreateTopicAsync(possible, adopt: true, cancel).ConfigureAwait(false);
 
         // A conflict is harmless only if an earlier attempt has created the topic.
-        if (outcome.Error != FederationError.None && !_options.Ledger.Image.Topics.ContainsKey($"{tenant}.{topic.Name}"))
+        if (outcome.Error != FederationError.None && !_options.Ledger.Image.Topics.ContainsKey(QualifiedName.Of(tenant, topic.Name)))
         {
             throw new IOException($"topic {topic.Name}: {outcome.Message}");
         }

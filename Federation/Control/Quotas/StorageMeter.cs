@@ -3,8 +3,10 @@ using Federation.Control.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using Hosting;
+using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using QuotaService.Core.Quotas;
@@ -27,7 +29,7 @@ public sealed class StorageMeter : IAsyncDisposable
 
     private const short DescribeVersion = 4;
 
-    private readonly IReadOnlyList<DnsEndPoint> _brokers;
+    private readonly ClusterConnector _connector;
     private readonly IQuotaTableSource _limits;
     private readonly IFederationView _view;
     private readonly Clock _clock;
@@ -42,16 +44,21 @@ public sealed class StorageMeter : IAsyncDisposable
     private Instant? _failingSince;
 
     /// <summary>Starts to measure. Disposing it stops that.</summary>
-    /// <param name="brokers">Some of the cluster's brokers.</param>
     /// <param name="view">The ledger, which has the federated topics.</param>
-    public StorageMeter(IReadOnlyList<DnsEndPoint> brokers, IQuotaTableSource limits, IFederationView view, Clock clock, ILogger log)
+    public StorageMeter(ClusterAddress cluster, IQuotaTableSource limits, IFederationView view, Clock clock, ILogger log)
     {
-        _brokers = brokers;
+        _connector = ControlClients.For(cluster, clock);
         _limits = limits;
         _view = view;
         _clock = clock;
         _log = log;
-        _measuring = brokers.Count > 0 ? Task.Run(RunAsync) : Task.CompletedTask;
+        _measuring = cluster.Bootstrap.Count > 0 ? Task.Run(RunAsync) : Task.CompletedTask;
+    }
+
+    /// <summary>For a cluster that needs <see cref="Protocol.Transport.BrokerAccess.OfProcess"/>.</summary>
+    public StorageMeter(IReadOnlyList<DnsEndPoint> brokers, IQuotaTableSource limits, IFederationView view, Clock clock, ILogger log)
+        : this(ClusterAddress.OfProcess(brokers), limits, view, clock, log)
+    {
     }
 
     /// <summary>The bytes by tenant, with tiered storage and without replicas. A tenant is missing if it has no quota for storage, or was not measured yet.</summary>
@@ -121,14 +128,13 @@ public sealed class StorageMeter : IAsyncDisposable
         return sizes;
     }
 
-    /// <summary>Tenant names contain no dot, so the tenant's name ends at the first one.</summary>
-    private static string TenantOf(string topic) => topic.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? topic[..dot] : "";
+    private static string TenantOf(string topic) => QualifiedName.Parse(topic).Tenant;
 
     private async Task RunAsync()
     {
-        for (var attempt = 0; !_stop.IsCancellationRequested; attempt++)
+        while (!_stop.IsCancellationRequested)
         {
-            var calls = new ClusterCalls(_brokers[attempt % _brokers.Count], _clock);
+            var calls = _connector.Open();
             await using (calls.ConfigureAwait(false))
             {
                 await MeasureUntilFailureAsync(calls).ConfigureAwait(false);
@@ -136,7 +142,7 @@ public sealed class StorageMeter : IAsyncDisposable
         }
     }
 
-    private async Task MeasureUntilFailureAsync(ClusterCalls calls)
+    private async Task MeasureUntilFailureAsync(ClusterClient calls)
     {
         try
         {
@@ -180,7 +186,7 @@ public sealed class StorageMeter : IAsyncDisposable
             .Select(static key => key.Entity.Tenant).ToHashSet(StringComparer.Ordinal);
 
     /// <summary>Asks each broker which partitions it has, and how large they are.</summary>
-    private static async Task<List<DescribeLogDirsResponse>> AskAsync(ClusterCalls calls, CancellationToken cancel)
+    private static async Task<List<DescribeLogDirsResponse>> AskAsync(ClusterClient calls, CancellationToken cancel)
     {
         var answers = new List<DescribeLogDirsResponse>();
         foreach (var broker in (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)

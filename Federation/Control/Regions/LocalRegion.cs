@@ -82,7 +82,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         _versions = new(region, link.Node, ledger, Clock.System);
         _cluster = cluster;
         _link = link;
-        Groups = new(cluster.Brokers, ledger, cluster.Clock);
+        Groups = new(cluster.Cluster, ledger, cluster.Clock);
         _groupSteps = new(Groups.Open, _versions, new(ledger, link.Stored, cluster.Clock), cluster.Clock);
     }
 

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Regions;
+using Kernel.Ids;
 
 namespace Federation.Control.Regions;
 
@@ -51,7 +52,7 @@ public sealed class RegionDirectory : IRegionView, IDisposable
     private RegionTable Describe()
     {
         var topics = _ledger.Image.Topics;
-        var log = _tenants().Select(tenant => topics.GetValueOrDefault($"{tenant}.{FederatedTopic.SchemaLogName}")).FirstOrDefault(static topic => topic is not null);
+        var log = _tenants().Select(tenant => topics.GetValueOrDefault(QualifiedName.Of(tenant, FederatedTopic.SchemaLogName))).FirstOrDefault(static topic => topic is not null);
         return new RegionTable(
             [.. _regions().Where(static region => region.Control is not null).Select(region =>
                 new RegionEntry(region.Region, region.Control!, log?.IsIn(region.Region) == true ? region.Registry : null) { Schemas = region.Schemas })],

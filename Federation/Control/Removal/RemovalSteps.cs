@@ -13,8 +13,8 @@ internal static class RemovalSteps
     /// <summary>The topics whose mirrors a command removes, if the region has any.</summary>
     public static IEnumerable<FederatedTopic> TopicsOf(FederationImage image, FederationCommand.OfRemoval command) => command switch
     {
-        FederationCommand.RemoveMirror remove => (image.ActiveActive.GetValueOrDefault($"{remove.Tenant}.{remove.Name}")?.AllNames() ?? [remove.Name])
-            .Select(name => image.Topics.GetValueOrDefault($"{remove.Tenant}.{name}")).OfType<FederatedTopic>(),
+        FederationCommand.RemoveMirror remove => (image.ActiveActive.GetValueOrDefault(QualifiedName.Of(remove.Tenant, remove.Name))?.AllNames() ?? [remove.Name])
+            .Select(name => image.Topics.GetValueOrDefault(QualifiedName.Of(remove.Tenant, name))).OfType<FederatedTopic>(),
         FederationCommand.RemoveTenantRegion remove => image.Topics.Values.Where(topic => topic.Tenant.Name == remove.Tenant && !(remove.KeepsSchemaLog && topic.IsSchemaLog)),
         FederationCommand.RemoveRegion => image.Topics.Values,
         _ => [],

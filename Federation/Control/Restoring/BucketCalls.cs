@@ -1,5 +1,5 @@
-using Federation.Control.Clusters;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -7,7 +7,7 @@ namespace Federation.Control.Restoring;
 
 /// <summary>Asks a cluster's brokers about their bucket; only they have its credential. Throws <see cref="IOException"/> if they or the store fail. Not thread-safe.</summary>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
-internal sealed class BucketCalls(ClusterCalls calls, ReadOnlyMemory<byte> secret)
+internal sealed class BucketCalls(ClusterClient calls, ReadOnlyMemory<byte> secret)
 {
     // Less than the minute that `fed` waits.
     private static readonly TimeSpan ReadLimit = TimeSpan.FromSeconds(50);
@@ -17,7 +17,7 @@ internal sealed class BucketCalls(ClusterCalls calls, ReadOnlyMemory<byte> secre
     public async Task<DescribeBucketResponse?> ReadAsync(List<Guid>? topics, CancellationToken cancel)
     {
         var request = new DescribeBucketRequest { Topics = topics, Proof = LinkProof.Of(secret.Span, ApiKey.DescribeBucket) };
-        var answer = await PrivateCalls.AskAsync<DescribeBucketRequest, DescribeBucketResponse>(calls.Bootstrap, request, calls.Clock, cancel, ReadLimit).ConfigureAwait(false);
+        var answer = await calls.AskPrivateAsync<DescribeBucketRequest, DescribeBucketResponse>(calls.Current, request, cancel, ReadLimit).ConfigureAwait(false);
         return answer is null or { ErrorCode: (short)ErrorCode.InvalidConfig } ? null
             : answer.ErrorCode == 0 ? answer : throw new IOException($"the bucket cannot be read: {answer.ErrorMessage ?? $"{(ErrorCode)answer.ErrorCode}"}");
     }
@@ -38,7 +38,7 @@ internal sealed class BucketCalls(ClusterCalls calls, ReadOnlyMemory<byte> secre
     {
         request.Proof = LinkProof.Of(secret.Span, ApiKey.RestoreLogs);
         var brokers = (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
-        var answers = await Task.WhenAll(brokers.Select(broker => PrivateCalls.AskAsync<RestoreLogsRequest, RestoreLogsResponse>(broker, request, calls.Clock, cancel, ReadLimit)))
+        var answers = await Task.WhenAll(brokers.Select(broker => calls.AskPrivateAsync<RestoreLogsRequest, RestoreLogsResponse>(broker, request, cancel, ReadLimit)))
             .ConfigureAwait(false);
         return [.. answers.Zip(brokers, static (answer, broker) => answer is { ErrorCode: 0 } ? answer
             : throw new IOException($"{broker.Host}:{broker.Port} {(answer is null ? "has an older version" : $"refuses: {answer.ErrorMessage ?? $"{(ErrorCode)answer.ErrorCode}"}")}"))];

@@ -72,7 +72,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
 
     private static RestoredTopic Describe(RestoreStep step)
     {
-        var (tenant, name) = GroupRules.Split(step.Stored.Name);
+        var (tenant, name) = QualifiedName.Parse(step.Stored.Name);
         return new(tenant, name, $"{step.Stored.TopicId:N}", step.State.ToString().ToLowerInvariant(), step.Reason, [.. step.Stored.Partitions.Select((partition, i) =>
         {
             // The home had at least the records with which it became the home.
@@ -85,7 +85,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
     private List<RestoreStep> Choose(List<RestoreStep> steps, string[] names, string? tenant)
     {
         bool IsNamed(RestoreStep step, string name) => step.Stored.Name == $"{tenant ?? TenantId.Development.Name}.{name}" || IdOf(name) == step.Stored.TopicId;
-        steps = steps.FindAll(step => tenant is null || GroupRules.Split(step.Stored.Name).Tenant == tenant);
+        steps = steps.FindAll(step => tenant is null || QualifiedName.Parse(step.Stored.Name).Tenant == tenant);
         return Array.Find(names, name => !steps.Exists(step => IsNamed(step, name))) is { } unknown
             ? throw RefusedException.NotFound($"the bucket of {region} has no topic {unknown} of tenant {tenant ?? TenantId.Development.Name}; `fed restore --list` shows what it has")
             : steps.Count == 0 && tenant is not null && !isTenant(tenant) ? throw RefusedException.NotFound($"there is no tenant {tenant}")
@@ -170,7 +170,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
     /// <summary>The failover in the last step aborts open transactions, and lets producers continue although their last records are missing.</summary>
     private async Task<RestoreStep> RestoreLocalAsync(RestoreStep step, CancellationToken cancel)
     {
-        var (stored, (tenant, name)) = (step.Stored, GroupRules.Split(step.Stored.Name));
+        var (stored, (tenant, name)) = (step.Stored, QualifiedName.Parse(step.Stored.Name));
         var epoch = Math.Max(1, stored.FencingEpoch) + 1;
         var topic = new FederatedTopic(new(tenant), name, stored.Partitions.Count, region, [], epoch, step.StoredConfigs) { HomeId = stored.TopicId, LastFailover = epoch };
 

@@ -4,6 +4,7 @@ using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Authentication;
 using Hosting;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Tenants;
@@ -105,7 +106,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
             DefaultRegion = reachable.FirstOrDefault()?.Region.Name,
             SecurityProtocol = reachable.FirstOrDefault()?.SignIn!.SecurityProtocol ?? "SASL_PLAINTEXT",
             Mechanism = SaslMechanisms.ScramSha512,
-            Username = $"{tenant}.{name}",
+            Username = QualifiedName.Of(tenant, name),
             Password = password,
             Ca = authorities.Count > 0 ? string.Concat(authorities) : null,
         };

@@ -30,7 +30,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
         var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         return reply.Error != FederationError.None
             ? new(reply.Error, reply.Message, null, true)
-            : First(await Task.WhenAll(command.Parts.Select(part => control.CompleteAsync(ledger.Image.Topics[$"{part.Tenant}.{part.Name}"], cancel))).ConfigureAwait(false));
+            : First(await Task.WhenAll(command.Parts.Select(part => control.CompleteAsync(ledger.Image.Topics[QualifiedName.Of(part.Tenant, part.Name)], cancel))).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -41,12 +41,12 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
     {
         var (tenant, name) = (command.Tenant, command.Name);
         var before = ledger.Image;
-        if (control.Preview(command) is { Error: FederationError.None, Topic: { } first } && before.ActiveActive.TryGetValue($"{tenant}.{name}", out var whole))
+        if (control.Preview(command) is { Error: FederationError.None, Topic: { } first } && before.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var whole))
         {
             var writers = command.Regions.Select(static region => new RegionId(region)).Except(whole.Regions).ToList();
             var parts = whole.RegionalNames.Concat(writers.Select(region => ActiveActiveTopic.RegionalName(name, region.Name))).ToList();
             var missing = first.Mirrors.Add(first.Home)
-                .SelectMany(region => parts.Where(part => !Has(before.Topics.GetValueOrDefault($"{tenant}.{part}"), region)).Select(part => (Name: part, Region: region)))
+                .SelectMany(region => parts.Where(part => !Has(before.Topics.GetValueOrDefault(QualifiedName.Of(tenant, part)), region)).Select(part => (Name: part, Region: region)))
                 .Concat(writers.Select(region => (Name: name, Region: region)));
             var checks = missing.Select(topic => control.WhyRefusedAsync(first with { Name = topic.Name }, topic.Region, cancel))
                 .Append(control.WhyNotMirroredAsync(first with { Home = whole.Regions[0], Mirrors = [.. writers] }, cancel));
@@ -64,7 +64,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
 
         // The new topics come first, because the caller sees the first outcome. Of the other topics, wait only for the new mirrors: those in a lost region do not open.
         var image = ledger.Image;
-        var opening = image.ActiveActive[$"{tenant}.{name}"].RegionalNames.Reverse().Select(part => image.Topics[$"{tenant}.{part}"])
+        var opening = image.ActiveActive[QualifiedName.Of(tenant, name)].RegionalNames.Reverse().Select(part => image.Topics[QualifiedName.Of(tenant, part)])
             .Select(part => command.Regions.Contains(part.Home.Name) ? part : part with { Mirrors = part.Mirrors.RemoveAll(region => !command.Regions.Contains(region.Name)) });
         var completing = opening.Select(part => control.CompleteAsync(part, cancel, hasRecords: !command.Regions.Contains(part.Home.Name)));
         return First(await Task.WhenAll(completing).ConfigureAwait(false));
@@ -73,12 +73,12 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
     /// <summary>Deletes the topics of all regions. Null: there is no active-active topic of this name.</summary>
     public async Task<ControlOutcome?> DeleteAsync(string tenant, string name, CancellationToken cancel)
     {
-        if (!ledger.Image.ActiveActive.TryGetValue($"{tenant}.{name}", out var topic))
+        if (!ledger.Image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var topic))
         {
             return null;
         }
 
-        var parts = topic.AllNames().Select(part => ledger.Image.Topics.GetValueOrDefault($"{tenant}.{part}")).OfType<FederatedTopic>().ToList();
+        var parts = topic.AllNames().Select(part => ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, part))).OfType<FederatedTopic>().ToList();
         var reply = await ledger.ExecuteAsync(new FederationCommand.PartRegions(tenant, name), cancel).ConfigureAwait(false);
         return reply.Error != FederationError.None || parts.Count == 0
             ? new(reply.Error, reply.Message, null, true)
@@ -89,7 +89,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
     /// <param name="first">The regional topic whose members the description itself has, if there is one with this name.</param>
     internal async Task<TopicResource?> DescribeAsync(string tenant, string name, string? first, CancellationToken cancel)
     {
-        var names = ledger.Image.ActiveActive.GetValueOrDefault($"{tenant}.{name}")?.RegionalNames.Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>();
+        var names = ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, name))?.RegionalNames.Order(StringComparer.Ordinal) ?? Enumerable.Empty<string>();
         var parts = (await Task.WhenAll(names.Select(part => control.TopicAsync(tenant, part, cancel))).ConfigureAwait(false)).OfType<TopicResource>().ToArray();
         return parts.Length == 0 ? null : (Array.Find(parts, part => part.Name == first) ?? parts[0]) with { RegionalTopics = parts };
     }

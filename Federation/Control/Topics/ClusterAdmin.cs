@@ -25,9 +25,9 @@ public sealed record ClusterTopic(Guid Id, int Partitions)
 /// The admin client of a region's cluster: creates and removes topics through the Kafka protocol. Connects when needed, one call at a time. A call that is not
 /// answered in time closes the connection and throws <see cref="IOException"/>; the next call goes to another broker.
 /// </summary>
-/// <param name="brokers">One or more brokers of the cluster. Any broker accepts these calls.</param>
+/// <param name="cluster">The cluster. Any broker accepts these calls.</param>
 /// <param name="clock">The clock for the time limits of calls.</param>
-public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock) : IAsyncDisposable
+public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDisposable
 {
     // The cluster's own time limit is shorter than ours, so that we get its error and not only a timeout.
     private const int TimeoutMs = 20_000;
@@ -47,23 +47,29 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private static readonly TimeSpan ReadAgainAfter = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _one = new(1, 1);
-    private readonly BootstrapBrokers _brokers = new(brokers, ClusterCalls.ClientId, time: clock.Provider);
+    private readonly ClusterClient _client = new(cluster, ControlClients.ClientId, clock.Provider, ClusterConnection.QueryLimit);
     private bool _canHaveMirrors;
+
+    /// <summary>For a cluster that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    public ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
+        : this(ClusterAddress.OfProcess(brokers), clock)
+    {
+    }
 
     /// <summary>The clock that times the calls.</summary>
     internal Clock Clock => clock;
 
-    /// <summary>The brokers that it was created with.</summary>
-    internal IReadOnlyList<DnsEndPoint> Brokers => brokers;
+    /// <summary>The cluster that it calls.</summary>
+    internal ClusterAddress Cluster => cluster;
 
     /// <summary>The same cluster, for questions about the homes of its topics.</summary>
-    internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(brokers, clock);
+    internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(cluster, clock);
 
     /// <summary>Describes the same cluster.</summary>
-    internal ClusterInspector Inspector { get; } = new(brokers, clock);
+    internal ClusterInspector Inspector { get; } = new(cluster, clock);
 
     /// <summary>Computes digests of the same cluster's logs.</summary>
-    internal LogDigester Digester { get; } = new(brokers, clock);
+    internal LogDigester Digester { get; } = new(cluster, clock);
 
     /// <summary>
     /// Creates a topic, or only checks whether the cluster would create it. Throws <see cref="IOException"/> when the cluster is out of reach.
@@ -86,18 +92,18 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
                 },
             ],
         };
-        using var reply = await CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, cancel, Limit).ConfigureAwait(false);
-        var result = reply.Message.Topics[0];
+        var answer = await CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, cancel, Limit).ConfigureAwait(false);
+        var result = answer.Topics[0];
         return ((ErrorCode)result.ErrorCode, result.ErrorMessage, result.TopicId);
     }
 
     /// <summary>Whether the cluster can refuse writes while it has no lease. Apache Kafka cannot: it closes the connection when it receives an unknown request.</summary>
     public async Task<bool> HasLeasesAsync(CancellationToken cancel)
     {
-        var broker = _brokers.Current;
+        var broker = _client.Any;
         try
         {
-            using var reply = await CallAsync<GrantLeaseRequest, GrantLeaseResponse>(new(), 0, cancel).ConfigureAwait(false);
+            await CallAsync<GrantLeaseRequest, GrantLeaseResponse>(new(), 0, cancel).ConfigureAwait(false);
             return true;
         }
         catch (IOException e) when (broker.IsClosedByBroker(e))
@@ -111,8 +117,8 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     public async Task<(ErrorCode Error, string? Message)> AddPartitionsAsync(string clusterName, int partitions, CancellationToken cancel)
     {
         var request = new CreatePartitionsRequest { TimeoutMs = TimeoutMs, Topics = [new() { Name = clusterName, Count = partitions, Assignments = null }] };
-        using var reply = await CallAsync<CreatePartitionsRequest, CreatePartitionsResponse>(request, CreatePartitionsVersion, cancel, Limit).ConfigureAwait(false);
-        var result = reply.Message.Results[0];
+        var answer = await CallAsync<CreatePartitionsRequest, CreatePartitionsResponse>(request, CreatePartitionsVersion, cancel, Limit).ConfigureAwait(false);
+        var result = answer.Results[0];
         return ((ErrorCode)result.ErrorCode, result.ErrorMessage);
     }
 
@@ -120,8 +126,8 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     public async Task<(ErrorCode Error, string? Message)> DeleteAsync(Guid id, CancellationToken cancel)
     {
         var request = new DeleteTopicsRequest { TimeoutMs = TimeoutMs, Topics = [new() { TopicId = id }] };
-        using var reply = await CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel, Limit).ConfigureAwait(false);
-        var result = reply.Message.Responses[0];
+        var answer = await CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, DeleteTopicsVersion, cancel, Limit).ConfigureAwait(false);
+        var result = answer.Responses[0];
         return ((ErrorCode)result.ErrorCode, result.ErrorMessage);
     }
 
@@ -135,7 +141,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
             try
             {
                 _canHaveMirrors = await FirstAnswer.OfAsync(
-                    brokers, static (broker, c) => MirrorSupport.AskAsync(broker.Host, broker.Port, ClusterCalls.ClientId, c), static _ => { }, Patience, both.Token).ConfigureAwait(false);
+                    cluster.Bootstrap, (broker, c) => MirrorSupport.AskAsync(cluster, broker, ControlClients.ClientId, c), static _ => { }, Patience, both.Token).ConfigureAwait(false);
             }
             catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
             {
@@ -149,9 +155,7 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     /// <summary>The topic; null and an error when it does not exist (UNKNOWN_TOPIC_OR_PARTITION) or the cluster cannot tell.</summary>
     public async Task<(ErrorCode Error, ClusterTopic? Topic)> FindAsync(string clusterName, CancellationToken cancel)
     {
-        var request = new MetadataRequest { Topics = [new() { Name = clusterName }], AllowAutoTopicCreation = false };
-        using var reply = await CallAsync<MetadataRequest, MetadataResponse>(request, MetadataVersion, cancel).ConfigureAwait(false);
-        var topic = reply.Message.Topics[0];
+        var topic = (await OneAtATimeAsync(() => _client.MetadataAsync([clusterName], cancel), cancel).ConfigureAwait(false)).Topics[0];
         var replicas = topic.Partitions.Select(static partition => partition.ReplicaNodes.Count).DefaultIfEmpty().Min();
         return ((ErrorCode)topic.ErrorCode, topic.ErrorCode == (short)ErrorCode.None ? new(topic.TopicId, topic.Partitions.Count) { Replicas = replicas } : null);
     }
@@ -163,8 +167,8 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
         {
             Resources = [.. clusterNames.Select(name => new DescribeConfigsRequest.DescribeConfigsResource { ResourceType = TopicResource, ResourceName = name, ConfigurationKeys = null })],
         };
-        using var reply = await CallAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, DescribeConfigsVersion, cancel).ConfigureAwait(false);
-        return reply.Message.Results.Where(static r => r.ErrorCode == 0).ToDictionary(
+        var answer = await CallAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, DescribeConfigsVersion, cancel).ConfigureAwait(false);
+        return answer.Results.Where(static r => r.ErrorCode == 0).ToDictionary(
             static r => r.ResourceName,
             static r => r.Configs.Where(static c => c is { ConfigSource: DynamicTopicConfig, Value: not null, IsSensitive: false })
                 .ToImmutableSortedDictionary(static c => c.Name, static c => c.Value!, StringComparer.Ordinal),
@@ -215,21 +219,17 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     internal Task<IReadOnlyDictionary<string, int>> ListAsync(CancellationToken cancel, string? prefix = null) => WithAnyBrokerAsync<IReadOnlyDictionary<string, int>>(
         async limited =>
         {
-            using var reply = await CallAsync<MetadataRequest, MetadataResponse>(new() { Topics = null, TopicPrefix = prefix }, MetadataVersion, limited).ConfigureAwait(false);
-            return reply.Message.Topics.Where(static topic => topic.Name is not null).ToDictionary(static topic => topic.Name!, static topic => topic.Partitions.Count);
+            var answer = await OneAtATimeAsync(() => _client.MetadataAsync(null, limited, prefix), limited).ConfigureAwait(false);
+            return answer.Topics.Where(static topic => topic.Name is not null).ToDictionary(static topic => topic.Name!, static topic => topic.Partitions.Count);
         },
         cancel);
 
     /// <summary>For calls to certain brokers, such as the leader of a partition. The caller disposes the result.</summary>
-    internal ClusterCalls Open()
-    {
-        var (host, port) = _brokers.Current.Address;
-        return new(new(host, port), clock);
-    }
+    internal ClusterClient Open() => ControlClients.For(cluster.At(_client.Current), clock).Open();
 
     public async ValueTask DisposeAsync()
     {
-        await _brokers.DisposeAsync().ConfigureAwait(false);
+        await _client.DisposeAsync().ConfigureAwait(false);
         await Digester.DisposeAsync().ConfigureAwait(false);
         _one.Dispose();
     }
@@ -238,7 +238,6 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     private const short CreateTopicsVersion = 7;
     private const short CreatePartitionsVersion = 3;
     private const short DeleteTopicsVersion = 6;
-    private const short MetadataVersion = 12;
     private const short DescribeConfigsVersion = 4;
     private const short IncrementalAlterConfigsVersion = 1;
 
@@ -259,9 +258,9 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
             resource.Configs.Add(new() { Name = name, Value = value, ConfigOperation = value is null ? DeleteConfig : SetConfig });
         }
 
-        using var reply = await CallAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
+        var answer = await CallAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(
             new() { Resources = [resource], ValidateOnly = validateOnly }, IncrementalAlterConfigsVersion, cancel, Limit).ConfigureAwait(false);
-        return reply.Message.Responses[0] is { ErrorCode: not 0 } result ? SettingsAnswer.Refused((ErrorCode)result.ErrorCode, result.ErrorMessage) : null;
+        return answer.Responses[0] is { ErrorCode: not 0 } result ? SettingsAnswer.Refused((ErrorCode)result.ErrorCode, result.ErrorMessage) : null;
     }
 
     /// <summary>Runs calls that may be repeated. If a broker fails, repeats them with the next one, within <see cref="OperatorTimeout"/>.</summary>
@@ -269,42 +268,33 @@ public sealed class ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock
     {
         using var late = new CancellationTokenSource(OperatorTimeout, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-        for (var attempt = 1; ; attempt++)
+        try
         {
-            try
-            {
-                return await calls(both.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
-            {
-                throw new IOException($"its cluster did not answer within {OperatorTimeout.TotalSeconds:0} s", e);
-            }
-            catch (Exception e) when (BrokerFailure.Is(e))
-            {
-                if (attempt >= brokers.Count)
-                {
-                    throw new IOException($"its cluster is unreachable: {e.Message}", e);
-                }
-            }
+            return await _client.WithAnyBrokerAsync(() => calls(both.Token)).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
+        {
+            throw new IOException($"its cluster did not answer within {OperatorTimeout.TotalSeconds:0} s", e);
+        }
+        catch (Exception e) when (BrokerFailure.Is(e))
+        {
+            throw new IOException($"its cluster is unreachable: {e.Message}", e);
         }
     }
 
     /// <param name="within">The time limit; null: that for requests that a broker answers from memory.</param>
-    private async Task<FrameReply<TResponse>> CallAsync<TRequest, TResponse>(
-        TRequest request, short maxVersion, CancellationToken cancel, TimeSpan? within = null)
+    private Task<TResponse> CallAsync<TRequest, TResponse>(TRequest request, short maxVersion, CancellationToken cancel, TimeSpan? within = null)
         where TRequest : IWireMessage<TRequest>, new()
-        where TResponse : IWireMessage<TResponse>, new()
+        where TResponse : IWireMessage<TResponse>, new() =>
+        OneAtATimeAsync(() => _client.AskAsync<TRequest, TResponse>(request, maxVersion, cancel, within), cancel);
+
+    /// <summary>A broker answers in order. So a short call after a slow one would reach its time limit, and close the connection of both.</summary>
+    private async Task<T> OneAtATimeAsync<T>(Func<Task<T>> call, CancellationToken cancel)
     {
         await _one.WaitAsync(cancel).ConfigureAwait(false);
-        var broker = _brokers.Current;
         try
         {
-            return await broker.CallAsync<TRequest, TResponse>(request, maxVersion: maxVersion, within: within, cancel: cancel).ConfigureAwait(false);
-        }
-        catch (IOException)
-        {
-            _brokers.AskAnother(broker);
-            throw;
+            return await call().ConfigureAwait(false);
         }
         finally
         {

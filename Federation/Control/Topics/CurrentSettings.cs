@@ -33,7 +33,7 @@ internal sealed class CurrentSettings(IControlLedger ledger, ControlOptions opti
         return WithSettings(described) with { RegionalTopics = described.RegionalTopics?.Select(WithSettings).ToArray(), Warnings = warnings.Length > 0 ? warnings : null };
 
         TopicResource WithSettings(TopicResource part) =>
-            image.Topics.TryGetValue($"{part.Tenant}.{part.Name}", out var topic) ? part with { Configs = topic.Configs.ToDictionary() } : part;
+            image.Topics.TryGetValue(QualifiedName.Of(part.Tenant, part.Name), out var topic) ? part with { Configs = topic.Configs.ToDictionary() } : part;
     }
 
     private async Task<(List<FederatedTopic> Topics, string? Warning)> ReadAsync(RegionId home, IEnumerable<FederatedTopic> topics, CancellationToken cancel)

@@ -18,7 +18,7 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
     {
         var answers = await Task.WhenAll(options.Regions().Select(region => ReadAsync(region.Region, cancel))).ConfigureAwait(false);
         var topics = answers.SelectMany(static answer => answer.Topics).Where(topic => tenant is null || topic.Tenant == tenant)
-            .OrderBy(static topic => $"{topic.Tenant}.{topic.Name}", StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
+            .OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
         return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>()] };
     }
 

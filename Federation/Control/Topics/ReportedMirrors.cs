@@ -28,5 +28,5 @@ internal sealed class ReportedMirrors(IReadOnlyList<(RegionId Region, RegionRepo
         [.. regions.Where(static region => region.Report.Findings.Any(static finding => finding.Code == FindingKind.RegionUnreachable.Code)).Select(static region => region.Region.Name)]);
 
     private IEnumerable<PartitionMirrorStatus> Of(Func<string, bool> isWanted) =>
-        regions.SelectMany(static region => region.Report.Mirrors).Where(mirror => isWanted(GroupRules.Split(mirror.Topic).Tenant));
+        regions.SelectMany(static region => region.Report.Mirrors).Where(mirror => isWanted(QualifiedName.Parse(mirror.Topic).Tenant));
 }

@@ -33,7 +33,7 @@ public sealed partial class SchemaLogs(
     public Clock Clock { get; init; } = Clock.System;
 
     /// <summary>The name of a tenant's log on the clusters.</summary>
-    public static string ClusterTopicOf(string tenant) => $"{tenant}.{FederatedTopic.SchemaLogName}";
+    public static string ClusterTopicOf(string tenant) => QualifiedName.Of(tenant, FederatedTopic.SchemaLogName);
 
     /// <summary>
     /// Returns true when the region has the tenant's log; a new mirror first has to catch up. Returns false, and logs the reason, when it does not get one within the time limit.

@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
 using Federation.Core.Homes;
+using Kernel.Ids;
 
 namespace Federation.Control.Topics;
 
@@ -22,7 +23,7 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
     /// <summary>Changes a topic's mode, and waits until its home has confirmed it.</summary>
     public async Task<ControlOutcome> SetAsync(string tenant, string name, FailoverMode mode, CancellationToken cancel)
     {
-        if (ledger.Image.ActiveActive.ContainsKey($"{tenant}.{name}"))
+        if (ledger.Image.ActiveActive.ContainsKey(QualifiedName.Of(tenant, name)))
         {
             // Its regional topics are always manual.
             return mode == FailoverMode.Auto
@@ -36,7 +37,7 @@ public sealed class TopicFailover(ControlNode control, IControlLedger ledger)
         }
 
         // The home's cluster may be Apache Kafka, which accepts writes without a lease.
-        if (mode == FailoverMode.Auto && ledger.Image.Topics.TryGetValue($"{tenant}.{name}", out var topic)
+        if (mode == FailoverMode.Auto && ledger.Image.Topics.TryGetValue(QualifiedName.Of(tenant, name), out var topic)
             && await control.WhyRefusedAsync(topic with { Failover = mode }, topic.Home, cancel).ConfigureAwait(false) is { Error: FederationError.Invalid } refused)
         {
             return refused;

@@ -13,7 +13,7 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
     /// </summary>
     public async Task<ControlOutcome> AddAsync(string tenant, string name, IReadOnlyList<string> regions, CancellationToken cancel)
     {
-        var names = ledger.Image.ActiveActive.TryGetValue($"{tenant}.{name}", out var whole) ? whole.RegionalNames : [name];
+        var names = ledger.Image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var whole) ? whole.RegionalNames : [name];
 
         // JSON may have null instead of a name.
         var commands = names.SelectMany(topic => regions.Select(region => new FederationCommand.AddMirror(tenant, topic, region ?? ""))).ToList();
@@ -42,7 +42,7 @@ public sealed class TopicMirrors(ControlNode control, IControlLedger ledger)
 
     /// <summary>Why one of the regions gets no mirror although <see cref="AddAsync"/> accepts it; null if none of them is the topic's home.</summary>
     internal string? WhyNotNeeded(string tenant, string name, IReadOnlyList<string> regions) =>
-        ledger.Image.Topics.TryGetValue($"{tenant}.{name}", out var topic) && regions.Contains(topic.Home.Name) ? $"{topic.Home} is the home: it needs no mirror" : null;
+        ledger.Image.Topics.TryGetValue(QualifiedName.Of(tenant, name), out var topic) && regions.Contains(topic.Home.Name) ? $"{topic.Home} is the home: it needs no mirror" : null;
 
     /// <summary>Why a region cannot have the mirror: the ledger refuses it, or the region's cluster has another topic with this name or is Apache Kafka.</summary>
     private async Task<ControlOutcome?> WhyRefusedAsync(FederationCommand.AddMirror add, CancellationToken cancel)

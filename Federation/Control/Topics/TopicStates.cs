@@ -60,11 +60,11 @@ internal static class TopicStates
     public static MirrorResource Describe(PartitionMirrorStatus status)
     {
         // A tenant's name holds no dot, so the first one ends the prefix.
-        var dot = status.Topic.IndexOf('.', StringComparison.Ordinal);
+        var name = QualifiedName.Parse(status.Topic);
         return new MirrorResource
         {
-            Tenant = status.Topic[..dot],
-            Topic = status.Topic[(dot + 1)..],
+            Tenant = name.Tenant,
+            Topic = name.Name,
             Partition = status.Partition,
             Source = status.SourceRegion,
             Region = status.Region,

@@ -11,8 +11,7 @@ using Protocol.Wire.Records;
 namespace Federation.Control.Verification;
 
 /// <summary>Reads logs from a region's cluster like a consumer, so the cluster may be Apache Kafka, and computes their digests. Thread-safe.</summary>
-/// <param name="brokers">Some of the cluster's brokers.</param>
-internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock clock) : IAsyncDisposable
+internal sealed class LogDigester(ClusterAddress cluster, Clock clock) : IAsyncDisposable
 {
     private const short ListOffsetsVersion = 7;
     private const short ConfigsVersion = 4;
@@ -23,7 +22,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
     private const int FetchBytes = 1024 * 1024;
 
     // A comparison of many partitions would otherwise use up the machine's ports.
-    private readonly ConcurrentBag<ClusterCalls> _idle = [];
+    private readonly ConcurrentBag<ClusterClient> _idle = [];
 
     /// <summary>Throws <see cref="IOException"/> when the partition cannot be read.</summary>
     public async Task<LogDigest> ReadAsync(DigestRequest request, CancellationToken cancel)
@@ -61,7 +60,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
         }
     }
 
-    private static async Task<LogDigest> ReadAsync(ClusterCalls calls, DigestRequest request, CancellationToken cancel)
+    private static async Task<LogDigest> ReadAsync(ClusterClient calls, DigestRequest request, CancellationToken cancel)
     {
         if (!(await calls.LayoutAsync([request.Topic], cancel).ConfigureAwait(false)).Leaders.TryGetValue((request.Topic, request.Partition), out var leader))
         {
@@ -78,7 +77,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
         return digest.Build() with { IsCompacted = request.ListsBatches && await IsCompactedAsync(calls, request.Topic, cancel).ConfigureAwait(false) };
     }
 
-    private static async Task FetchAsync(ClusterCalls calls, DnsEndPoint leader, DigestRequest request, LogDigestBuilder digest, CancellationToken cancel)
+    private static async Task FetchAsync(ClusterClient calls, DnsEndPoint leader, DigestRequest request, LogDigestBuilder digest, CancellationToken cancel)
     {
         var bytes = Math.Min(FetchBytes, request.MaxBytes);
         var fetch = new FetchRequest
@@ -103,7 +102,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
         digest.Add(fetched.Records.Memory.Span, new AbortedRecords(fetched.AbortedTransactions));
     }
 
-    private static async Task<long> OffsetAsync(ClusterCalls calls, DnsEndPoint leader, DigestRequest request, long place, CancellationToken cancel)
+    private static async Task<long> OffsetAsync(ClusterClient calls, DnsEndPoint leader, DigestRequest request, long place, CancellationToken cancel)
     {
         var question = new ListOffsetsRequest
         {
@@ -116,7 +115,7 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
         return answer is { ErrorCode: 0, Offset: >= 0 } ? answer.Offset : throw new IOException($"the broker does not say where the log ends: {(ErrorCode)answer.ErrorCode}");
     }
 
-    private static async Task<bool> IsCompactedAsync(ClusterCalls calls, string topic, CancellationToken cancel)
+    private static async Task<bool> IsCompactedAsync(ClusterClient calls, string topic, CancellationToken cancel)
     {
         var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = ["cleanup.policy"] }] };
         var answer = await calls.AskAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, ConfigsVersion, cancel).ConfigureAwait(false);
@@ -126,16 +125,16 @@ internal sealed class LogDigester(IReadOnlyList<DnsEndPoint> brokers, Clock cloc
     }
 
     /// <summary>Connections that have worked before, which may have been closed since; then new ones to each broker.</summary>
-    private IEnumerable<ClusterCalls> Candidates()
+    private IEnumerable<ClusterClient> Candidates()
     {
         if (_idle.TryTake(out var used))
         {
             yield return used;
         }
 
-        foreach (var broker in brokers)
+        foreach (var broker in cluster.Bootstrap)
         {
-            yield return new(broker, clock);
+            yield return ControlClients.For(cluster.At(broker), clock).Open();
         }
     }
 }

@@ -39,7 +39,7 @@ public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IR
         }
 
         var rangeBytes = (int)Math.Min(body.MaxBytes ?? long.MaxValue, DigestRequest.MaxBytesLimit);
-        var comparisons = Array.ConvertAll(ranges, range => new LogComparison($"{range.Tenant}.{range.Topic}", range.Partition, range.From, range.To ?? long.MaxValue, rangeBytes));
+        var comparisons = Array.ConvertAll(ranges, range => new LogComparison(QualifiedName.Of(range.Tenant, range.Topic), range.Partition, range.From, range.To ?? long.MaxValue, rangeBytes));
         var budget = new ReadBudget(body.MaxBytes ?? long.MaxValue);
         using var late = new CancellationTokenSource(TimeSpan.FromMilliseconds(body.TimeoutMs ?? VerifyBody.MaxTimeoutMs), clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
@@ -56,13 +56,13 @@ public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IR
         return (FederationError.None, null, new([.. ranges.Zip(comparisons, (range, comparison) => Describe(range, comparison, TopicOf(image, range)?.Home.Name ?? ""))]));
     }
 
-    private static FederatedTopic? TopicOf(FederationImage image, VerifyRange range) => image.Topics.GetValueOrDefault($"{range.Tenant}.{range.Topic}");
+    private static FederatedTopic? TopicOf(FederationImage image, VerifyRange range) => image.Topics.GetValueOrDefault(QualifiedName.Of(range.Tenant, range.Topic));
 
     /// <summary>The name of an active-active topic stands for the topics of all its regions.</summary>
     private static VerifyRange[] RangesOf(FederationImage image, VerifyBody body)
     {
         var tenant = body.Tenant ?? (body.Topic is null ? null : TenantId.Development.Name);
-        var plain = image.ActiveActive.GetValueOrDefault($"{tenant}.{body.Topic}");
+        var plain = image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, body.Topic));
         return
         [
             .. from topic in image.Topics.Values

@@ -49,7 +49,7 @@ public static class BundleLookUps
     /// <param name="present">The cluster's names of its topics, with their numbers of partitions.</param>
     public static IReadOnlyList<(string Name, int Partitions)> Unadopted(this FederationImage image, FederatedBundle bundle, IReadOnlyDictionary<string, int> present)
     {
-        var prefix = $"{bundle.Tenant.Name}.";
+        var prefix = QualifiedName.PrefixOf(bundle.Tenant);
         return
         [
             .. present.Where(topic => topic.Key.StartsWith(prefix, StringComparison.Ordinal) && !image.Topics.ContainsKey(topic.Key))

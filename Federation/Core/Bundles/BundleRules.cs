@@ -144,7 +144,7 @@ internal static class BundleRules
 
     /// <summary>Names that begin with an underscore are those of internal topics, such as the log of the schema registry. The prefix is a part of the commit log's name.</summary>
     private static string? WhyIllegalPrefix(string tenant, string prefix) =>
-        Limits.MaxTopicNameChars - $"{tenant}.{FederatedBundle.LogPrefix}".Length is var most && prefix.Length > most ? $"a bundle's prefix can have at most {most} characters"
+        Limits.MaxTopicNameChars - QualifiedName.Of(tenant, FederatedBundle.LogPrefix).Length is var most && prefix.Length > most ? $"a bundle's prefix can have at most {most} characters"
         : prefix is "" or ['_', ..] || TopicFork.IsNameOfFork(prefix) || FederationLedger.WhyIllegalTopic(tenant, new string('x', FederatedBundle.LogPrefix.Length) + prefix) is not null
             ? "a bundle needs a prefix, such as billing-, with which a topic's name can begin: ASCII letters and digits, '.', '-', and '_' except at the start"
             : null;

@@ -21,7 +21,7 @@ public sealed record FederatedBundle(TenantId Tenant, string Name, string Prefix
     public string LogName => LogPrefix + Prefix;
 
     /// <summary>The commit log's name on the clusters.</summary>
-    public string LogClusterName => $"{Tenant.Name}.{LogName}";
+    public string LogClusterName => QualifiedName.Of(Tenant, LogName);
 
     /// <summary>Whether a tenant's name for a topic is reserved for a commit log.</summary>
     public static bool IsLog(ReadOnlySpan<char> topic) => topic.StartsWith(LogPrefix, StringComparison.Ordinal);

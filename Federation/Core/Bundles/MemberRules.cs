@@ -1,6 +1,7 @@
 using System.Text;
 using Federation.Core.Homes;
 using Kernel;
+using Kernel.Ids;
 using static Federation.Core.Homes.MoveRules;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
 
@@ -31,7 +32,7 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             return Join(bundle, create);
         }
 
-        if (bundle is null || !image.Topics.TryGetValue($"{tenant}.{name}", out var topic))
+        if (bundle is null || !image.Topics.TryGetValue(QualifiedName.Of(tenant, name), out var topic))
         {
             return decideAlone(command);
         }

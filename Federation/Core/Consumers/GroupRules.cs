@@ -1,6 +1,7 @@
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel;
+using Kernel.Ids;
 using Kernel.Machines;
 
 namespace Federation.Core.Consumers;
@@ -34,13 +35,9 @@ public static class GroupRules
     /// <summary>A hold ends by itself after this time, in case its control node fails.</summary>
     public const long HoldMs = 45_000;
 
-    /// <summary>The tenant and the tenant's name in a name of the cluster. Tenant names contain no dot, so it ends at the first one.</summary>
-    public static (string Tenant, string Name) Split(string clusterName) =>
-        clusterName.IndexOf('.', StringComparison.Ordinal) is >= 0 and var dot ? (clusterName[..dot], clusterName[(dot + 1)..]) : ("", clusterName);
-
     /// <summary>What the ledger has about a group, by its name on the clusters.</summary>
     public static GroupEntry EntryOf(FederationImage image, string clusterName) =>
-        Split(clusterName) is var (tenant, name) && image.Tenants.Find(tenant)?.Groups.GetValueOrDefault(name) is { } entry ? entry : GroupEntry.None;
+        QualifiedName.Parse(clusterName) is var (tenant, name) && image.Tenants.Find(tenant)?.Groups.GetValueOrDefault(name) is { } entry ? entry : GroupEntry.None;
 
     /// <summary>The limits that apply to a group, by its name on the clusters.</summary>
     public static LagLimits LimitsOf(FederationImage image, string clusterName) => EntryOf(image, clusterName).Limits ?? LagLimits.Default;

@@ -18,7 +18,7 @@ public static class MeasuredGroups
     [
         .. groups.Select(group => (Group: group, IsFine: group.CrashLoops.Count == 0 && !GroupRules.LimitsOf(image, group.Name).AreExceededBy(group.Total)))
             .OrderBy(static one => one.IsFine).ThenBy(static one => one.Group.Members == 0).ThenBy(static one => one.Group.Name, StringComparer.Ordinal)
-            .GroupBy(static one => GroupRules.Split(one.Group.Name).Tenant).SelectMany(static tenant => tenant.Take(Limits.MaxMeasuredGroupsPerTenant).Index())
+            .GroupBy(static one => QualifiedName.Parse(one.Group.Name).Tenant).SelectMany(static tenant => tenant.Take(Limits.MaxMeasuredGroupsPerTenant).Index())
 
             // Tenants take turns, so that those with many groups do not displace the others.
             .OrderBy(static one => one.Item.IsFine).ThenBy(static one => one.Index).Take(Limits.MaxMeasuredGroups).Select(static one => one.Item.Group),

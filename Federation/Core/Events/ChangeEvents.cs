@@ -21,8 +21,8 @@ internal static class ChangeEvents
                 FederationRecord.OnboardingCompleted completed => [new(FederationEvent.TenantReady) { Tenant = completed.Tenant }],
                 FederationRecord.TenantCreated created when !records.OfType<FederationRecord.OnboardingStarted>().Any() => [new(FederationEvent.TenantReady) { Tenant = created.Tenant }],
                 FederationRecord.TenantStateChanged { State: TenantState.Deleted } deleted => [new(FederationEvent.TenantDeleted) { Tenant = deleted.Tenant }],
-                FederationRecord.OfMove move => OfTopic($"{move.Tenant}.{move.Name}", before, ledger.Image),
-                FederationRecord.RecordsSkipped skipped => OfTopic($"{skipped.Tenant}.{skipped.Name}", before, ledger.Image),
+                FederationRecord.OfMove move => OfTopic(QualifiedName.Of(move.Tenant, move.Name), before, ledger.Image),
+                FederationRecord.RecordsSkipped skipped => OfTopic(QualifiedName.Of(skipped.Tenant, skipped.Name), before, ledger.Image),
                 _ => [],
             });
         }

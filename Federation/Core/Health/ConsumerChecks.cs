@@ -1,4 +1,5 @@
 using Federation.Core.Consumers;
+using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
@@ -21,7 +22,7 @@ public static class ConsumerChecks
         ? FindingKind.TooFewPartitions.About(
             SubjectOf(group),
             $"{group.IdleMembers} of the {group.Members} members of {Named(SubjectOf(group))} {(group.IdleMembers == 1 ? "has" : "have")} no partition, "
-            + $"because {GroupRules.Split(topic.Name).Name} has only {topic.Partitions}",
+            + $"because {QualifiedName.Parse(topic.Name).Name} has only {topic.Partitions}",
             $"Unless they are spares, run fewer members, or {AddPartitions(topic.Name, group.Members, facts)}")
         : null;
 
@@ -62,7 +63,7 @@ public static class ConsumerChecks
                 subject,
                 $"{Named(subject)} reads more slowly than records are written: {waiting}",
                 $"Make the consumers faster{(group.Members < topic?.Partitions ? $", or run up to {topic?.Partitions} members instead of {group.Members}" : "")}. "
-                + $"`fed quota why {GroupRules.Split(group.Name).Tenant}` shows whether a quota slows them."),
+                + $"`fed quota why {QualifiedName.Parse(group.Name).Tenant}` shows whether a quota slows them."),
         };
         return finding with { Partitions = late.Count };
     }
@@ -79,9 +80,9 @@ public static class ConsumerChecks
         return FindingKind.RecordsDeletedUnread.About(
             SubjectOf(group),
             $"{Count(count, "record")} {(count == 1 ? "was" : "were")} deleted before {Named(SubjectOf(group))} had committed {(count == 1 ? "it" : "them")}. "
-            + $"Its offset in {GroupRules.Split(topic).Name}:{first.Partition.Partition} is {first.Committed.Offset}, and the log starts at {first.Committed.Offset + first.Lag!.DeletedRecords}",
+            + $"Its offset in {QualifiedName.Parse(topic).Name}:{first.Partition.Partition} is {first.Committed.Offset}, and the log starts at {first.Committed.Offset + first.Lag!.DeletedRecords}",
             "Its consumers continue where `auto.offset.reset` says, and the usual default skips the remaining records too. To read those, stop the consumers and run "
-            + $"`fed group reset {ArgumentsOf(group.Name, "GROUP")} --topic {AsArgument(GroupRules.Split(topic).Name, "TOPIC")}:"
+            + $"`fed group reset {ArgumentsOf(group.Name, "GROUP")} --topic {AsArgument(QualifiedName.Parse(topic).Name, "TOPIC")}:"
             + $"{string.Join(',', overtaken.Where(at => at.Partition.Topic == topic).Select(static at => at.Partition.Partition))} --to-earliest`. "
             + "Raise the topic's `retention.ms` or `retention.bytes` if the group has to lag so much.")
             with { Partitions = overtaken.Count };
@@ -102,6 +103,6 @@ public static class ConsumerChecks
     private static string AddPartitions(string topic, int count, DoctorFacts facts) =>
         (facts.Image.Topics.ContainsKey(topic)
             ? $"add partitions with `fed topic alter {ArgumentsOf(topic, "TOPIC")} --partitions {count}`"
-            : $"add partitions with `kafka-topics.sh --alter --topic {AsArgument(GroupRules.Split(topic).Name, "TOPIC")} --partitions {count}`")
+            : $"add partitions with `kafka-topics.sh --alter --topic {AsArgument(QualifiedName.Parse(topic).Name, "TOPIC")} --partitions {count}`")
         + ". That moves keys to other partitions, so their records may be read out of order once.";
 }

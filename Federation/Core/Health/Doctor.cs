@@ -69,7 +69,7 @@ public static class Doctor
     }
 
     /// <summary>Whether an application has chosen the topic and its settings. The cluster and the federation create the others.</summary>
-    public static bool IsApplications(string clusterName, FederationImage image) => GroupRules.Split(clusterName) is var (tenant, name)
+    public static bool IsApplications(string clusterName, FederationImage image) => QualifiedName.Parse(clusterName) is var (tenant, name)
         && name != FederatedTopic.SchemaLogName && !Tenancy.TenantNames.IsInternalTopic(name) && !TopicFork.IsNameOfFork(name)
         && !image.Leaving.ContainsKey(clusterName) && image.Tenants.Find(tenant) is { State: not Tenancy.Accounts.TenantState.Deleted };
 

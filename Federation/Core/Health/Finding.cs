@@ -46,7 +46,7 @@ public sealed record FindingSubject(string Kind, string Name)
     public (string? Tenant, string Name) Split() => Kind switch
     {
         "tenant" => (Name, Name),
-        "topic" or "group" when Consumers.GroupRules.Split(Name) is ({ Length: > 0 } tenant, var name) => (tenant, name),
+        "topic" or "group" when QualifiedName.Parse(Name) is ({ Length: > 0 } tenant, var name) => (tenant, name),
         _ => (null, Name),
     };
 }

@@ -17,7 +17,7 @@ public static class GroupChecks
             return null;
         }
 
-        var (tenant, name) = GroupRules.Split(group.Name);
+        var (tenant, name) = QualifiedName.Parse(group.Name);
         var ranges = string.Join(", ", loops.Take(MaxNamedPartitions).Select(static loop => $"{PlaceOf(loop)}:{loop.From}{(loop.To > loop.From ? $"-{loop.To}" : "")}"));
         var evidence = $"group {Shown(group.Name)} is probably in a crash loop. Suspect offsets: {ranges}{(loops.Count > MaxNamedPartitions ? ", …" : "")}. "
             + $"{first.Members} members in a row had {PlaceOf(first)} and ended without committing, within {Math.Ceiling(first.Span.TotalSeconds):0} s; "
@@ -31,5 +31,5 @@ public static class GroupChecks
         return FindingKind.GroupCrashLoop.About(FindingSubject.Group(Shown(group.Name)), evidence, remedy) with { Partitions = loops.Count };
     }
 
-    private static string PlaceOf(CrashLoop loop) => $"{GroupRules.Split(loop.Partition.Topic).Name}:{loop.Partition.Partition}";
+    private static string PlaceOf(CrashLoop loop) => $"{QualifiedName.Parse(loop.Partition.Topic).Name}:{loop.Partition.Partition}";
 }

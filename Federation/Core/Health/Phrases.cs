@@ -19,7 +19,7 @@ internal static class Phrases
 
     /// <summary>The same for a topic or a group, by its name on the clusters.</summary>
     /// <param name="placeholder">See <see cref="AsArgument"/>.</param>
-    public static string ArgumentsOf(string clusterName, string placeholder) => GroupRules.Split(clusterName) is var (tenant, name) && tenant == TenantId.Development.Name
+    public static string ArgumentsOf(string clusterName, string placeholder) => QualifiedName.Parse(clusterName) is var (tenant, name) && tenant == TenantId.Development.Name
         ? AsArgument(name, placeholder)
         : $"{AsArgument(name, placeholder)} --tenant {tenant}";
 

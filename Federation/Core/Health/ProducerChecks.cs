@@ -1,6 +1,7 @@
 using Federation.Core.Connections;
 using Federation.Core.Consumers;
 using Federation.Core.Measurements;
+using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
@@ -37,7 +38,7 @@ public static class ProducerChecks
     /// <summary>The finding about a hot partition, or about its key if most of its records have the same one.</summary>
     public static Finding Of(HotPartition hot)
     {
-        var (subject, (tenant, name)) = (FindingSubject.Topic(hot.Partition.Topic), GroupRules.Split(hot.Partition.Topic));
+        var (subject, (tenant, name)) = (FindingSubject.Topic(hot.Partition.Topic), QualifiedName.Parse(hot.Partition.Topic));
         var (rate, others) = hot.IsBytes ? (Bytes(hot.Rate), Bytes(hot.OthersRate)) : (Count((long)hot.Rate, "record"), $"{hot.OthersRate:0.#}");
         var measured = $"partition {hot.Partition.Partition} of {Named(subject)} gets {rate} per second, and its other partitions {others} on average. "
             + $"It has been hot for {Roughly(hot.Lasted.TotalSeconds)}{(hot.Count > 1 ? $", like {Count(hot.Count - 1, "other partition")}" : "")}";

@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Consumers;
 using Federation.Core.Measurements;
+using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
@@ -33,7 +34,7 @@ public static class RedundancyChecks
 
     private static Finding? OfMirrors(string clusterName, DoctorFacts facts)
     {
-        var (image, (tenant, name)) = (facts.Image, GroupRules.Split(clusterName));
+        var (image, (tenant, name)) = (facts.Image, QualifiedName.Parse(clusterName));
         var federated = image.Topics.GetValueOrDefault(clusterName);
         if (federated is { Mirrors.IsEmpty: false }
             || image.Regions.Keys.FirstOrDefault(region => region != facts.Region.Name && image.Tenants.Find(tenant)?.Regions is { } own && (own.IsEmpty || own.Contains(region)))

@@ -50,7 +50,7 @@ public static class RemovalChecks
     public static IEnumerable<Finding> OfStranded(RegionId region, FederationImage before, IEnumerable<string> present, FederationImage after) =>
         from name in RegionRemovalRules.AllLocalTopics(after, region, null, RegionRemovalRules.AllLocalTopics(before, region, null, present))
             .Except(before.Leftovers.Where(left => left.Region == region).Select(static left => left.Name))
-        let tenant = name[..name.IndexOf('.', StringComparison.Ordinal)]
+        let tenant = QualifiedName.Parse(name).Tenant
         where after.Tenants.Find(tenant) is { State: not TenantState.Deleted, Regions: { IsEmpty: false } regions } && !regions.Contains(region.Name)
         select FindingKind.RegionRemovalUnfinished.About(
             FindingSubject.Topic(name),

@@ -46,15 +46,15 @@ internal static class ActiveActiveRules
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.AddWriters add)
     {
-        if (!image.ActiveActive.TryGetValue($"{add.Tenant}.{add.Name}", out var whole))
+        if (!image.ActiveActive.TryGetValue(QualifiedName.Of(add.Tenant, add.Name), out var whole))
         {
             return WhyKept(image, add.Tenant, add.Name) is { } kept ? Refuse(FederationError.Invalid, $"{kept}; alter that")
-                : image.Topics.TryGetValue($"{add.Tenant}.{add.Name}", out var single)
+                : image.Topics.TryGetValue(QualifiedName.Of(add.Tenant, add.Name), out var single)
                     ? Refuse(FederationError.Invalid, $"topic {add.Name} has one home, {single.Home}: only topics that were created as active-active get further regions that write")
                 : Refuse(FederationError.NotFound, $"tenant {add.Tenant} has no active-active topic {add.Name}");
         }
 
-        var present = whole.RegionalNames.Select(name => image.Topics[$"{add.Tenant}.{name}"]).ToList();
+        var present = whole.RegionalNames.Select(name => image.Topics[QualifiedName.Of(add.Tenant, name)]).ToList();
 
         // JSON may have null instead of a name.
         var added = add.Regions.Select(static region => region ?? "").Except(whole.Regions.Select(static region => region.Name)).ToList();
@@ -66,7 +66,7 @@ internal static class ActiveActiveRules
         var places = present.SelectMany(static part => part.Mirrors.Prepend(part.Home)).Select(static region => region.Name).Union(added).ToList();
 
         // A region that has written before continues its regional topic.
-        var continued = added.Where(region => whole.FormerRegions.Contains(new(region))).Select(region => image.Topics[$"{add.Tenant}.{ActiveActiveTopic.RegionalName(add.Name, region)}"]).ToList();
+        var continued = added.Where(region => whole.FormerRegions.Contains(new(region))).Select(region => image.Topics[QualifiedName.Of(add.Tenant, ActiveActiveTopic.RegionalName(add.Name, region))]).ToList();
         var partitions = present.Max(static part => part.Partitions);
         var grown = continued.Where(part => part.Partitions < partitions)
             .Select(part => PartitionRules.Decide(image, new FederationCommand.AddPartitions(add.Tenant, part.Name, partitions))).ToList();
@@ -107,7 +107,7 @@ internal static class ActiveActiveRules
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RemoveWriter remove)
     {
-        if (!image.ActiveActive.TryGetValue($"{remove.Tenant}.{remove.Name}", out var whole))
+        if (!image.ActiveActive.TryGetValue(QualifiedName.Of(remove.Tenant, remove.Name), out var whole))
         {
             return Refuse(FederationError.NotFound, $"tenant {remove.Tenant} has no active-active topic {remove.Name}");
         }
@@ -121,20 +121,20 @@ internal static class ActiveActiveRules
 
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.PartRegions part)
     {
-        if (!image.ActiveActive.TryGetValue($"{part.Tenant}.{part.Name}", out var topic))
+        if (!image.ActiveActive.TryGetValue(QualifiedName.Of(part.Tenant, part.Name), out var topic))
         {
             return Refuse(FederationError.NotFound, $"tenant {part.Tenant} has no active-active topic {part.Name}");
         }
 
-        var parts = topic.AllNames().Where(name => image.Topics.ContainsKey($"{part.Tenant}.{name}")).ToList();
-        if (parts.Select(name => ForkRules.WhyKept(image.Topics[$"{part.Tenant}.{name}"])).FirstOrDefault(static why => why is not null) is { } forked)
+        var parts = topic.AllNames().Where(name => image.Topics.ContainsKey(QualifiedName.Of(part.Tenant, name))).ToList();
+        if (parts.Select(name => ForkRules.WhyKept(image.Topics[QualifiedName.Of(part.Tenant, name)])).FirstOrDefault(static why => why is not null) is { } forked)
         {
             return Refuse(FederationError.Conflict, forked);
         }
 
         return new(
             [new FederationRecord.RegionsParted(part.Tenant, part.Name), .. parts.Select(name => new FederationRecord.TopicLeaving(part.Tenant, name))],
-            new FederationReply(FederationError.None, Topic: parts.Count == 0 ? null : image.Topics[$"{part.Tenant}.{parts[0]}"]));
+            new FederationReply(FederationError.None, Topic: parts.Count == 0 ? null : image.Topics[QualifiedName.Of(part.Tenant, parts[0])]));
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.OfActiveActive record) => record switch
@@ -142,43 +142,43 @@ internal static class ActiveActiveRules
         FederationRecord.RegionsJoined joined => image with
         {
             ActiveActive = image.ActiveActive.SetItem(
-                $"{joined.Tenant}.{joined.Name}",
+                QualifiedName.Of(joined.Tenant, joined.Name),
                 new(new TenantId(joined.Tenant), joined.Name, [.. joined.Regions.Select(region => new RegionId(region))])
                 {
-                    FormerRegions = image.ActiveActive.GetValueOrDefault($"{joined.Tenant}.{joined.Name}")?.FormerRegions.RemoveAll(former => joined.Regions.Contains(former.Name)) ?? [],
+                    FormerRegions = image.ActiveActive.GetValueOrDefault(QualifiedName.Of(joined.Tenant, joined.Name))?.FormerRegions.RemoveAll(former => joined.Regions.Contains(former.Name)) ?? [],
                 }),
         },
-        FederationRecord.RegionsParted parted => image with { ActiveActive = image.ActiveActive.Remove($"{parted.Tenant}.{parted.Name}") },
+        FederationRecord.RegionsParted parted => image with { ActiveActive = image.ActiveActive.Remove(QualifiedName.Of(parted.Tenant, parted.Name)) },
         _ => image,
     };
 
     public static FederationImage Apply(FederationImage image, FederationRecord.WriterRemoved removed) =>
-        image.ActiveActive.TryGetValue($"{removed.Tenant}.{removed.Name}", out var whole) && new RegionId(removed.Region) is var region && whole.Regions.Contains(region)
+        image.ActiveActive.TryGetValue(QualifiedName.Of(removed.Tenant, removed.Name), out var whole) && new RegionId(removed.Region) is var region && whole.Regions.Contains(region)
             ? With(image, whole with { Regions = whole.Regions.Remove(region), FormerRegions = whole.FormerRegions.Add(region) })
             : image;
 
     /// <summary>Forgets a region that no longer writes, if this deleted topic was its regional topic.</summary>
     public static FederationImage Without(FederationImage image, FederatedTopic deleted) =>
-        ActiveActiveTopic.WholeOf(image, deleted.Tenant, deleted.Name) is { } name && image.ActiveActive[$"{deleted.Tenant}.{name}"] is var whole
+        ActiveActiveTopic.WholeOf(image, deleted.Tenant, deleted.Name) is { } name && image.ActiveActive[QualifiedName.Of(deleted.Tenant, name)] is var whole
             ? With(image, whole with { FormerRegions = whole.FormerRegions.RemoveAll(region => ActiveActiveTopic.RegionalName(name, region.Name) == deleted.Name) })
             : image;
 
     /// <summary>The reason why an active-active topic makes this name unavailable; null if it is available.</summary>
     public static string? WhyTaken(FederationImage image, string tenant, string name) =>
-        image.ActiveActive.TryGetValue($"{tenant}.{name}", out var topic)
+        image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var topic)
             ? $"topic {name} exists: {string.Join(", ", topic.Regions)} write to it"
             : WhyKept(image, tenant, name);
 
     /// <summary>The reason why this topic cannot be deleted alone; null if it can.</summary>
     public static string? WhyKept(FederationImage image, string tenant, string name) =>
-        ActiveActiveTopic.WholeOf(image, new(tenant), name) is { } whole && image.ActiveActive[$"{tenant}.{whole}"].RegionalNames.Contains(name)
+        ActiveActiveTopic.WholeOf(image, new(tenant), name) is { } whole && image.ActiveActive[QualifiedName.Of(tenant, whole)].RegionalNames.Contains(name)
             ? $"topic {name} is a region's part of the active-active topic {whole}" : null;
 
-    private static FederationImage With(FederationImage image, ActiveActiveTopic topic) => image with { ActiveActive = image.ActiveActive.SetItem($"{topic.Tenant}.{topic.Name}", topic) };
+    private static FederationImage With(FederationImage image, ActiveActiveTopic topic) => image with { ActiveActive = image.ActiveActive.SetItem(QualifiedName.Of(topic.Tenant, topic.Name), topic) };
 
     /// <summary>The reason why an active-active topic cannot use this name; null if it can. Another topic with the name would be confused with it.</summary>
     private static string? WhyNotFree(FederationImage image, string tenant, string name, string whole) =>
-        WhyTaken(image, tenant, name) ?? (image.Topics.ContainsKey($"{tenant}.{name}") || image.Leaving.ContainsKey($"{tenant}.{name}")
+        WhyTaken(image, tenant, name) ?? (image.Topics.ContainsKey(QualifiedName.Of(tenant, name)) || image.Leaving.ContainsKey(QualifiedName.Of(tenant, name))
             ? $"topic {name} exists, and the active-active topic {whole} needs that name" : null);
 
     private static FederationRecord.TopicCreated Created(FederationCommand.CreateTopic part) =>

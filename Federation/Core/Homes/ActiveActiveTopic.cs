@@ -32,20 +32,20 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
     /// </summary>
     public static string? NameIn(RegionId region, FederationImage image, TenantId tenant, string name)
     {
-        if (image.ActiveActive.IsEmpty || !image.ActiveActive.TryGetValue($"{tenant.Name}.{name}", out var topic))
+        if (image.ActiveActive.IsEmpty || !image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var topic))
         {
             return null;
         }
 
         var regional = RegionalName(name, (topic.Regions.Contains(region) ? region : topic.Regions[0]).Name);
-        return image.Topics.TryGetValue($"{tenant.Name}.{regional}", out var part) && part.IsIn(region) ? regional : null;
+        return image.Topics.TryGetValue(QualifiedName.Of(tenant, regional), out var part) && part.IsIn(region) ? regional : null;
     }
 
     /// <summary>The federated topics that an operator's name means: the regional topics of an active-active topic, the one topic with this name, or none.</summary>
     public static IReadOnlyList<FederatedTopic> TopicsOf(FederationImage image, string tenant, string name) =>
     [
-        .. (image.ActiveActive.TryGetValue($"{tenant}.{name}", out var whole) ? whole.RegionalNames : [name])
-            .Select(topic => image.Topics.GetValueOrDefault($"{tenant}.{topic}")).OfType<FederatedTopic>(),
+        .. (image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var whole) ? whole.RegionalNames : [name])
+            .Select(topic => image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, topic))).OfType<FederatedTopic>(),
     ];
 
     /// <summary>A warning that names the settings in which regional topics differ; null if there are none. Only an operator can choose, because a setting may delete records.</summary>
@@ -60,7 +60,7 @@ public sealed record ActiveActiveTopic(TenantId Tenant, string Name, ImmutableAr
     {
         // Region names contain no dot, so the plain name ends at the last dot.
         var dot = image.ActiveActive.IsEmpty ? -1 : regional.LastIndexOf('.');
-        return dot > 0 && image.ActiveActive.TryGetValue($"{tenant.Name}.{regional[..dot]}", out var topic)
+        return dot > 0 && image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, regional[..dot]), out var topic)
             && new RegionId(regional[(dot + 1)..]) is var region && (topic.Regions.Contains(region) || topic.FormerRegions.Contains(region))
             ? topic.Name
             : null;

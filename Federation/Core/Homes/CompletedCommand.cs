@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Kernel.Ids;
 
 namespace Federation.Core.Homes;
 
@@ -14,7 +15,7 @@ public sealed record CompletedCommand(Guid Id, string? Topic)
     public FederationReply Repeat(FederationImage image) =>
         Topic is null ? new(FederationError.None)
         : (image.Topics.GetValueOrDefault(Topic) ?? image.Leaving.GetValueOrDefault(Topic)) is { } topic ? new(FederationError.None, Topic: topic)
-        : FederationReply.Refused(FederationError.NotFound, $"topic {Topic[(Topic.IndexOf('.', StringComparison.Ordinal) + 1)..]} is deleted");
+        : FederationReply.Refused(FederationError.NotFound, $"topic {QualifiedName.Parse(Topic).Name} is deleted");
 
     /// <summary>Adds a command, and forgets the oldest one if there are too many.</summary>
     public static ImmutableArray<CompletedCommand> Add(ImmutableArray<CompletedCommand> commands, CompletedCommand added) =>

@@ -116,7 +116,7 @@ public sealed record FederatedTopic(
     public ImmutableArray<RegionId> RemovedFrom { get; init; } = [];
 
     /// <summary>The topic's name on the clusters: the tenant's prefix and the name.</summary>
-    public string ClusterName => $"{Tenant.Name}.{Name}";
+    public string ClusterName => QualifiedName.Of(Tenant, Name);
 
     /// <summary>A bug that the rules for this topic have. Only tests set it.</summary>
     internal PlantedBug Bug { get; init; }

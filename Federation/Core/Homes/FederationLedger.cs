@@ -131,8 +131,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.OfCluster cluster => ClusterRules.Apply(image, cluster),
             FederationRecord.TopicCreated created => With(image, created),
             FederationRecord.HomeMade made => WithHome(image, made),
-            FederationRecord.TopicLeaving leaving => Without(image, ClusterName(leaving.Tenant, leaving.Name)),
-            FederationRecord.TopicDeleted deleted => image with { Leaving = image.Leaving.Remove(ClusterName(deleted.Tenant, deleted.Name)) },
+            FederationRecord.TopicLeaving leaving => Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)),
+            FederationRecord.TopicDeleted deleted => image with { Leaving = image.Leaving.Remove(QualifiedName.Of(deleted.Tenant, deleted.Name)) },
             FederationRecord.OfTenant tenant => TenantRules.Apply(image, tenant),
             FederationRecord.TenantsUsed used => UseRules.Apply(image, used),
             FederationRecord.OfMove move => MoveRules.Apply(image, move),
@@ -163,7 +163,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     }
 
     private static FederationImage WithHome(FederationImage image, FederationRecord.HomeMade made) =>
-        image.Topics.TryGetValue(ClusterName(made.Tenant, made.Name), out var topic)
+        image.Topics.TryGetValue(QualifiedName.Of(made.Tenant, made.Name), out var topic)
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { HomeId = made.TopicId }) }
             : PlacementRules.ApplyToLeaving(image, made);
 
@@ -220,7 +220,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Invalid, why);
         }
 
-        var existing = Image.Topics.GetValueOrDefault(ClusterName(create.Tenant, create.Name));
+        var existing = Image.Topics.GetValueOrDefault(QualifiedName.Of(create.Tenant, create.Name));
         var replaced = create.Replaces is { } id && existing?.HomeId == id ? existing : null;
         if ((replaced is null ? ActiveActiveRules.WhyTaken(Image, create.Tenant, create.Name) : ForkRules.WhyKept(replaced)) is { } taken)
         {
@@ -232,7 +232,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.Conflict, $"topic {create.Name} exists: {existing.Partitions} partitions, home {existing.Home}");
         }
 
-        if (Image.Leaving.ContainsKey(ClusterName(create.Tenant, create.Name)))
+        if (Image.Leaving.ContainsKey(QualifiedName.Of(create.Tenant, create.Name)))
         {
             return Refuse(FederationError.Conflict, $"topic {create.Name} was deleted and is still being removed from the clusters; try again");
         }
@@ -254,14 +254,14 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private Decision<FederationRecord, FederationReply> Note(FederationCommand.NoteHome home)
     {
-        if (Image.Leaving.TryGetValue(ClusterName(home.Tenant, home.Name), out var leaving))
+        if (Image.Leaving.TryGetValue(QualifiedName.Of(home.Tenant, home.Name), out var leaving))
         {
             return new(
                 leaving.Ids.Contains(home.TopicId) ? [] : [new FederationRecord.HomeMade(home.Tenant, home.Name, home.TopicId)],
                 new FederationReply(FederationError.None, Topic: leaving));
         }
 
-        if (!Image.Topics.TryGetValue(ClusterName(home.Tenant, home.Name), out var topic))
+        if (!Image.Topics.TryGetValue(QualifiedName.Of(home.Tenant, home.Name), out var topic))
         {
             return Refuse(FederationError.NotFound, $"tenant {home.Tenant} has no federated topic {home.Name}");
         }
@@ -276,13 +276,13 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private Decision<FederationRecord, FederationReply> Delete(FederationCommand.DeleteTopic delete) =>
         ActiveActiveRules.WhyKept(Image, delete.Tenant, delete.Name) is { } kept ? Refuse(FederationError.Conflict, $"{kept}; delete that")
-        : !Image.Topics.TryGetValue(ClusterName(delete.Tenant, delete.Name), out var topic)
+        : !Image.Topics.TryGetValue(QualifiedName.Of(delete.Tenant, delete.Name), out var topic)
             ? Refuse(FederationError.NotFound, $"tenant {delete.Tenant} has no federated topic {delete.Name}")
         : ForkRules.WhyKept(topic) is { } forked ? Refuse(FederationError.Conflict, forked)
         : new([new FederationRecord.TopicLeaving(delete.Tenant, delete.Name)], new FederationReply(FederationError.None, Topic: topic));
 
     private Decision<FederationRecord, FederationReply> Forget(FederationCommand.ForgetTopic forget) =>
-        Image.Leaving.TryGetValue(ClusterName(forget.Tenant, forget.Name), out var topic)
+        Image.Leaving.TryGetValue(QualifiedName.Of(forget.Tenant, forget.Name), out var topic)
             ? new([new FederationRecord.TopicDeleted(forget.Tenant, forget.Name)], new FederationReply(FederationError.None, Topic: topic))
             : new([], new FederationReply(FederationError.None));
 
@@ -334,7 +334,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
                 return image.UnknownRegion(region);
             }
 
-            if ((image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) ?? LeftoverRules.WhyTaken(image, new(region), ClusterName(create.Tenant, create.Name))) is { } notSwept)
+            if ((image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) ?? LeftoverRules.WhyTaken(image, new(region), QualifiedName.Of(create.Tenant, create.Name))) is { } notSwept)
             {
                 return notSwept;
             }
@@ -382,8 +382,6 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     }
 
     internal const string Names = "1 to 32 of a-z, 0-9 and '-', beginning with a letter";
-
-    private static string ClusterName(string tenant, string name) => $"{tenant}.{name}";
 
     private static Decision<FederationRecord, FederationReply> Refuse(FederationError error, string message) => new([], FederationReply.Refused(error, message));
 }

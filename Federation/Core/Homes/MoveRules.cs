@@ -15,7 +15,7 @@ internal static class MoveRules
 
     /// <summary>Decides a command about a topic's home.</summary>
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.OfMove command, Now now) =>
-        !image.Topics.TryGetValue($"{command.Tenant}.{command.Name}", out var topic)
+        !image.Topics.TryGetValue(QualifiedName.Of(command.Tenant, command.Name), out var topic)
             ? Refuse(FederationError.NotFound, $"tenant {command.Tenant} has no federated topic {command.Name}")
             : command switch
             {
@@ -53,7 +53,7 @@ internal static class MoveRules
 
     /// <summary>The ledger after a record about a topic's home.</summary>
     public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record) =>
-        image.Topics.TryGetValue($"{record.Tenant}.{record.Name}", out var topic)
+        image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic)
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, Apply(topic, record)) }
             : image;
 

@@ -1,4 +1,5 @@
 using Kernel;
+using Kernel.Ids;
 using Kernel.Machines;
 
 namespace Federation.Core.Homes;
@@ -13,7 +14,7 @@ internal static class PartitionRules
     {
         var whole = image.ActiveActive.Values.FirstOrDefault(topic => topic.Tenant.Name == add.Tenant && (topic.Name == add.Name || topic.RegionalNames.Contains(add.Name)));
         var names = whole is null ? [add.Name] : whole.RegionalNames.ToList();
-        var topics = names.Select(name => image.Topics.GetValueOrDefault($"{add.Tenant}.{name}")).OfType<FederatedTopic>().ToList();
+        var topics = names.Select(name => image.Topics.GetValueOrDefault(QualifiedName.Of(add.Tenant, name))).OfType<FederatedTopic>().ToList();
         if (topics.Count < names.Count)
         {
             return Refuse(FederationError.NotFound, $"tenant {add.Tenant} has no federated topic {add.Name}");
@@ -52,7 +53,7 @@ internal static class PartitionRules
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.PartitionsAdded added) =>
-        image.Topics.TryGetValue($"{added.Tenant}.{added.Name}", out var topic) && topic.Partitions < added.Partitions
+        image.Topics.TryGetValue(QualifiedName.Of(added.Tenant, added.Name), out var topic) && topic.Partitions < added.Partitions
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { Partitions = added.Partitions }) }
             : image;
 

@@ -12,7 +12,7 @@ internal static class PlacementRules
 {
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.AddMirror add)
     {
-        if (!image.Topics.TryGetValue($"{add.Tenant}.{add.Name}", out var topic))
+        if (!image.Topics.TryGetValue(QualifiedName.Of(add.Tenant, add.Name), out var topic))
         {
             return Refuse(FederationError.NotFound, $"tenant {add.Tenant} has no federated topic {add.Name}");
         }
@@ -34,7 +34,7 @@ internal static class PlacementRules
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.NoteRemoved removed)
     {
         var region = new RegionId(removed.Region);
-        if (!image.Leaving.TryGetValue($"{removed.Tenant}.{removed.Name}", out var topic) || topic.RemovedFrom.Contains(region))
+        if (!image.Leaving.TryGetValue(QualifiedName.Of(removed.Tenant, removed.Name), out var topic) || topic.RemovedFrom.Contains(region))
         {
             return new([], new FederationReply(FederationError.None));
         }
@@ -47,12 +47,12 @@ internal static class PlacementRules
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorAdded added) =>
-        image.Topics.TryGetValue($"{added.Tenant}.{added.Name}", out var topic) && !topic.Mirrors.Contains(new(added.Region))
+        image.Topics.TryGetValue(QualifiedName.Of(added.Tenant, added.Name), out var topic) && !topic.Mirrors.Contains(new(added.Region))
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, WithMirror(topic, new(added.Region))) }
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.TopicRemoved removed) =>
-        image.Leaving.TryGetValue($"{removed.Tenant}.{removed.Name}", out var topic)
+        image.Leaving.TryGetValue(QualifiedName.Of(removed.Tenant, removed.Name), out var topic)
             ? image with { Leaving = image.Leaving.SetItem(topic.ClusterName, topic with { RemovedFrom = topic.RemovedFrom.Add(new(removed.Region)) }) }
             : image;
 
@@ -61,7 +61,7 @@ internal static class PlacementRules
     /// </summary>
     public static FederationImage ApplyToLeaving(FederationImage image, FederationRecord.HomeMade made)
     {
-        if (!image.Leaving.TryGetValue($"{made.Tenant}.{made.Name}", out var topic) || topic.Ids.Contains(made.TopicId))
+        if (!image.Leaving.TryGetValue(QualifiedName.Of(made.Tenant, made.Name), out var topic) || topic.Ids.Contains(made.TopicId))
         {
             return image;
         }

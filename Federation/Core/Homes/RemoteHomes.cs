@@ -36,8 +36,8 @@ public sealed class RemoteHomes
     /// <param name="name">The tenant's name for the topic.</param>
     public static string? WhyTaken(FederationImage image, RegionId region, TenantId tenant, string name)
     {
-        var real = image.ActiveActive.TryGetValue($"{tenant.Name}.{name}", out var whole) ? whole.RegionalNames.First() : name;
-        return !image.Topics.TryGetValue($"{tenant.Name}.{real}", out var topic) ? null
+        var real = image.ActiveActive.TryGetValue(QualifiedName.Of(tenant, name), out var whole) ? whole.RegionalNames.First() : name;
+        return !image.Topics.TryGetValue(QualifiedName.Of(tenant, real), out var topic) ? null
             : topic.IsIn(region) ? $"Topic '{name}' already exists."
             : $"Topic '{name}' already exists in region {topic.Home}, but {region} has no mirror of it. An operator can add one: fed topic alter {name} --tenant {tenant.Name} --mirror {region}";
     }

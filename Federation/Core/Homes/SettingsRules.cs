@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Kernel.Ids;
 using Kernel.Machines;
 
 namespace Federation.Core.Homes;
@@ -8,7 +9,7 @@ internal static class SettingsRules
 {
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.NoteSettings note)
     {
-        if (!image.Topics.TryGetValue($"{note.Tenant}.{note.Name}", out var topic))
+        if (!image.Topics.TryGetValue(QualifiedName.Of(note.Tenant, note.Name), out var topic))
         {
             return new([], FederationReply.Refused(FederationError.NotFound, $"tenant {note.Tenant} has no federated topic {note.Name}"));
         }
@@ -20,7 +21,7 @@ internal static class SettingsRules
     }
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SettingsChanged changed) =>
-        image.Topics.TryGetValue($"{changed.Tenant}.{changed.Name}", out var topic)
+        image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic)
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { Configs = changed.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal) }) }
             : image;
 }

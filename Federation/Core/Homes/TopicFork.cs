@@ -95,7 +95,7 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     }
 
     /// <summary>The name of the fork's topic on its cluster.</summary>
-    public string ClusterNameOf(TenantId tenant) => $"{tenant.Name}.{Topic}";
+    public string ClusterNameOf(TenantId tenant) => QualifiedName.Of(tenant, Topic);
 
     /// <summary>
     /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because older versions

@@ -1,4 +1,5 @@
 using Federation.Core.Consumers;
+using Kernel.Ids;
 using Kernel.Machines;
 
 namespace Federation.Core.Measurements;
@@ -41,7 +42,7 @@ public sealed record PartitionSample(int Index, int Leader, IReadOnlyList<int> R
 public sealed record TopicSample(string Name, Guid Id, IReadOnlyList<PartitionSample> Partitions)
 {
     /// <summary>Empty for the cluster's own topics.</summary>
-    public string Tenant { get; } = GroupRules.Split(Name).Tenant;
+    public string Tenant { get; } = QualifiedName.Parse(Name).Tenant;
 
     /// <summary>The sum of the known sizes; null if none is known.</summary>
     public long? SizeBytes { get; } = Partitions.Any(static partition => partition.SizeBytes is not null) ? Partitions.Sum(static partition => partition.SizeBytes) : null;

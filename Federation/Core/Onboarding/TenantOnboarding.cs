@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
 
 namespace Federation.Core.Onboarding;
 
@@ -36,7 +37,7 @@ public sealed record TenantOnboarding(string Tenant, string Coordinator, Immutab
             return null;
         }
 
-        var missing = Topics.Where(topic => !image.Topics.ContainsKey($"{Tenant}.{topic.Name}")).ToImmutableArray();
+        var missing = Topics.Where(topic => !image.Topics.ContainsKey(QualifiedName.Of(Tenant, topic.Name))).ToImmutableArray();
         var unverified = (account.Regions.IsEmpty ? image.Regions.Keys : account.Regions).Where(region => !Verified.Contains(region)).ToImmutableArray();
         return missing.IsEmpty && unverified.IsEmpty ? new OnboardingStep.Complete() : new OnboardingStep.Build(missing, unverified);
     }

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Kernel.Machines;
 
 namespace Federation.Core.Quotas;
@@ -49,7 +50,7 @@ public static class PartitionQuota
             }
             else if (record is FederationRecord.PartitionsAdded added)
             {
-                (tenant, more) = (added.Tenant, more + added.Partitions - image.Topics[$"{added.Tenant}.{added.Name}"].Partitions);
+                (tenant, more) = (added.Tenant, more + added.Partitions - image.Topics[QualifiedName.Of(added.Tenant, added.Name)].Partitions);
             }
         }
 

@@ -15,8 +15,8 @@ internal static class MirrorRemovalRules
     public static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.RemoveMirror remove)
     {
         var region = new RegionId(remove.Region);
-        var whole = image.ActiveActive.GetValueOrDefault($"{remove.Tenant}.{remove.Name}");
-        var topics = (whole?.AllNames() ?? [remove.Name]).Select(name => image.Topics.GetValueOrDefault($"{remove.Tenant}.{name}")).OfType<FederatedTopic>().ToList();
+        var whole = image.ActiveActive.GetValueOrDefault(QualifiedName.Of(remove.Tenant, remove.Name));
+        var topics = (whole?.AllNames() ?? [remove.Name]).Select(name => image.Topics.GetValueOrDefault(QualifiedName.Of(remove.Tenant, name))).OfType<FederatedTopic>().ToList();
         if (topics.Count == 0)
         {
             return Refuse(FederationError.NotFound, $"tenant {remove.Tenant} has no federated topic {remove.Name}");
@@ -80,13 +80,13 @@ internal static class MirrorRemovalRules
     public static bool IsSettled(FederatedTopic topic, RegionId region) => topic.Move is null && topic.CutOf(region) is null;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorRemoved removed) =>
-        image.Topics.TryGetValue($"{removed.Tenant}.{removed.Name}", out var topic) && new RegionId(removed.Region) is var region && topic.Mirrors.Contains(region)
+        image.Topics.TryGetValue(QualifiedName.Of(removed.Tenant, removed.Name), out var topic) && new RegionId(removed.Region) is var region && topic.Mirrors.Contains(region)
             && new FormerMirror(region, image.Version) { IsWithRegion = removed.IsWithRegion } is var former
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic with { Mirrors = topic.Mirrors.Remove(region) }, former)) }
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.FormerMirrorChanged changed) =>
-        image.Topics.TryGetValue($"{changed.Tenant}.{changed.Name}", out var topic) && topic.FormerMirrorIn(new(changed.Region)) is { } former
+        image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic) && topic.FormerMirrorIn(new(changed.Region)) is { } former
             ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic, former with { Since = former.HasReplica() ? former.Since : image.Version, State = changed.State })) }
             : image;
 
@@ -107,7 +107,7 @@ internal static class MirrorRemovalRules
     {
         var (name, arguments, others) = (topic.ClusterName, Phrases.Arguments(topic), topic.Mirrors.Length - 1);
         var addMirror = $"`fed topic alter {arguments} --mirror REGION`";
-        if (ActiveActiveTopic.WholeOf(image, topic.Tenant, topic.Name) is { } whole && image.ActiveActive[$"{topic.Tenant}.{whole}"] is var writers
+        if (ActiveActiveTopic.WholeOf(image, topic.Tenant, topic.Name) is { } whole && image.ActiveActive[QualifiedName.Of(topic.Tenant, whole)] is var writers
             && writers.Regions.Contains(region) && writers.RegionalNames.Contains(topic.Name))
         {
             return $"{region} writes to the active-active topic {topic.Tenant}.{whole}: " + (writers.Regions.Length == 1

@@ -31,8 +31,8 @@ public static class RegionRemovalRules
             .Concat(topic.Home == region || topic.Replicas().Contains(region) ? [topic.ClusterName] : [])).ToHashSet(StringComparer.Ordinal);
 
         // No tenant has the cluster's other topics, such as __consumer_offsets.
-        bool IsWanted(string name) => name.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot && name[..dot] is var owner && TenantId.IsLegal(owner)
-            && (tenant ?? owner) == owner && !TenantNames.IsKafkasOwn(name[(dot + 1)..]) && image.Tenants.Find(owner)?.IsSweepDue(region) != true;
+        bool IsWanted(string name) => QualifiedName.Parse(name) is var (owner, own) && TenantId.IsLegal(owner)
+            && (tenant ?? owner) == owner && !TenantNames.IsKafkasOwn(own) && image.Tenants.Find(owner)?.IsSweepDue(region) != true;
 
         return present.Where(name => IsWanted(name) && !known.Contains(name));
     }
@@ -40,9 +40,9 @@ public static class RegionRemovalRules
     /// <summary>What to do about a topic that clients have created in a region, so that the region can be removed.</summary>
     internal static string HowToClear(string name, RegionId region)
     {
-        var dot = name.IndexOf('.', StringComparison.Ordinal);
+        var (tenant, topic) = QualifiedName.Parse(name);
         return $"delete it with a Kafka client in {region}, or take it over with "
-            + $"`fed topic create {name[(dot + 1)..]} --tenant {name[..Math.Max(0, dot)]} --home {region} --mirror REGION --adopt` and move its home";
+            + $"`fed topic create {topic} --tenant {tenant} --home {region} --mirror REGION --adopt` and move its home";
     }
 
     /// <summary>The names of the control nodes that belong to removed regions.</summary>
@@ -171,7 +171,7 @@ public static class RegionRemovalRules
             }
 
             if (image.Onboardings.GetValueOrDefault(tenant) is { IsComplete: false } onboarding
-                && onboarding.Topics.Any(topic => topic.Home == region.Name && !image.Topics.ContainsKey($"{tenant}.{topic.Name}")))
+                && onboarding.Topics.Any(topic => topic.Home == region.Name && !image.Topics.ContainsKey(QualifiedName.Of(tenant, topic.Name))))
             {
                 yield return $"the set-up of tenant {tenant} still has to create topics in {region}: wait for that, or delete the tenant";
             }

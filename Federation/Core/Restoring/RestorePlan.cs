@@ -97,7 +97,7 @@ public sealed class RestorePlan(RegionId region, FederationImage image, Describe
     private RestoreStep Decide(BucketTopic stored, IReadOnlySet<string> names, IReadOnlyDictionary<RegionId, Dictionary<Guid, ReplicaState>> replicas)
     {
         var (topic, own) = (_federated.GetValueOrDefault(stored.TopicId), replicas[region].GetValueOrDefault(stored.TopicId));
-        var (tenant, objects) = (stored.Name.Split('.')[0], $"Its objects are below topics/{stored.TopicId:N}/");
+        var (tenant, objects) = (QualifiedName.Parse(stored.Name).Tenant, $"Its objects are below topics/{stored.TopicId:N}/");
 
         // A topic that is not federated is a mirror of its own region only while its restore is unfinished.
         var (state, reason) = topic is { Move.IsRestore: true } && topic.Home == region ? (RestoreState.Restoring, null)

@@ -27,7 +27,7 @@ public sealed class TenantNames
     public TenantNames(TenantId tenant, Func<string, string?>? regional = null)
     {
         Tenant = tenant;
-        _prefix = tenant.Name + ".";
+        _prefix = QualifiedName.PrefixOf(tenant);
         _regional = regional;
     }
 

@@ -80,7 +80,7 @@ internal static class BundleTopics
             return [];
         }
 
-        var request = new MetadataRequest { Topics = [.. members.Keys.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })], AllowAutoTopicCreation = false };
+        var request = MetadataLookUp.Of(members.Keys);
         using var reply = broker is null ? null : await r.AskFirstAsync<MetadataResponse>(broker, request, MetadataVersion).ConfigureAwait(false);
         return reply?.Message.Topics.Where(found => found.TopicId != Guid.Empty && members.TryGetValue(found.Name ?? "", out var member) && member.HomeId != found.TopicId)
             .Select(static found => found.Name!).ToHashSet();

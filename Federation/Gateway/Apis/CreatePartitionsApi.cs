@@ -113,7 +113,7 @@ internal sealed class CreatePartitionsApi : GatewayApi<CreatePartitionsRequest, 
         var clock = r.Connection.Clock;
         var end = clock.Monotonic + (limit < MaxWait ? limit : MaxWait);
         var name = r.Tenant.Names.TopicToCluster(topic.Name);
-        var question = new MetadataRequest { Topics = [new() { Name = name }], AllowAutoTopicCreation = false };
+        var question = MetadataLookUp.Of([name]);
         while (clock.Monotonic < end)
         {
             using var reply = r.Connection.AnyBroker() is { } broker

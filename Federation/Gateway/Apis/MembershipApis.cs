@@ -28,7 +28,15 @@ internal sealed class SyncGroupApi : CoordinatorApi<SyncGroupRequest, SyncGroupR
 
     protected override short ErrorOf(SyncGroupResponse response) => response.ErrorCode;
 
-    protected override string? ProtocolType(GatewayRequest r, SyncGroupRequest request) => request.ProtocolType ?? r.Connection.Groups.ProtocolType(request.GroupId);
+    protected override string? ProtocolType(GatewayRequest r, SyncGroupRequest request)
+    {
+        const short firstWithType = 5;
+        var type = request.ProtocolType ?? r.Connection.Groups.ProtocolType(request.GroupId);
+
+        // Older versions do not send the field, but the translation for an imported cluster reads it.
+        request.ProtocolType = r.Version < firstWithType ? type : request.ProtocolType;
+        return type;
+    }
 
     protected override SyncGroupResponse Refused(GatewayRequest r, SyncGroupRequest request, ErrorCode error) => new() { ErrorCode = (short)error };
 }

@@ -2,6 +2,7 @@ using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
+using Kernel.Ids;
 using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -76,11 +77,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
     private static async ValueTask<Dictionary<Guid, string>?> NamesAsync(GatewayRequest r, UpstreamBroker broker, DeleteTopicsRequest request)
     {
         var ids = request.Topics.Select(t => t.TopicId).Where(id => id != Guid.Empty).Distinct().ToDictionary(r.Tenant.TopicIds.ToCluster);
-        var question = new MetadataRequest
-        {
-            Topics = [.. ids.Keys.Select(id => new MetadataRequest.MetadataRequestTopic { TopicId = id })],
-            AllowAutoTopicCreation = false,
-        };
+        var question = MetadataLookUp.OfIds(ids.Keys);
         using var reply = await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
         if (reply is null)
         {
@@ -125,7 +122,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
             (topic.ErrorCode, topic.ErrorMessage) = ((short)ErrorCode.RequestTimedOut, $"Topic '{topic.Name}' is deleted, but some regions still have to remove it.");
         }
 
-        bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault($"{tenant}.{topic.Name}") is { } leaving
+        bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault(QualifiedName.Of(tenant, topic.Name)) is { } leaving
             && !(leaving.RemovedFrom.Contains(leaving.Home) && leaving.RemovedFrom.Contains(r.Tenant.View.Region));
     }
 

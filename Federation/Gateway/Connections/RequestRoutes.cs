@@ -2,6 +2,7 @@ using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Upstream;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Framing;
@@ -91,13 +92,10 @@ internal static class RequestRoutes
 
         try
         {
-            foreach (var question in TopicLookUp.Requests(topics.Select(static name => new MetadataRequest.MetadataRequestTopic { Name = name })))
+            using var reply = await r.AskFirstAsync<MetadataResponse>(broker, MetadataLookUp.Of(topics), MetadataVersion).ConfigureAwait(false);
+            if (reply is not null)
             {
-                using var reply = await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
-                if (reply is not null)
-                {
-                    home.Learn(reply.Message);
-                }
+                home.Learn(reply.Message);
             }
         }
         catch (IOException)
@@ -148,6 +146,7 @@ internal static class RequestRoutes
             var reader = new WireReader(received.Bytes);
             ResponseHeader.ReadCorrelationId(ref reader, asked.Key, asked.Version);
             reply.Message.Read(ref reader, asked.Version);
+            link.Broker.Names?.ToFederation(reply.Message, asked.Body, asked.Version);
             link.Answered(reply.Message is IThrottledResponse throttled ? throttled.ThrottleTimeMs : 0);
             return reply;
         }

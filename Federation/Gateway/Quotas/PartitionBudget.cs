@@ -1,6 +1,7 @@
 using Federation.Core.Quotas;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Quotas;
@@ -44,7 +45,7 @@ internal sealed class PartitionBudget
             return null;
         }
 
-        var question = new MetadataRequest { Topics = null, AllowAutoTopicCreation = false };
+        var question = MetadataLookUp.OfAll();
         using var reply = broker is null ? null : await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false);
         if (reply is null)
         {

@@ -1,5 +1,6 @@
 using Federation.Gateway.Connections;
 using Kernel.Machines;
+using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Gateway.Subscriptions;
@@ -33,7 +34,7 @@ internal sealed class TenantTopics
                 return earlier.Names;
             }
 
-            var question = new MetadataRequest { Topics = null, AllowAutoTopicCreation = false, TopicPrefix = r.Tenant.Names.Prefix };
+            var question = MetadataLookUp.OfAll(r.Tenant.Names.Prefix);
             using var reply = r.Connection.AnyBroker() is { } broker ? await r.AskFirstAsync<MetadataResponse>(broker, question, MetadataVersion).ConfigureAwait(false) : null;
             if (reply is null)
             {

@@ -141,7 +141,8 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
             _links.Add(link = new HomeLink(region, options));
         }
 
-        var cluster = new UpstreamCluster(options with { Region = region, Bootstrap = new PresentAddresses(() => options.ClusterOf(region)), Link = link }, metrics);
+        var address = options.Cluster with { Bootstrap = new PresentAddresses(() => options.ClusterOf(region)), ImportedTenant = null };
+        var cluster = new UpstreamCluster(options with { Region = region, Cluster = address, Link = link }, metrics);
         cluster.Start();
         return cluster;
     }

@@ -7,6 +7,7 @@ using Kernel.Ids;
 using Protocol.Channels;
 using Protocol.Contracts.Tunnel;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Gateway.Upstream;
 
@@ -28,7 +29,8 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
 
     /// <summary>Opens a connection. Throws <see cref="IOException"/> when the link or the broker cannot be reached.</summary>
     /// <param name="broker">The broker's id; null for any broker.</param>
-    public async Task<FrameClient> ConnectAsync(int? broker, string clientId, CancellationToken cancel)
+    /// <param name="names">Translates the names of an imported cluster, which the link does not do; null for any other cluster.</param>
+    public async Task<FrameClient> ConnectAsync(int? broker, string clientId, ImportedNames? names, CancellationToken cancel)
     {
         var call = new BrokerTunnel.BrokerTunnelClient(Channel()).Open(cancellationToken: _stop.Token);
         try
@@ -46,7 +48,7 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             using var listener = new TcpListener(IPAddress.Loopback, 0);
             listener.Start(1);
             var accepting = listener.AcceptSocketAsync(cancel).AsTask();
-            var local = new FrameClientOptions { ClientId = clientId, Access = null };
+            var local = new FrameClientOptions { ClientId = clientId, Access = null, Names = names };
             var client = await FrameClient.ConnectAsync("127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port, local, cancel).ConfigureAwait(false);
             var socket = await accepting.ConfigureAwait(false);
             while (((IPEndPoint)socket.RemoteEndPoint!).Port != client.LocalPort)

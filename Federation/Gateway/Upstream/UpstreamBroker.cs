@@ -41,6 +41,9 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
     /// <summary>The region of the broker's cluster. Node ids are unique only within a cluster.</summary>
     public RegionId Region => options.Region;
 
+    /// <summary>Translates requests and answers if the broker belongs to an imported cluster; else null.</summary>
+    public ImportedNames? Names => options.Cluster.Names;
+
     /// <summary>Whether the last connection attempt failed, or the broker did not answer the last check.</summary>
     public bool IsDown => Volatile.Read(ref _isDown);
 

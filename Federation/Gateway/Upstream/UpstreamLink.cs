@@ -128,7 +128,7 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
     private ValueTask<ReceivedFrame?> Send(FrameClient client, UpstreamRequest request)
     {
         var correlationId = client.NextCorrelationId();
-        var frame = request.Encode(correlationId);
+        var frame = request.Encode(correlationId, Broker.Names);
         if (request.ReservedBytes > 0)
         {
             budget.Take(request.ReservedBytes);

@@ -1,4 +1,5 @@
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Framing;
@@ -30,14 +31,16 @@ internal sealed record UpstreamRequest(
     }
 
     /// <summary>The complete frame.</summary>
-    public FrameWriter Encode(int correlationId)
+    /// <param name="names">See <see cref="UpstreamBroker.Names"/>.</param>
+    public FrameWriter Encode(int correlationId, ImportedNames? names = null)
     {
+        var body = names?.ToCluster(Body, Version) ?? Body;
         var writer = new FrameWriter();
         try
         {
             writer.BeginFrame();
             new RequestHeader((short)Key, Version, correlationId, ClientId).Write(writer);
-            Body.Write(writer, Version);
+            body.Write(writer, Version);
             writer.EndFrame();
             if (Frame is not null && writer.Splices.Count > 0)
             {

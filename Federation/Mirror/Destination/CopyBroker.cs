@@ -17,11 +17,11 @@ namespace Federation.Mirror.Destination;
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
 /// <param name="time">The clock for appends; null: the system's.</param>
 internal sealed class CopyBroker(
-    IReadOnlyList<DnsEndPoint> bootstrap, string clientId, ReadOnlyMemory<byte> secret, Action<MirrorInput> post, TimeProvider? time = null) : IAsyncDisposable
+    ClusterAddress cluster, string clientId, ReadOnlyMemory<byte> secret, Action<MirrorInput> post, TimeProvider? time = null) : IAsyncDisposable
 {
-    private readonly BootstrapBrokers _opens = new(bootstrap, clientId, hasFixedVersions: true);
-    private readonly ConcurrentDictionary<(string Host, int Port), ClusterConnection> _appends = [];
-    private readonly ConcurrentDictionary<(Guid Topic, int Partition), (string Host, int Port)> _leaders = [];
+    private readonly ClusterClient _opens = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
+    private readonly ConcurrentDictionary<DnsEndPoint, ClusterConnection> _appends = [];
+    private readonly ConcurrentDictionary<(Guid Topic, int Partition), DnsEndPoint> _leaders = [];
     private readonly CancellationTokenSource _closing = new();
 
     /// <summary>Opens a copy; the answer arrives as an input.</summary>
@@ -37,12 +37,12 @@ internal sealed class CopyBroker(
             Configs = [.. open.Configs.Select(c => new MirrorOpenRequest.ConfigEntry { Name = c.Key, Value = c.Value })],
             Proof = LinkProof.Of(secret.Span, open.TopicId, open.FencingEpoch),
         };
-        var broker = _opens.Current;
+        var broker = _opens.Any;
         MirrorInput answer;
         try
         {
             using var reply = await broker.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(request).ConfigureAwait(false);
-            var ends = Ends(open, broker.Address, reply.Message);
+            var ends = Ends(open, broker.Broker, reply.Message);
             var refusal = reply.Message.ErrorCode == 0 && ends.Count < reply.Message.Partitions.Count
                 ? await AskLeadersAsync(request, open, broker, ends).ConfigureAwait(false) : null;
             answer = refusal is not null
@@ -51,7 +51,7 @@ internal sealed class CopyBroker(
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
-            _opens.AskAnother(broker);
+            _opens.AskAnother(broker.Broker);
             answer = broker.HasEnded && !await CanHaveMirrorsAsync(broker).ConfigureAwait(false)
                 ? new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.UnsupportedVersion, MirrorSupport.Missing, [])
                 : new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.NetworkException, e.Message, []);
@@ -118,7 +118,7 @@ internal sealed class CopyBroker(
         using var limit = new CancellationTokenSource(ClusterConnection.QueryLimit);
         try
         {
-            return await MirrorSupport.AskAsync(broker.Address.Host, broker.Address.Port, clientId, limit.Token).ConfigureAwait(false);
+            return await MirrorSupport.AskAsync(cluster, broker.Broker, clientId, limit.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
@@ -130,7 +130,7 @@ internal sealed class CopyBroker(
         new(append.Topic, append.Partition, append.Attempt, ErrorCode.NetworkException, why, -1, -1);
 
     /// <summary>The log ends of the partitions that this broker leads. It does not know those of other partitions.</summary>
-    private SortedDictionary<int, CopyEnd> Ends(MirrorEffect.OpenCopy open, (string Host, int Port) broker, MirrorOpenResponse response)
+    private SortedDictionary<int, CopyEnd> Ends(MirrorEffect.OpenCopy open, DnsEndPoint broker, MirrorOpenResponse response)
     {
         var ends = new SortedDictionary<int, CopyEnd>();
         foreach (var partition in response.Partitions.Where(p => !p.IsLedElsewhere))
@@ -148,12 +148,10 @@ internal sealed class CopyBroker(
     /// </summary>
     private async Task<string?> AskLeadersAsync(MirrorOpenRequest request, MirrorEffect.OpenCopy open, ClusterConnection asked, SortedDictionary<int, CopyEnd> ends)
     {
-        var question = new MetadataRequest { Topics = [new() { Name = open.Topic }], AllowAutoTopicCreation = false };
-        using var metadata = await asked.CallAsync<MetadataRequest, MetadataResponse>(question).ConfigureAwait(false);
-        var partitions = metadata.Message.Topics[0].Partitions;
-        foreach (var leader in metadata.Message.Brokers.Where(b => (b.Host, b.Port) != asked.Address && partitions.Exists(p => p.LeaderId == b.NodeId)))
+        var layout = await _opens.LayoutAsync([open.Topic], CancellationToken.None).ConfigureAwait(false);
+        foreach (var leader in layout.Leaders.Values.Distinct().Where(leader => !leader.Equals(asked.Broker)))
         {
-            await using var connection = new ClusterConnection(leader.Host, leader.Port, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit);
+            await using var connection = cluster.Connect(leader, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit);
             try
             {
                 using var reply = await connection.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(request).ConfigureAwait(false);
@@ -162,7 +160,7 @@ internal sealed class CopyBroker(
                     return reply.Message.ErrorMessage ?? $"{(ErrorCode)reply.Message.ErrorCode}";
                 }
 
-                foreach (var (index, end) in Ends(open, connection.Address, reply.Message))
+                foreach (var (index, end) in Ends(open, leader, reply.Message))
                 {
                     ends[index] = end;
                 }
@@ -178,10 +176,10 @@ internal sealed class CopyBroker(
 
     private ClusterConnection LeaderOf(MirrorEffect.Append append)
     {
-        var address = _leaders.TryGetValue((append.TopicId, append.Partition), out var leader) ? leader : _opens.Current.Address;
+        var address = _leaders.TryGetValue((append.TopicId, append.Partition), out var leader) ? leader : _opens.Current;
         if (!_appends.TryGetValue(address, out var connection))
         {
-            _appends[address] = connection = new(address.Host, address.Port, clientId, hasFixedVersions: true, time: time);
+            _appends[address] = connection = cluster.Connect(address, clientId, hasFixedVersions: true, time: time);
             _ = WatchAsync(connection);
         }
 
@@ -194,8 +192,7 @@ internal sealed class CopyBroker(
     /// </summary>
     private async Task WatchAsync(ClusterConnection appends)
     {
-        var (host, port) = appends.Address;
-        await using var checks = new ClusterConnection(host, port, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit, time);
+        await using var checks = cluster.Connect(appends.Broker, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit, time);
         try
         {
             while (true)
@@ -206,7 +203,7 @@ internal sealed class CopyBroker(
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
-            _appends.TryRemove(KeyValuePair.Create(appends.Address, appends));
+            _appends.TryRemove(KeyValuePair.Create(appends.Broker, appends));
             await appends.DisposeAsync().ConfigureAwait(false);
         }
     }

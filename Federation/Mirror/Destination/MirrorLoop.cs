@@ -42,8 +42,8 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _machine = new(options.Region, source, options.Settings, new Prng((ulong)Random.Shared.NextInt64()));
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
-        _copies = new(options.Bootstrap, $"federation-mirror-{source}", options.Secret, _loop.Post);
-        _transactions = new(options.Bootstrap, $"federation-mirror-{source}", options.Clock);
+        _copies = new(options.Cluster, $"federation-mirror-{source}", options.Secret, _loop.Post);
+        _transactions = new(options.Cluster, $"federation-mirror-{source}", options.Clock);
     }
 
     /// <summary>Whose topics are copied.</summary>

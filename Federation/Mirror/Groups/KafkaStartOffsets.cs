@@ -1,3 +1,4 @@
+using System.Net;
 using Federation.Core.Groups;
 using Hosting;
 using Kernel.Machines;
@@ -11,19 +12,19 @@ namespace Federation.Mirror.Groups;
 /// Asks Apache Kafka for the start offsets of its share groups. Unlike our brokers, it does not store them in __consumer_offsets, and does not say when they were stored. One
 /// that is seen to change gets the present time. Owned by one stream, whose committed offsets never wait for it.
 /// </summary>
-internal sealed class KafkaStartOffsets(string clientId, Clock clock) : IAsyncDisposable
+internal sealed class KafkaStartOffsets(ClusterAddress cluster, string clientId, Clock clock) : IAsyncDisposable
 {
     private const short FirstListWithTypes = 5;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<(string Host, int Port), ClusterConnection> _brokers = [];
+    private readonly ClusterClient _client = new(cluster, clientId, limit: ClusterConnection.QueryLimit);
     private Dictionary<(string Group, string Topic, int Partition), long> _seen = [];
     private Task<List<GroupCommit>[]>? _asking;
     private Instant _askAt;
     private volatile bool _isOurs;
 
     /// <summary>The start offsets that have changed since the last call. Begins to ask again if that is due.</summary>
-    public List<GroupCommit> TakeChanged(IReadOnlyList<(string Host, int Port)> brokers)
+    public List<GroupCommit> TakeChanged(IReadOnlyList<DnsEndPoint> brokers)
     {
         var changed = new List<GroupCommit>();
         if (_asking is { IsCompleted: true } asked)
@@ -41,20 +42,13 @@ internal sealed class KafkaStartOffsets(string clientId, Clock clock) : IAsyncDi
 
         if (_asking is null && !_isOurs && clock.Monotonic >= _askAt)
         {
-            _asking = Task.WhenAll(brokers.Select(broker => AskAsync(
-                _brokers.GetValueOrDefault(broker) ?? (_brokers[broker] = new(broker.Host, broker.Port, clientId, answerLimit: ClusterConnection.QueryLimit)))).ToList());
+            _asking = Task.WhenAll(brokers.Select(broker => AskAsync(_client.To(broker))).ToList());
         }
 
         return changed;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var broker in _brokers.Values)
-        {
-            await broker.DisposeAsync().ConfigureAwait(false);
-        }
-    }
+    public ValueTask DisposeAsync() => _client.DisposeAsync();
 
     /// <summary>The offsets of the groups that a broker coordinates; none if it does not answer.</summary>
     private async Task<List<GroupCommit>> AskAsync(ClusterConnection broker)

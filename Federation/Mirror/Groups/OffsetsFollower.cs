@@ -22,6 +22,8 @@ internal sealed class OffsetsFollower : IAsyncDisposable
 {
     private const int MaxPending = 100_000;
 
+    private const string ClientId = "federation-offsets";
+
     // This many topic names fit into one message. The next stream requests the remaining topics.
     private const int MaxNewTopics = 10_000;
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(15);
@@ -33,8 +35,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private readonly RegionId _source;
     private readonly CancellationTokenSource _stop = new();
     private readonly PendingCommits _pending = new();
-    private readonly BootstrapBrokers _bootstrap;
-    private readonly GroupCoordinators _coordinators;
+    private readonly ClusterClient _cluster;
     private readonly OffsetsImport _import;
     private readonly SavedProgress _saved;
     private readonly Task _loop;
@@ -50,10 +51,12 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     {
         _options = options;
         _source = source;
-        _bootstrap = new(options.Bootstrap, GroupCoordinators.ClientId, hasFixedVersions: true);
-        _coordinators = new(_bootstrap);
-        _import = new(_coordinators, _pending, LinkProof.Of(options.Secret.Span, ApiKey.ImportOffsets));
-        _saved = new(_coordinators, source);
+        _cluster = new ClusterConnector(options.Cluster, ClientId)
+        {
+            Limit = ClusterConnection.AppendLimit, LookUpLimit = ClusterConnection.QueryLimit, HasFixedVersions = true,
+        }.Open();
+        _import = new(_cluster, _pending, LinkProof.Of(options.Secret.Span, ApiKey.ImportOffsets));
+        _saved = new(_cluster, source);
         _loop = Task.Run(RunAsync);
     }
 
@@ -62,8 +65,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         await _stop.CancelAsync().ConfigureAwait(false);
 
         // This also ends a request that the loop waits for.
-        await _bootstrap.DisposeAsync().ConfigureAwait(false);
-        await _coordinators.DisposeAsync().ConfigureAwait(false);
+        await _cluster.DisposeAsync().ConfigureAwait(false);
         await _loop.ConfigureAwait(false);
         _stop.Dispose();
     }
@@ -106,8 +108,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             limit.CancelAfter(ClusterConnection.QueryLimit);
-            var (host, port) = _bootstrap.Current.Address;
-            await AskClusterAsync(async () => _canImport = await MirrorSupport.AskAsync(host, port, GroupCoordinators.ClientId, limit.Token).ConfigureAwait(false))
+            await AskClusterAsync(async () => _canImport = await MirrorSupport.AskAsync(_cluster.Cluster, _cluster.Current, ClientId, limit.Token).ConfigureAwait(false))
                 .ConfigureAwait(false);
         }
 
@@ -232,13 +233,14 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     /// <summary>Sends requests to this region's cluster. If one fails, the next requests go to other brokers.</summary>
     private async Task AskClusterAsync(Func<Task> ask)
     {
+        var first = _cluster.Current;
         try
         {
             await ask().ConfigureAwait(false);
         }
         catch
         {
-            await _coordinators.ForgetAsync().ConfigureAwait(false);
+            await _cluster.ForgetAsync(first).ConfigureAwait(false);
             throw;
         }
     }

@@ -10,7 +10,7 @@ namespace Federation.Mirror.Groups;
 /// <see cref="ClusterConnection.CallAsync"/>. Only the loop of one follower uses it.
 /// </summary>
 /// <param name="proof">Shows the brokers that this process knows the federation's secret.</param>
-internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommits pending, byte[] proof)
+internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pending, byte[] proof)
 {
     private const int MaxImportsPerRequest = 1000;
 
@@ -25,7 +25,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
             {
                 try
                 {
-                    foreach (var broker in groups.GroupBy(group => coordinators.Of(group.Key)).ToList())
+                    foreach (var broker in groups.GroupBy(group => cluster.CoordinatorOf(group.Key)).ToList())
                     {
                         await ImportAsync(broker.Key, [.. broker], unreached).ConfigureAwait(false);
                     }
@@ -49,7 +49,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
         var moved = await ReportAsync(groups).ConfigureAwait(false);
         foreach (var group in moved)
         {
-            await coordinators.FindAsync(group).ConfigureAwait(false);
+            await cluster.FindCoordinatorAsync(group, CancellationToken.None).ConfigureAwait(false);
         }
 
         // If a group moves again meanwhile, the next report follows in a few minutes.
@@ -60,7 +60,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
     private async Task<List<string>> ReportAsync(IEnumerable<string> groups)
     {
         var moved = new List<string>();
-        foreach (var broker in groups.GroupBy(coordinators.Of).ToList())
+        foreach (var broker in groups.GroupBy(cluster.CoordinatorOf).ToList())
         {
             var request = new ImportOffsetsRequest { Proof = proof, Groups = [.. broker.Select(group => new ImportOffsetsRequest.ImportedGroup { GroupId = group })] };
             using var reply = await broker.Key.CallAsync<ImportOffsetsRequest, ImportOffsetsResponse>(request).ConfigureAwait(false);
@@ -95,7 +95,7 @@ internal sealed class OffsetsImport(GroupCoordinators coordinators, PendingCommi
                 case ErrorCode.NonEmptyGroup:
                     break;
                 case ErrorCode.NotCoordinator:
-                    await coordinators.FindAsync(groups[i].Key).ConfigureAwait(false);
+                    await cluster.FindCoordinatorAsync(groups[i].Key, CancellationToken.None).ConfigureAwait(false);
                     unreached.AddRange(groups[i]);
                     break;
                 default:

@@ -1,6 +1,5 @@
 using System.Net;
 using Federation.Core.Groups;
-using Protocol.Transport;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -14,7 +13,7 @@ namespace Federation.Mirror.Groups;
 /// Reads __consumer_offsets of the region's cluster from given positions, using only the public Kafka protocol. Owned by one stream. Methods throw the same
 /// exceptions as <see cref="ClusterConnection.CallAsync"/>.
 /// </summary>
-internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string clientId) : IAsyncDisposable
+internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsyncDisposable
 {
     private const string TopicName = "__consumer_offsets";
     private const int MaxWaitMs = 500;
@@ -30,19 +29,21 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
 
     private const short FirstListWithStates = 4;
 
-    private readonly BootstrapBrokers _bootstrap = new(bootstrap, clientId);
-    private readonly Dictionary<(string Host, int Port), ClusterConnection> _brokers = [];
+    private readonly ClusterClient _client =
+        new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.AppendLimit, LookUpLimit = ClusterConnection.QueryLimit }.Open();
+
+    private readonly Lock _gate = new();
     private readonly SortedDictionary<int, ReadPosition> _positions = [];
     private readonly Dictionary<int, long> _newestMs = [];
     private readonly HashSet<int> _finished = [];
-    private List<(string Host, int Port)> _clusterBrokers = [];
-    private Dictionary<int, (string Host, int Port)> _leaders = [];
+    private IReadOnlyList<DnsEndPoint> _clusterBrokers = [];
+    private Dictionary<int, DnsEndPoint> _leaders = [];
 
     /// <summary>The topic's id; zero until it was found.</summary>
     public Guid TopicId { get; private set; }
 
     /// <summary>The cluster's brokers when the topic was found.</summary>
-    public IReadOnlyList<(string Host, int Port)> Brokers => _clusterBrokers;
+    public IReadOnlyList<DnsEndPoint> Brokers => _clusterBrokers;
 
     /// <summary>Whether each partition had a leader when the topic was found.</summary>
     public bool HasAllLeaders { get; private set; }
@@ -61,18 +62,16 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
     /// </summary>
     public async Task<bool> FindAsync()
     {
-        var question = new MetadataRequest { Topics = [new() { Name = TopicName }], AllowAutoTopicCreation = false };
-        using var reply = await AskAsync(question).ConfigureAwait(false);
-        var topic = reply.Message.Topics[0];
+        var layout = await _client.WithAnyBrokerAsync(() => _client.LayoutAsync([TopicName], CancellationToken.None)).ConfigureAwait(false);
+        var topic = layout.Topics[0];
         if (topic.ErrorCode != 0)
         {
             return false;
         }
 
-        var brokers = reply.Message.Brokers.ToDictionary(broker => broker.NodeId, broker => (broker.Host, broker.Port));
-        _clusterBrokers = [.. brokers.Values];
+        _clusterBrokers = layout.Brokers;
         TopicId = topic.TopicId;
-        _leaders = topic.Partitions.Where(p => brokers.ContainsKey(p.LeaderId)).ToDictionary(p => p.PartitionIndex, p => brokers[p.LeaderId]);
+        _leaders = layout.Leaders.ToDictionary(static leader => leader.Key.Partition, static leader => leader.Value);
         HasAllLeaders = _leaders.Count > 0 && _leaders.Count == topic.Partitions.Count;
         foreach (var partition in topic.Partitions)
         {
@@ -100,35 +99,11 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
         return [.. groups.SelectMany(found => found)];
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        await _bootstrap.DisposeAsync().ConfigureAwait(false);
-        foreach (var broker in _brokers.Values)
-        {
-            await broker.DisposeAsync().ConfigureAwait(false);
-        }
-    }
+    public ValueTask DisposeAsync() => _client.DisposeAsync();
 
-    /// <summary>Asks each bootstrap broker until one answers.</summary>
-    private async Task<FrameReply<MetadataResponse>> AskAsync(MetadataRequest question)
+    private async Task<IReadOnlyList<string>> ListActiveGroupsAsync(DnsEndPoint broker)
     {
-        for (var left = bootstrap.Count; ; left--)
-        {
-            var broker = _bootstrap.Current;
-            try
-            {
-                return await broker.CallAsync<MetadataRequest, MetadataResponse>(question).ConfigureAwait(false);
-            }
-            catch (Exception e) when (left > 1 && BrokerFailure.Is(e))
-            {
-                _bootstrap.AskAnother(broker);
-            }
-        }
-    }
-
-    private async Task<IReadOnlyList<string>> ListActiveGroupsAsync((string Host, int Port) broker)
-    {
-        await using var connection = new ClusterConnection(broker.Host, broker.Port, clientId, answerLimit: ClusterConnection.QueryLimit);
+        await using var connection = cluster.Connect(broker, clientId, answerLimit: ClusterConnection.QueryLimit);
         try
         {
             using var reply = await connection.CallAsync<ListGroupsRequest, ListGroupsResponse>(new ListGroupsRequest(), FirstListWithStates).ConfigureAwait(false);
@@ -140,17 +115,12 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
         }
     }
 
-    private async Task<(List<GroupCommit> Commits, bool IsCurrent)> ReadAsync((string Host, int Port) broker, int[] partitions)
+    private async Task<(List<GroupCommit> Commits, bool IsCurrent)> ReadAsync(DnsEndPoint broker, int[] partitions)
     {
-        ClusterConnection? connection;
+        var connection = _client.To(broker);
         FetchRequest request;
-        lock (_brokers)
+        lock (_gate)
         {
-            if (!_brokers.TryGetValue(broker, out connection))
-            {
-                _brokers.Add(broker, connection = new(broker.Host, broker.Port, clientId));
-            }
-
             request = new FetchRequest
             {
                 MaxWaitMs = MaxWaitMs,
@@ -182,7 +152,7 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
             // the latest commits are still there.
             var isLost = partition.ErrorCode == (short)ErrorCode.OffsetOutOfRange || partition.DivergingEpoch.EndOffset >= 0;
             var start = isLost ? await StartAsync(connection, partition.PartitionIndex).ConfigureAwait(false) : -1;
-            lock (_brokers)
+            lock (_gate)
             {
                 var position = _positions[partition.PartitionIndex];
                 _positions[partition.PartitionIndex] = start >= 0 ? position with { Offset = start, LastEpoch = null } : Read(partition, position, commits);
@@ -221,7 +191,7 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
                 {
                     if (reader.Offset >= next && !reader.Key.IsNull && ReadCommit(reader.Key.Span, reader.Value) is { } commit && IsNew(commit, reader.Timestamp, position))
                     {
-                        commits.Add(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit);
+                        commits.Add(Qualified(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit));
                     }
                 }
             }
@@ -251,6 +221,10 @@ internal sealed class OffsetsLog(IReadOnlyList<DnsEndPoint> bootstrap, string cl
     /// </summary>
     private static bool IsNew(GroupCommit commit, long appendedMs, ReadPosition position) =>
         commit.IsRemoval || commit.CommittedMs >= Math.Min(appendedMs, position.ReadUntilMs) - MaxCommitDelayMs;
+
+    /// <summary>Connections translate the names of an imported cluster, but not those inside records.</summary>
+    private GroupCommit Qualified(GroupCommit commit) =>
+        cluster.Names is { } names ? commit with { Group = names.GroupToFederation(commit.Group), Topic = names.TopicToFederation(commit.Topic) } : commit;
 
     private static GroupCommit? ReadCommit(ReadOnlySpan<byte> key, NullableBytes value)
     {

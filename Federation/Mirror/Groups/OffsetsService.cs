@@ -65,14 +65,14 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         }
     }
 
-    private OffsetsLog NewLog(FollowOffsets request) => new(options.Bootstrap, $"federation-offsets-{request.DestinationRegion}");
+    private OffsetsLog NewLog(FollowOffsets request) => new(options.Cluster, $"federation-offsets-{request.DestinationRegion}");
 
     private async Task SendAsync(OffsetsLog log, FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
     {
         var destination = new RegionId(request.DestinationRegion);
         var newTopics = request.NewTopics.ToHashSet(StringComparer.Ordinal);
         var nextReport = options.Clock.Monotonic + ReportInterval;
-        await using var shares = new KafkaStartOffsets($"federation-offsets-{destination}", options.Clock);
+        await using var shares = new KafkaStartOffsets(options.Cluster, $"federation-offsets-{destination}", options.Clock);
         var isCurrent = false;
         while (!cancel.IsCancellationRequested)
         {

@@ -15,7 +15,7 @@ namespace Federation.Mirror.Groups;
 /// partition 0, which the cluster removes together with the topic. The metadata text of each offset is the topic id of the other region's __consumer_offsets, a
 /// space, and <see cref="ReadPosition.ReadUntilMs"/>. Methods throw the same exceptions as <see cref="ClusterConnection.CallAsync"/>.
 /// </summary>
-internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId source)
+internal sealed class SavedProgress(ClusterClient cluster, RegionId source)
 {
     private const string LogName = "__consumer_offsets";
 
@@ -30,16 +30,15 @@ internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId sou
     public async Task<FollowProgress> LoadAsync()
     {
         // Looking for the coordinator would create the topic.
-        var question = new MetadataRequest { Topics = [new() { Name = LogName }], AllowAutoTopicCreation = false };
-        using var metadata = await coordinators.Any.CallAsync<MetadataRequest, MetadataResponse>(question).ConfigureAwait(false);
-        if (metadata.Message.Topics[0].ErrorCode == (short)ErrorCode.UnknownTopicOrPartition)
+        var metadata = await cluster.MetadataAsync([LogName], CancellationToken.None).ConfigureAwait(false);
+        if (metadata.Topics[0].ErrorCode == (short)ErrorCode.UnknownTopicOrPartition)
         {
             return new();
         }
 
         await FindCoordinatorAsync().ConfigureAwait(false);
         var request = new OffsetFetchRequest { Groups = [new() { GroupId = _group, Topics = null }] };
-        using var reply = await coordinators.Of(_group)
+        using var reply = await cluster.CoordinatorOf(_group)
             .CallAsync<OffsetFetchRequest, OffsetFetchResponse>(request, FirstFetchWithSeveralGroups, LastVersionWithNames).ConfigureAwait(false);
         var saved = reply.Message.Groups[0];
         Check((ErrorCode)saved.ErrorCode);
@@ -77,7 +76,7 @@ internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId sou
                 .. checkpoint.Topics.Select(topic => new CommitTopic { Name = topic, Partitions = [ToMessage(checkpoint.LogId, 0, default)] }),
             ],
         };
-        using var reply = await coordinators.Of(_group).CallAsync<OffsetCommitRequest, OffsetCommitResponse>(request, maxVersion: LastVersionWithNames).ConfigureAwait(false);
+        using var reply = await cluster.CoordinatorOf(_group).CallAsync<OffsetCommitRequest, OffsetCommitResponse>(request, maxVersion: LastVersionWithNames).ConfigureAwait(false);
         foreach (var topic in reply.Message.Topics)
         {
             foreach (var partition in topic.Partitions)
@@ -97,7 +96,7 @@ internal sealed class SavedProgress(GroupCoordinators coordinators, RegionId sou
 
     private async Task FindCoordinatorAsync()
     {
-        _isCoordinatorKnown = await coordinators.FindAsync(_group).ConfigureAwait(false);
+        _isCoordinatorKnown = await cluster.FindCoordinatorAsync(_group, CancellationToken.None).ConfigureAwait(false) is not null;
         Check(_isCoordinatorKnown ? ErrorCode.None : ErrorCode.CoordinatorNotAvailable);
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using Federation.Core.Mirroring;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -17,7 +18,8 @@ namespace Federation.Mirror.Source;
 /// Whether the mirror's brokers keep track of transactions. Then they get everything up to the high watermark. Older ones would show the records of open and aborted
 /// transactions to all consumers, so they get only what a consumer with read_committed sees, and the markers.
 /// </param>
-internal sealed class BrokerFetches(string host, int port, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions) : IAsyncDisposable
+internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions)
+    : IAsyncDisposable
 {
     // The first by topic id: a topic made again under the name is never taken for the old one.
     private const short MinVersion = 13;
@@ -26,12 +28,12 @@ internal sealed class BrokerFetches(string host, int port, string clientId, Time
     private const sbyte ReadCommitted = 1;
 
     private readonly Lock _gate = new();
-    private ClusterConnection _connection = new(host, port, clientId);
+    private ClusterConnection _connection = cluster.Connect(broker, clientId);
     private bool _isUnderWay;
     private int _sessionId;
     private int _sessionEpoch;
 
-    public (string Host, int Port) Address => (host, port);
+    public DnsEndPoint Address => broker;
 
     /// <summary>Sends a fetch and takes the answer apart. Never throws; the input says what went wrong.</summary>
     public async Task<SourceInput> FetchAsync(SourceEffect.Fetch fetch)
@@ -75,7 +77,7 @@ internal sealed class BrokerFetches(string host, int port, string clientId, Time
     private void Renew()
     {
         _ = _connection.DisposeAsync().AsTask();
-        _connection = new(host, port, clientId);
+        _connection = cluster.Connect(broker, clientId);
     }
 
     private FetchRequest MakeRequest(SourceEffect.Fetch fetch)

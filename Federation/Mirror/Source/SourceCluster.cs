@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Protocol.Transport;
@@ -15,50 +14,29 @@ namespace Federation.Mirror.Source;
 /// order and a long poll would hold up everything behind it.
 /// </summary>
 /// <param name="hasTransactions">See <see cref="BrokerFetches"/>.</param>
-internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions = true)
+internal sealed class SourceCluster(ClusterAddress cluster, string clientId, TimeSpan maxWait, int maxPartitionBytes, bool hasTransactions = true)
     : IAsyncDisposable
 {
-    // The first with topic ids in answers.
-    private const short MinMetadataVersion = 10;
-
     // DescribeConfigs: what was set for the topic itself.
     private const sbyte DynamicTopicConfig = 1;
     private const sbyte TopicResource = 2;
 
     private readonly Lock _gate = new();
-    private readonly BootstrapBrokers _bootstrap = new(bootstrap, clientId);
-    private readonly Dictionary<int, (string Host, int Port)> _addresses = [];
-    private readonly Dictionary<int, ClusterConnection> _queries = [];
-    private readonly Dictionary<int, ClusterConnection> _notes = [];
+    private readonly ClusterClient _queries = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, AsksAllBrokers = true }.Open();
+    private readonly ClusterClient _notes = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
     private readonly Dictionary<int, BrokerFetches> _fetches = [];
-    private int _turn;
 
     /// <summary>Asks what the cluster knows of topics. Never throws; the input says what went wrong.</summary>
     public async Task<SourceInput> ResolveAsync(SourceEffect.ResolveTopics ask)
     {
-        var broker = AnyBroker();
         try
         {
-            var request = new MetadataRequest
-            {
-                Topics = [.. ask.Topics.Select(t => new MetadataRequest.MetadataRequestTopic { Name = t })],
-                AllowAutoTopicCreation = false,
-            };
-            using var reply = await broker.CallAsync<MetadataRequest, MetadataResponse>(request, MinMetadataVersion).ConfigureAwait(false);
-            lock (_gate)
-            {
-                foreach (var known in reply.Message.Brokers)
-                {
-                    _addresses[known.NodeId] = (known.Host, known.Port);
-                }
-            }
-
-            var configs = await DescribeAsync(broker, reply.Message.Topics.Where(t => t.ErrorCode == 0).Select(t => t.Name!)).ConfigureAwait(false);
-            return new SourceInput.TopicsResolved(ask.Attempt, [.. reply.Message.Topics.Where(t => t.Name is not null).Select(t => Read(t, configs))], null);
+            var topics = (await _queries.MetadataAsync(ask.Topics, CancellationToken.None).ConfigureAwait(false)).Topics;
+            var configs = await DescribeAsync(topics.Where(t => t.ErrorCode == 0).Select(t => t.Name!)).ConfigureAwait(false);
+            return new SourceInput.TopicsResolved(ask.Attempt, [.. topics.Where(t => t.Name is not null).Select(t => Read(t, configs))], null);
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
-            AskAnother(broker);
             return new SourceInput.TopicsResolved(ask.Attempt, null, e.Message);
         }
     }
@@ -69,9 +47,9 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
         BrokerFetches? fetches = null;
         lock (_gate)
         {
-            if (_addresses.TryGetValue(fetch.Broker, out var address))
+            if (_queries.AddressOf(fetch.Broker) is { } address)
             {
-                if (_fetches.TryGetValue(fetch.Broker, out fetches) && fetches.Address != address)
+                if (_fetches.TryGetValue(fetch.Broker, out fetches) && !fetches.Address.Equals(address))
                 {
                     _ = fetches.DisposeAsync().AsTask();
                     _fetches.Remove(fetch.Broker);
@@ -81,7 +59,7 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
 
                 if (fetches is null)
                 {
-                    _fetches[fetch.Broker] = fetches = new(address.Host, address.Port, clientId, maxWait, maxPartitionBytes, hasTransactions);
+                    _fetches[fetch.Broker] = fetches = new(cluster, address, clientId, maxWait, maxPartitionBytes, hasTransactions);
                 }
             }
         }
@@ -96,7 +74,7 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
     {
         try
         {
-            var connection = ConnectionTo(ask.Broker, _queries) ?? throw new IOException("its address is unknown");
+            var connection = _queries.To(_queries.AddressOf(ask.Broker) ?? throw new IOException("its address is unknown"));
             var start = await OffsetAsync(connection, ask, timestamp: -2).ConfigureAwait(false);
             var end = await OffsetAsync(connection, ask, timestamp: -1).ConfigureAwait(false);
             return new SourceInput.BoundsFound(ask.TopicId, ask.Partition, start, end);
@@ -121,9 +99,9 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
         };
         try
         {
-            if (ConnectionTo(copies.Broker, _notes, hasFixedVersions: true) is { } connection)
+            if (_queries.AddressOf(copies.Broker) is { } address)
             {
-                using var reply = await connection.CallAsync<NoteCopiesRequest, NoteCopiesResponse>(request).ConfigureAwait(false);
+                using var reply = await _notes.To(address).CallAsync<NoteCopiesRequest, NoteCopiesResponse>(request).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (BrokerFailure.Is(e))
@@ -134,12 +112,8 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
 
     public async ValueTask DisposeAsync()
     {
-        await _bootstrap.DisposeAsync().ConfigureAwait(false);
-        foreach (var connection in _queries.Values.Concat(_notes.Values))
-        {
-            await connection.DisposeAsync().ConfigureAwait(false);
-        }
-
+        await _queries.DisposeAsync().ConfigureAwait(false);
+        await _notes.DisposeAsync().ConfigureAwait(false);
         foreach (var fetches in _fetches.Values)
         {
             await fetches.DisposeAsync().ConfigureAwait(false);
@@ -181,7 +155,7 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
         return new(topic.Name!, (ErrorCode)topic.ErrorCode, topic.TopicId, [.. leaders], configs.GetValueOrDefault(topic.Name!));
     }
 
-    private async Task<Dictionary<string, ImmutableSortedDictionary<string, string>>> DescribeAsync(ClusterConnection broker, IEnumerable<string> topics)
+    private async Task<Dictionary<string, ImmutableSortedDictionary<string, string>>> DescribeAsync(IEnumerable<string> topics)
     {
         var request = new DescribeConfigsRequest
         {
@@ -192,49 +166,10 @@ internal sealed class SourceCluster(IReadOnlyList<DnsEndPoint> bootstrap, string
             return [];
         }
 
-        using var reply = await broker.CallAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request).ConfigureAwait(false);
-        return reply.Message.Results.Where(r => r.ErrorCode == 0).ToDictionary(
+        var answer = await _queries.AskAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, short.MaxValue, CancellationToken.None).ConfigureAwait(false);
+        return answer.Results.Where(r => r.ErrorCode == 0).ToDictionary(
             r => r.ResourceName,
             r => r.Configs.Where(c => c is { ConfigSource: DynamicTopicConfig, Value: not null, IsSensitive: false }).ToImmutableSortedDictionary(c => c.Name, c => c.Value!, StringComparer.Ordinal),
             StringComparer.Ordinal);
-    }
-
-    // Uses one broker until it fails, then the next. The bootstrap brokers count as one of them.
-    private ClusterConnection AnyBroker()
-    {
-        lock (_gate)
-        {
-            var turn = _turn % (_addresses.Count + 1);
-            return turn == 0 ? _bootstrap.Current : ConnectionTo(_addresses.Keys.Order().ElementAt(turn - 1), _queries)!;
-        }
-    }
-
-    private void AskAnother(ClusterConnection failed)
-    {
-        _bootstrap.AskAnother(failed);
-        lock (_gate)
-        {
-            _turn = (_turn + 1) % (_addresses.Count + 1);
-        }
-    }
-
-    /// <summary>The connection to a broker among those of one purpose; null while the broker's address is unknown.</summary>
-    private ClusterConnection? ConnectionTo(int broker, Dictionary<int, ClusterConnection> connections, bool hasFixedVersions = false)
-    {
-        lock (_gate)
-        {
-            if (!_addresses.TryGetValue(broker, out var address))
-            {
-                return null;
-            }
-
-            if (!connections.TryGetValue(broker, out var connection) || connection.Address != address)
-            {
-                _ = connection?.DisposeAsync().AsTask();
-                connections[broker] = connection = new(address.Host, address.Port, clientId, hasFixedVersions, ClusterConnection.QueryLimit);
-            }
-
-            return connection;
-        }
     }
 }

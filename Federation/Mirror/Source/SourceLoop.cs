@@ -31,7 +31,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         _options = options;
         Destination = destination;
         _cluster = new(
-            options.Bootstrap, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
+            options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
         _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image);
         _loop = new(_machine, options.Clock, new SourceInput.DeadlineReached(), Perform, Drop, Fail);
     }

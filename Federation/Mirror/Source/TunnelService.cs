@@ -5,17 +5,18 @@ using Grpc.Core;
 using Protocol.Contracts.Tunnel;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
-using Protocol.Wire.Messages;
 
 namespace Federation.Mirror.Source;
 
-/// <summary>Connects gateways of other regions to the brokers of this region's cluster. They name a broker by its id, so they can reach nothing else.</summary>
+/// <summary>
+/// Connects gateways of other regions to the brokers of this region's cluster. They name a broker by its id, so they can reach nothing else.
+/// It passes bytes on unchanged: the gateways translate the names of an imported cluster.
+/// </summary>
 internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.BrokerTunnelBase, IAsyncDisposable
 {
-    private const short MetadataVersion = 10;
     private const int ChunkBytes = 64 * 1024;
     private readonly ConcurrentDictionary<int, (string Host, int Port)> _brokers = new();
-    private readonly BootstrapBrokers _cluster = new(options.Bootstrap, "federation-tunnel");
+    private readonly ClusterClient _cluster = new(options.Cluster, "federation-tunnel", limit: ClusterConnection.QueryLimit);
     private readonly CancellationTokenSource _stopping = new();
     private int _turn = -1;
 
@@ -119,7 +120,7 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
             stream = new NetworkStream(await HostNames.ConnectAsync(host, port, limit.Token).ConfigureAwait(false), ownsSocket: true);
 
             // The gateway does not have this cluster's credentials. So sign in here, before the gateway uses the connection.
-            return BrokerAccess.OfProcess is { } access ? await access.OpenAsync(stream, host, "federation-tunnel", limit.Token).ConfigureAwait(false) : stream;
+            return options.Cluster.Access is { } access ? await access.OpenAsync(stream, host, "federation-tunnel", limit.Token).ConfigureAwait(false) : stream;
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or IOException)
         {
@@ -140,19 +141,9 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
             return known;
         }
 
-        var asked = _cluster.Current;
-        try
+        foreach (var found in (await _cluster.MetadataAsync([], CancellationToken.None).ConfigureAwait(false)).Brokers)
         {
-            using var reply = await asked.CallAsync<MetadataRequest, MetadataResponse>(new() { Topics = [] }, MetadataVersion).ConfigureAwait(false);
-            foreach (var found in reply.Message.Brokers)
-            {
-                _brokers[found.NodeId] = (found.Host, found.Port);
-            }
-        }
-        catch (Exception e) when (BrokerFailure.Is(e))
-        {
-            _cluster.AskAnother(asked);
-            throw;
+            _brokers[found.NodeId] = (found.Host, found.Port);
         }
 
         return _brokers.TryGetValue(broker, out known) ? known : throw new IOException($"it has no broker {broker}");

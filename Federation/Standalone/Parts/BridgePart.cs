@@ -2,6 +2,7 @@ using Federation.Bridge;
 using Federation.Core.Homes;
 using Federation.Gateway;
 using Federation.Standalone.Regions;
+using Kernel.Ids;
 
 namespace Federation.Standalone.Parts;
 
@@ -28,7 +29,7 @@ internal sealed class BridgePart : IRegionPart
             Secret = context.Federation.Secret,
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
-            IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy($"{tenant}.{ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic}") is not null,
+            IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic)) is not null,
             Examine = context.Federation.Control.Doctor.ExamineAsync,
             IsReady = () => gateway.IsReady,
             Clock = context.Clock,

@@ -43,7 +43,7 @@ internal sealed class ControlPart : IRegionPart
     /// <param name="host">The region, with its other parts.</param>
     public static async Task<ControlPart> StartAsync(RegionContext context, ControlRole role, RegionHost host, CancellationToken cancel)
     {
-        var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Options.Cluster, context.Clock), host)
+        var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Cluster, context.Clock), host)
         {
             SecureConnections = context.Federation.SecureConnections,
             Usage = context.Federation.Usage,
@@ -177,7 +177,7 @@ internal sealed class ControlPart : IRegionPart
 
         IsTenant = name => IsTenant(context, name),
         Restore = new RegionRestore(
-            context.Region, context.Ledger, new KafkaHomeCluster(context.Options.Cluster, context.Clock, context.Federation.Secret), context.Federation.Peers.Find,
+            context.Region, context.Ledger, new KafkaHomeCluster(context.Cluster, context.Clock, context.Federation.Secret), context.Federation.Peers.Find,
             name => IsTenant(context, name), context.Clock),
         HasSchemasEverywhere = name => context.Federation.Tenants.Names.Contains(name),
         WriteMetrics = writer =>
@@ -195,7 +195,7 @@ internal sealed class ControlPart : IRegionPart
             : null,
         IsReady = () => host.IsReady,
         NotReadyReason = () => host.NotReadyReason,
-        Cluster = new ClusterInspector(context.Options.Cluster, context.Clock),
+        Cluster = new ClusterInspector(context.Cluster, context.Clock),
         Loggers = context.Federation.Loggers,
     };
 }

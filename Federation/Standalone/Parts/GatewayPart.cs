@@ -60,7 +60,7 @@ internal sealed class GatewayPart : IRegionPart
             MaxSession = role.MaxSession,
             Directory = ledger,
             Execute = command => ledger.ExecuteAsync(command),
-            Bootstrap = context.Options.Cluster,
+            Cluster = context.Cluster,
             Secret = context.Federation.Secret,
             NodeId = NodeIdOf(context.Slot, role.Number),
             Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, role.Number) : null,

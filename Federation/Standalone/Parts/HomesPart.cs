@@ -16,7 +16,7 @@ internal sealed class HomesPart : IRegionPart
     {
         _context = context;
         var (region, ledger, clock, logger) = (context.Region, context.Ledger, context.Clock, context.Logger("homes"));
-        var cluster = new KafkaHomeCluster(context.Options.Cluster, clock, context.Federation.Secret);
+        var cluster = new KafkaHomeCluster(context.Cluster, clock, context.Federation.Secret);
         _reconciler = new(region, ledger, cluster, clock, logger, context.Federation.Peers.Find);
         _forks = new(region, ledger, cluster, context.Federation.Peers.Find, clock, logger);
         _skipped = new(region, ledger, cluster, clock, logger);

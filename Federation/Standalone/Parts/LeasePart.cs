@@ -17,7 +17,7 @@ internal sealed class LeasePart : IRegionPart
     public LeasePart(RegionContext context)
     {
         var (ledger, clock, logger) = (context.Ledger, context.Clock, context.Logger("homes"));
-        _lease = new(context.Region, ledger, new LeasedBrokers(context.Options.Cluster, clock, context.Federation.Secret), clock, logger);
+        _lease = new(context.Region, ledger, new LeasedBrokers(context.Cluster, clock, context.Federation.Secret), clock, logger);
         if (ledger is QuorumLedger quorum)
         {
             _failover = new(ledger, () => quorum.LeadingEpoch, context.Federation.Control.Moves, clock, logger);

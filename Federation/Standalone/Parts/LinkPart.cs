@@ -27,7 +27,7 @@ internal sealed class LinkPart : IRegionPart
             {
                 Region = context.Region,
                 LinkBind = role.Listener.Bind,
-                Bootstrap = context.Options.Cluster,
+                Cluster = context.Cluster,
                 Secret = context.Federation.Secret,
                 LinkOf = region => context.AddressesOf(region)?.Link,
                 SecureListener = context.Federation.Tls is { } server ? server.Listen : null,

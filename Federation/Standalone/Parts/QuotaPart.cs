@@ -170,7 +170,7 @@ internal sealed class QuotaPart : IRegionPart
             if (!Limits.Table.IsEmpty && !_stop.IsCancellationRequested)
             {
                 _needed.TrySetResult();
-                _storage ??= new StorageMeter(_context.Options.Cluster, Limits, _context.Ledger, _context.Clock, _log);
+                _storage ??= new StorageMeter(_context.Cluster, Limits, _context.Ledger, _context.Clock, _log);
             }
         }
     }

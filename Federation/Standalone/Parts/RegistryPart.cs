@@ -204,7 +204,7 @@ internal sealed class RegistryPart : IRegionPart
     {
         var log = new KafkaSchemaLog(new KafkaSchemaLogOptions
         {
-            Bootstrap = [.. _context.Options.Cluster.Select(static broker => $"{broker.Host}:{broker.Port}")],
+            Cluster = _context.Cluster,
             Topic = SchemaLogs.ClusterTopicOf(tenant),
             MakesTopic = false,
             Clock = _context.Clock,

@@ -59,7 +59,7 @@ internal sealed class RolesPart : IRegionPart
         {
             (_part, _region) = (part, region);
             var context = part._context with { Federation = part._context.Federation with { Clock = clock } };
-            var cluster = new ClusterAdmin(context.Options.Cluster, clock);
+            var cluster = new ClusterAdmin(context.Cluster, clock);
             var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
             region.Activate(topics);
             part._quotas?.RestartAllocator();
@@ -70,7 +70,7 @@ internal sealed class RolesPart : IRegionPart
                 topics,
                 new HomeSettings(context.Region, context.Ledger, cluster, context.Logger("control")),
                 new Control.Bundles.BundleAdopter(context.Region, context.Ledger, cluster, context.Logger("control")),
-                new TenantSweeper(context.Region, context.Ledger, context.Options.Cluster, context.Logger("tenants"), clock, region.AwaitWritersAsync),
+                new TenantSweeper(context.Region, context.Ledger, context.Cluster, context.Logger("tenants"), clock, region.AwaitWritersAsync),
                 .. part._active,
             ];
         }

@@ -9,6 +9,8 @@ using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using SchemaRegistry.Service.Tenants;
 
 namespace Federation.Standalone.Regions;
@@ -77,6 +79,10 @@ public sealed record FederationContext
 public sealed record RegionContext(RegionOptions Options, int Slot, FederationContext Federation)
 {
     public RegionId Region => Options.Region;
+
+    /// <summary>How to reach the cluster that the region's configuration names.</summary>
+    public ClusterAddress Cluster { get; init; } =
+        new(Options.Cluster) { Access = Options.Access?.Open(Federation.Loggers.CreateLogger("tls")) ?? BrokerAccess.OfProcess };
 
     public IControlLedger Ledger => Federation.Ledger;
 

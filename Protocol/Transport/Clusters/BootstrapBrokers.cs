@@ -2,35 +2,23 @@ using System.Net;
 
 namespace Protocol.Transport.Clusters;
 
-/// <summary>The bootstrap brokers of a cluster. Uses one broker until it fails, then the next. Thread-safe.</summary>
+/// <summary>
+/// The bootstrap brokers of a cluster that needs <see cref="BrokerAccess.OfProcess"/>. Uses one broker until it fails, then the next. Thread-safe. Kept for programs
+/// that were written before <see cref="ClusterClient"/>.
+/// </summary>
 /// <param name="hasFixedVersions">See <see cref="ClusterConnection"/>.</param>
 /// <param name="time">The clock for time limits; null: the system's.</param>
 public sealed class BootstrapBrokers(IReadOnlyList<DnsEndPoint> addresses, string clientId, bool hasFixedVersions = false, TimeProvider? time = null) : IAsyncDisposable
 {
-    private readonly ClusterConnection[] _connections =
-        [.. addresses.Select(a => new ClusterConnection(a.Host, a.Port, clientId, hasFixedVersions, ClusterConnection.QueryLimit, time))];
-
-    private int _turn;
+    private readonly ClusterClient _client =
+        new ClusterConnector(ClusterAddress.OfProcess(addresses), clientId, time) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = hasFixedVersions }.Open();
 
     /// <summary>The broker to use now.</summary>
-    public ClusterConnection Current => _connections[(uint)Volatile.Read(ref _turn) % (uint)_connections.Length];
+    public ClusterConnection Current => _client.Any;
 
     /// <summary>Switches to the next broker after this one failed.</summary>
-    public void AskAnother(ClusterConnection failed)
-    {
-        var turn = Volatile.Read(ref _turn);
-        if (_connections[(uint)turn % (uint)_connections.Length] == failed)
-        {
-            Interlocked.CompareExchange(ref _turn, unchecked(turn + 1), turn);
-        }
-    }
+    public void AskAnother(ClusterConnection failed) => _client.AskAnother(failed.Broker);
 
     /// <summary>Closes all connections. Requests that wait for an answer fail.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var connection in _connections)
-        {
-            await connection.DisposeAsync().ConfigureAwait(false);
-        }
-    }
+    public ValueTask DisposeAsync() => _client.DisposeAsync();
 }

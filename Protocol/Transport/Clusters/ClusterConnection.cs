@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Protocol.Wire.Codec;
 
@@ -5,7 +6,7 @@ namespace Protocol.Transport.Clusters;
 
 /// <summary>
 /// A connection to one broker. The first call opens it, and so does the first call after it has ended. Thread-safe. A call that ends without an answer closes the
-/// connection: a broker answers in order, so later requests would wait for the same answer.
+/// connection: a broker answers in order, so later requests would wait for the same answer. Create it with <see cref="ClusterAddress.Connect"/>.
 /// </summary>
 /// <param name="hasFixedVersions">
 /// The connection is meant for Federation's private requests, whose versions brokers do not list. It asks the broker for its versions only when another request needs
@@ -32,6 +33,12 @@ public sealed class ClusterConnection(
 
     /// <summary>The broker's address.</summary>
     public (string Host, int Port) Address => (host, port);
+
+    /// <summary>The same as an endpoint.</summary>
+    public DnsEndPoint Broker => field ??= new(host, port);
+
+    /// <summary>The broker's cluster; null: one with qualified names that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    internal ClusterAddress? Cluster { get; init; }
 
     /// <summary>Whether the connection was open and has ended. The next call opens it again, and may reach another broker at the same address.</summary>
     public bool HasEnded
@@ -126,7 +133,7 @@ public sealed class ClusterConnection(
         FrameClient? client = null;
         try
         {
-            client = await FrameClient.ConnectAsync(host, port, clientId, end.Token).ConfigureAwait(false);
+            client = await FrameClient.ConnectAsync(host, port, Cluster?.OptionsFor(clientId) ?? new() { ClientId = clientId }, end.Token).ConfigureAwait(false);
             if (!hasFixedVersions)
             {
                 await client.VersionsAsync(end.Token).ConfigureAwait(false);

@@ -14,6 +14,9 @@ public interface IWireMessage
 
     /// <summary>Shows every entity that the version carries to the visitor and stores what it returns.</summary>
     void Visit(EntityVisitor visitor, short version);
+
+    /// <summary>A copy that a visitor can change without changing this message. It shares records and other bytes with it.</summary>
+    IWireMessage Copy() => throw new NotSupportedException($"{GetType().Name} is not a generated message");
 }
 
 /// <summary>The static side of a message.</summary>

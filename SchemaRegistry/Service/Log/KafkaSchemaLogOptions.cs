@@ -1,4 +1,5 @@
 using Hosting;
+using Protocol.Transport.Clusters;
 
 namespace SchemaRegistry.Service.Log;
 
@@ -24,8 +25,11 @@ public sealed record KafkaSchemaLogOptions
     public static IReadOnlyList<IReadOnlyDictionary<string, string>> FallbackSettings { get; } =
         [WithBatchLimit("8388608"), WithBatchLimit("4194304"), WithBatchLimit("2097152"), WithBatchLimit(null)];
 
-    /// <summary>Brokers to ask first, as host:port.</summary>
-    public required IReadOnlyList<string> Bootstrap { get; init; }
+    /// <summary>Brokers to ask first, as host:port. Not used with <see cref="Cluster"/>.</summary>
+    public IReadOnlyList<string> Bootstrap { get; init; } = [];
+
+    /// <summary>The cluster that has the topic; null: that of <see cref="Bootstrap"/>.</summary>
+    public ClusterAddress? Cluster { get; init; }
 
     /// <summary>The topic: one partition, compacted.</summary>
     public required string Topic { get; init; }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -8,46 +9,39 @@ namespace SchemaRegistry.Service.Log;
 /// <summary>Finds a topic of one partition, or makes it where it may, and connects to its leader.</summary>
 internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
 {
-    private const short MetadataVersion = 12;
     private const short CreateTopicsVersion = 7;
 
-    // Index of the bootstrap broker that answered last. It is tried first.
-    private int _first;
+    private ClusterConnector? _connector;
 
     /// <summary>The topic's id, and a function that creates connections to the broker that leads its partition. Throws <see cref="IOException"/>.</summary>
     public async Task<(Guid Id, Func<ClusterConnection> Connect)> FindAsync(CancellationToken cancel)
     {
-        IOException? last = null;
-        for (var i = 0; i < options.Bootstrap.Count; i++)
+        var connector = _connector ??= new(options.Cluster ?? ClusterAddress.OfProcess([.. options.Bootstrap.Select(Parse)]), options.ClientId, options.Clock.Provider)
         {
-            var turn = (_first + i) % options.Bootstrap.Count;
-            await using var broker = Connect(options.Bootstrap[turn]);
-            try
-            {
-                var found = await FindAsync(broker, cancel);
-                _first = turn;
-                return found;
-            }
-            catch (IOException failure)
-            {
-                last = failure;
-            }
+            Limit = TimeSpan.FromMilliseconds(options.TimeoutMs),
+        };
+        await using var client = connector.Open();
+        try
+        {
+            var (id, leader) = await client.WithAnyBrokerAsync(() => FindAsync(client, cancel));
+            return (id, () => connector.Cluster.Connect(leader, options.ClientId, answerLimit: connector.Limit, time: connector.Time));
         }
-
-        throw new IOException($"topic {options.Topic} was not found on any of {string.Join(", ", options.Bootstrap)}: {last?.Message}", last);
+        catch (IOException failure)
+        {
+            throw new IOException($"topic {options.Topic} was not found on any of {connector.Cluster}: {failure.Message}", failure);
+        }
     }
 
-    private async Task<(Guid Id, Func<ClusterConnection> Connect)> FindAsync(ClusterConnection broker, CancellationToken cancel)
+    private async Task<(Guid Id, DnsEndPoint Leader)> FindAsync(ClusterClient client, CancellationToken cancel)
     {
         for (var hasCreated = false; ; hasCreated = true)
         {
-            var request = new MetadataRequest { Topics = [new() { Name = options.Topic }], AllowAutoTopicCreation = false };
-            using var reply = await broker.CallAsync<MetadataRequest, MetadataResponse>(request, maxVersion: MetadataVersion, cancel: cancel);
-            var topic = reply.Message.Topics.FirstOrDefault(topic => topic.Name == options.Topic);
+            var layout = await client.LayoutAsync([options.Topic], cancel);
+            var topic = layout.Topics.FirstOrDefault(topic => topic.Name == options.Topic);
             var error = topic is null ? ErrorCode.UnknownTopicOrPartition : (ErrorCode)topic.ErrorCode;
             if (error == ErrorCode.UnknownTopicOrPartition && !hasCreated && options.MakesTopic)
             {
-                await CreateAsync(broker, cancel);
+                await CreateAsync(client, cancel);
                 continue;
             }
 
@@ -61,22 +55,18 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
                 throw new IOException($"topic {options.Topic} has {topic.Partitions.Count} partitions and must have one");
             }
 
-            var leaderId = topic.Partitions[0].LeaderId;
-            var leader = reply.Message.Brokers.FirstOrDefault(known => known.NodeId == leaderId)
-                ?? throw new IOException($"topic {options.Topic} has no leader now");
-            var (host, port) = (leader.Host, leader.Port);
-            return (topic.TopicId, () => Connect(host, port));
+            return (topic.TopicId, layout.Leaders.GetValueOrDefault((options.Topic, 0)) ?? throw new IOException($"topic {options.Topic} has no leader now"));
         }
     }
 
-    private async Task CreateAsync(ClusterConnection broker, CancellationToken cancel)
+    private async Task CreateAsync(ClusterClient client, CancellationToken cancel)
     {
-        var (error, message) = await TryCreateAsync(broker, KafkaSchemaLogOptions.TopicSettings, cancel);
+        var (error, message) = await TryCreateAsync(client, KafkaSchemaLogOptions.TopicSettings, cancel);
         foreach (var settings in KafkaSchemaLogOptions.FallbackSettings)
         {
             if (error is ErrorCode.PolicyViolation or ErrorCode.InvalidConfig or ErrorCode.InvalidRequest)
             {
-                (error, message) = await TryCreateAsync(broker, settings, cancel);
+                (error, message) = await TryCreateAsync(client, settings, cancel);
             }
         }
 
@@ -86,7 +76,7 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
         }
     }
 
-    private async Task<(ErrorCode Error, string? Message)> TryCreateAsync(ClusterConnection broker, IReadOnlyDictionary<string, string> settings, CancellationToken cancel)
+    private async Task<(ErrorCode Error, string? Message)> TryCreateAsync(ClusterClient client, IReadOnlyDictionary<string, string> settings, CancellationToken cancel)
     {
         var request = new CreateTopicsRequest
         {
@@ -105,19 +95,16 @@ internal sealed class KafkaTopic(KafkaSchemaLogOptions options)
                 },
             ],
         };
-        using var reply = await broker.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, maxVersion: CreateTopicsVersion, cancel: cancel);
-        var result = reply.Message.Topics.FirstOrDefault();
+        var answer = await client.AskAsync<CreateTopicsRequest, CreateTopicsResponse>(request, CreateTopicsVersion, cancel);
+        var result = answer.Topics.FirstOrDefault();
         return ((ErrorCode)(result?.ErrorCode ?? -1), result?.ErrorMessage);
     }
 
-    private ClusterConnection Connect(string address)
+    private static DnsEndPoint Parse(string address)
     {
         var colon = address.LastIndexOf(':');
         return colon > 0 && int.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
-            ? Connect(address[..colon].Trim('[', ']'), port)
+            ? new(address[..colon].Trim('[', ']'), port)
             : throw new ArgumentException($"'{address}' is not host:port");
     }
-
-    private ClusterConnection Connect(string host, int port) =>
-        new(host, port, options.ClientId, answerLimit: TimeSpan.FromMilliseconds(options.TimeoutMs), time: options.Clock.Provider);
 }

@@ -15,7 +15,7 @@ public sealed class ClusterSweepTests
         await using var silent = new FakeBroker { Awake = new TaskCompletionSource().Task };
         await using var broker = new FakeBroker();
         broker.Answer = received => new(Empty(broker, received));
-        var sweep = new ClusterSweep([new("127.0.0.1", silent.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
+        var sweep = new ClusterSweep(new([new("127.0.0.1", silent.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>());
         using var attempt = new CancellationTokenSource();
         var first = sweep.RunAsync(attempt.Token);
         await Wait.UntilAsync(() => silent.ConnectionCount > 0);
@@ -32,7 +32,7 @@ public sealed class ClusterSweepTests
     {
         await using var broker = new FakeBroker();
         broker.Answer = received => new(Empty(broker, received));
-        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>(), new(new LeasedTime(TimeProvider.System, static () => false)));
+        var sweep = new ClusterSweep(new([new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>(), new(new LeasedTime(TimeProvider.System, static () => false)));
         await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
         Assert.Empty(broker.RequestsOf(ApiKey.Metadata));
     }
@@ -44,7 +44,7 @@ public sealed class ClusterSweepTests
         await using var broker = new FakeBroker();
         broker.Answer = received => new(
             received.Message is ListGroupsRequest ? new ListGroupsResponse { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress } : Empty(broker, received));
-        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
+        var sweep = new ClusterSweep(new([new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>());
         await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
     }
 
@@ -56,7 +56,7 @@ public sealed class ClusterSweepTests
         broker.Answer = received => new(received.Message is ListTransactionsRequest
             ? new ListTransactionsResponse { TransactionStates = [.. open.Select(id => new ListTransactionsResponse.ListedTransaction { TransactionalId = id })] }
             : Empty(broker, received));
-        var sweep = new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>());
+        var sweep = new ClusterSweep(new([new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>());
         await Assert.ThrowsAsync<IOException>(() => sweep.RunAsync(default));
         Assert.Equal("acme.t", ((InitProducerIdRequest)Assert.Single(broker.RequestsOf(ApiKey.InitProducerId)).Message).TransactionalId);
         Assert.Empty(broker.RequestsOf(ApiKey.ListGroups));
@@ -74,7 +74,7 @@ public sealed class ClusterSweepTests
             Versions = [.. new[] { ApiKey.Metadata, ApiKey.ListGroups }.Select(key => new ApiVersionsResponse.ApiVersion { ApiKey = (short)key, MaxVersion = 12 })],
         };
         broker.Answer = received => new(Empty(broker, received));
-        await new ClusterSweep([new("127.0.0.1", broker.EndPoint.Port)], "acme.", new HashSet<string>()).RunAsync(default);
+        await new ClusterSweep(new([new("127.0.0.1", broker.EndPoint.Port)]), "acme.", new HashSet<string>()).RunAsync(default);
         Assert.Single(broker.RequestsOf(ApiKey.ListGroups));
     }
 

@@ -52,7 +52,7 @@ public sealed class RoleClaimsTests
         var work = new Work();
         await using var holder = Start("a", work.Start);
         await Wait.UntilAsync(() => work.Clock is not null);
-        await using var calls = new ClusterCalls(new("127.0.0.1", broker.EndPoint.Port), work.Clock!);
+        await using var calls = ControlClients.For(new([new("127.0.0.1", broker.EndPoint.Port)]), work.Clock!).Open();
         await calls.LayoutAsync([], CancellationToken.None);
         _time.Advance(RoleElection.Lease);
         await Assert.ThrowsAsync<IOException>(() => calls.LayoutAsync([], CancellationToken.None));

@@ -10,6 +10,7 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Hosting;
 using Protocol.Contracts.Control;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Tests.Unit.Cli;
@@ -24,7 +25,7 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
     private readonly Dictionary<string, long> _stored = [];
     private ControlApi? _api;
     private LocalRegion? _region;
-    private ClusterCalls? _calls;
+    private ClusterClient? _calls;
     private Guid _topicId;
 
     public static TheoryData<bool, GroupType> Consumers => new() { { true, GroupType.Classic }, { true, GroupType.Consumer }, { false, GroupType.Classic }, { false, GroupType.Consumer } };
@@ -68,7 +69,7 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
         await FedAsync("group describe g", code: 3);
 
         await JoinAsync(type);
-        var sweep = new ClusterSweep([_calls!.Bootstrap], $"{_tenant}.", new HashSet<string>());
+        var sweep = new ClusterSweep(new([_calls!.Current]), $"{_tenant}.", new HashSet<string>());
         await sweep.RunAsync(CancellationToken.None);
         Assert.Equal(1, sweep.Groups);
     }
@@ -100,7 +101,7 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
         var group = await DescribeAsync();
         Assert.Equal((0, 5, 0), (group.Members, group.Positions[0].Offset, group.Details!.CrashLoops.Length));
         Assert.Contains("0:0\torders\t0\t10\n", await FedAsync("dlq replay dlq.orders --all"), StringComparison.Ordinal);
-        await new ClusterSweep([_calls!.Bootstrap], $"{_tenant}.", new HashSet<string>()).RunAsync(CancellationToken.None);
+        await new ClusterSweep(new([_calls!.Current]), $"{_tenant}.", new HashSet<string>()).RunAsync(CancellationToken.None);
     }
 
     /// <summary>Creates the tenant with the topics orders, which has ten records, and dlq.orders.</summary>
@@ -108,7 +109,7 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
     {
         var address = new Uri($"kafka://{(onKafka ? RealParts.KafkaCluster().Split(',')[0] : $"127.0.0.1:{running.BrokerPort}")}");
         var broker = new DnsEndPoint(address.Host, address.Port);
-        (_api, _calls) = (await ControlApi.StartAsync(), new(broker, Clock.System, TimeSpan.FromMinutes(1)));
+        (_api, _calls) = (await ControlApi.StartAsync(), new(new([broker]), "test", limit: TimeSpan.FromMinutes(1)));
         _api.Ledger.Execute(new FederationCommand.CreateTenant(_tenant, [], null));
         _api.Regions["eu"] = _region = new(new("eu"), _api.Ledger, new ClusterAdmin([broker], Clock.System), new StorageLink(_stored));
         var created = await AskAsync<CreateTopicsRequest, CreateTopicsResponse>(new()
@@ -176,7 +177,7 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
         return new(id, instance, "", type, null);
     }
 
-    private Task LeaveAsync(GroupMember member) => new GroupCoordinatorCalls(_calls!, _calls!.Bootstrap, Group).RemoveAsync([member], CancellationToken.None);
+    private Task LeaveAsync(GroupMember member) => new GroupCoordinatorCalls(_calls!, _calls!.Current, Group).RemoveAsync([member], CancellationToken.None);
 
     private async Task<GroupInRegion> DescribeAsync() => Assert.Single((await _region!.ReadGroupsAsync(_tenant, "g", CancellationToken.None)).Groups).Regions[0];
 

@@ -18,7 +18,7 @@ public class CopyBrokerTests
         var time = new FakeTimeProvider();
         var started = time.GetUtcNow();
         var done = new TaskCompletionSource<MirrorInput>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var copies = new CopyBroker([new DnsEndPoint("127.0.0.1", broker.EndPoint.Port)], "test", default, done.SetResult, time);
+        await using var copies = new CopyBroker(new([new DnsEndPoint("127.0.0.1", broker.EndPoint.Port)]), "test", default, done.SetResult, time);
         _ = copies.AppendAsync(new MirrorEffect.Append("demo.orders", Guid.NewGuid(), Partition: 0, Attempt: 1, FencingEpoch: 1, SourceLogStart: 0, CompleteFrom: 0, []));
         await Wait.UntilAsync(() => broker.RequestsOf(ApiKey.MirrorAppend).Any());
         await Wait.UntilAsync(() =>

@@ -21,7 +21,7 @@ public class OffsetsLogTests
             ListOffsetsRequest => new ListOffsetsResponse { Topics = [new() { Partitions = [new() { Offset = 40 }] }] },
             _ => null,
         });
-        await using var log = new OffsetsLog([new("127.0.0.1", dead.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)], "test");
+        await using var log = new OffsetsLog(new([new("127.0.0.1", dead.EndPoint.Port), new("127.0.0.1", broker.EndPoint.Port)]), "test");
         Assert.True(await log.FindAsync());
         Assert.True((await log.ReadAsync()).IsCurrent);
         Assert.Equal(40, log.Positions[0].Offset);
@@ -40,7 +40,7 @@ public class OffsetsLogTests
             FetchRequest => Fetched(40),
             _ => null,
         });
-        await using var log = new OffsetsLog([new("127.0.0.1", broker.EndPoint.Port)], "test");
+        await using var log = new OffsetsLog(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
         Assert.True(await log.FindAsync());
         Assert.False((await log.ReadAsync()).IsCurrent);
         leader = 1;
@@ -62,7 +62,7 @@ public class OffsetsLogTests
             FetchRequest => new FetchResponse { Responses = [new() { TopicId = Guid.AllBitsSet, Partitions = [new() { HighWatermark = 2, Records = records }] }] },
             _ => null,
         });
-        await using var log = new OffsetsLog([new("127.0.0.1", broker.EndPoint.Port)], "test");
+        await using var log = new OffsetsLog(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
         log.Seek(0, new(0, readMs));
         Assert.True(await log.FindAsync());
         Assert.Equal("new", Assert.Single((await log.ReadAsync()).Commits).Group);
@@ -97,7 +97,7 @@ public class OffsetsLogTests
             ListOffsetsRequest => new ListOffsetsResponse { Topics = [new() { Partitions = [new() { Offset = 0 }] }] },
             _ => null,
         });
-        await using var log = new OffsetsLog([new("127.0.0.1", broker.EndPoint.Port)], "test");
+        await using var log = new OffsetsLog(new([new("127.0.0.1", broker.EndPoint.Port)]), "test");
         log.Seek(0, new(1, 0) { LastEpoch = 3 });
         Assert.True(await log.FindAsync());
         Assert.Empty((await log.ReadAsync()).Commits);

@@ -108,13 +108,13 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         await producer.WriteAsync("x");
         await producer.EndAsync(commit: false);
         await producer.WriteAsync("open");
-        await using var fetches = new BrokerFetches(_eu.Address.Host, _eu.Address.Port, "test", TimeSpan.Zero, 1 << 20, hasTransactions: false);
+        await using var fetches = new BrokerFetches(new([_eu.Address]), _eu.Address, "test", TimeSpan.Zero, 1 << 20, hasTransactions: false);
         var fetched = Assert.IsType<SourceInput.Fetched>(await fetches.FetchAsync(new(1, 1, IsNewSession: true, Set: [new(_id, 0, 0)], Forget: [], MaxBytes: 1 << 20)));
         using var payload = Assert.Single(fetched.Partitions).Payload!;
         Assert.Equal((1, 2), (payload.Range.BaseOffset, payload.Range.NextOffset));
 
         await using var older = new FakeBroker();
-        await using TransactionSupport before = new([new("127.0.0.1", older.EndPoint.Port)], "test", Clock.System), after = new([_us.Address], "test", Clock.System);
+        await using TransactionSupport before = new(new([new("127.0.0.1", older.EndPoint.Port)]), "test", Clock.System), after = new(new([_us.Address]), "test", Clock.System);
         Assert.Equal((false, true), (await before.AskAsync(_limit.Token), await after.AskAsync(_limit.Token)));
     }
 
@@ -214,7 +214,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
     {
         var producer = await BeginAsync("first");
         await producer.CommitOffsetAsync(5);
-        await using var log = new OffsetsLog([_eu.Address], "test");
+        await using var log = new OffsetsLog(new([_eu.Address]), "test");
         Assert.True(await log.FindAsync());
         Assert.Empty((await log.ReadAsync()).Commits);
 

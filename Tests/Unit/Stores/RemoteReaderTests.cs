@@ -4,6 +4,7 @@ using Federation.Control.Moves;
 using Federation.Control.Verification;
 using Federation.Core.Verification;
 using Hosting;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -17,13 +18,13 @@ namespace Tests.Unit.Stores;
 public sealed class RemoteReaderTests : IAsyncDisposable
 {
     private readonly FakeBroker _broker = new() { Topics = [new() { Name = "demo.t", Partitions = [new() { LeaderId = 1 }] }] };
-    private readonly ClusterCalls _calls;
+    private readonly ClusterClient _calls;
     private int _emptyAnswers = 1;
     private long _localStart = 1;
 
     public RemoteReaderTests()
     {
-        _calls = new(new("127.0.0.1", _broker.EndPoint.Port), Clock.System);
+        _calls = new(new([new("127.0.0.1", _broker.EndPoint.Port)]), "test");
         _broker.Answer = received => new(Answer(received.Message));
     }
 
@@ -34,7 +35,7 @@ public sealed class RemoteReaderTests : IAsyncDisposable
     [Fact]
     public async Task A_digest_does_not_take_the_download_for_a_gap()
     {
-        await using var digester = new LogDigester([_calls.Bootstrap], Clock.System);
+        await using var digester = new LogDigester(new([_calls.Current]), Clock.System);
         var request = new DigestRequest("demo.t", 0, 0, 1, 1000);
         var first = await digester.ReadAsync(request, default);
         Assert.Equal((await digester.ReadAsync(request, default)).Hash, first.Hash);

@@ -2,28 +2,28 @@ using System.Net;
 using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Hosting;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
 namespace Federation.Control.Tenants.Removal;
 
 /// <summary>Removes all topics and groups of any type from a cluster whose names begin with a tenant's prefix, and aborts its transactions.</summary>
-/// <param name="brokers">Brokers of the cluster. Each attempt uses the next one, which names the others.</param>
+/// <param name="cluster">The cluster. After a failure, the next attempt begins with another broker.</param>
 /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
 /// <param name="federated">Topics that the reconciler removes at the same time. They are not counted.</param>
 /// <param name="clock">The clock of the calls to the cluster; null: the system's.</param>
-internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string prefix, IReadOnlySet<string> federated, Clock? clock = null)
+internal sealed class ClusterSweep(ClusterAddress cluster, string prefix, IReadOnlySet<string> federated, Clock? clock = null)
 {
     // The cluster's own time limit is shorter than ours, so that we get its error and not only a timeout.
     private const int TimeoutMs = 20_000;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     // The highest versions that this class understands.
-    private const short MetadataVersion = 12;
     private const short DeleteTopicsVersion = 6;
     private const short DeleteGroupsVersion = 2;
 
-    private int _turn;
+    private readonly ClusterConnector _connector = ControlClients.For(cluster, clock ?? Clock.System, Limit);
 
     /// <summary>The number of removed topics that were not federated.</summary>
     public int Topics { get; private set; }
@@ -32,10 +32,11 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
     public int Groups { get; private set; }
 
     /// <summary>Throws <see cref="IOException"/> when something could not be removed. Run it again to continue.</summary>
-    public async Task RunAsync(CancellationToken cancel)
+    public Task RunAsync(CancellationToken cancel) => _connector.UseAsync(calls => RunAsync(calls, cancel));
+
+    private async Task RunAsync(ClusterClient calls, CancellationToken cancel)
     {
-        await using var calls = new ClusterCalls(brokers[(int)((uint)_turn++ % (uint)brokers.Count)], clock ?? Clock.System, Limit);
-        var metadata = await calls.AskAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, MetadataVersion, cancel).ConfigureAwait(false);
+        var metadata = await calls.MetadataAsync(null, cancel).ConfigureAwait(false);
 
         // A transaction that commits later would bring back the offsets of a removed group.
         foreach (var broker in metadata.Brokers)
@@ -64,7 +65,7 @@ internal sealed class ClusterSweep(IReadOnlyList<DnsEndPoint> brokers, string pr
         }
     }
 
-    private async Task RemoveGroupsAsync(ClusterCalls calls, DnsEndPoint coordinator, CancellationToken cancel)
+    private async Task RemoveGroupsAsync(ClusterClient calls, DnsEndPoint coordinator, CancellationToken cancel)
     {
         var groups = await new ClusterGroups(calls, coordinator).ListAsync(group => group.StartsWith(prefix, StringComparison.Ordinal), cancel).ConfigureAwait(false);
         if (groups.Count == 0)

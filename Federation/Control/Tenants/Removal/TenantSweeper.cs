@@ -6,6 +6,7 @@ using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Control.Tenants.Removal;
 
@@ -20,12 +21,18 @@ public sealed class TenantSweeper : IAsyncDisposable
     {
     }
 
-    /// <param name="brokers">Brokers of the region's cluster.</param>
+    /// <summary>For a cluster that needs <see cref="Protocol.Transport.BrokerAccess.OfProcess"/>.</summary>
+    public TenantSweeper(
+        RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock, Func<long, CancellationToken, Task<IReadOnlyList<string>>>? awaitLedger)
+        : this(region, ledger, ClusterAddress.OfProcess(brokers), logger, clock, awaitLedger)
+    {
+    }
+
     /// <param name="clock">The clock of pauses and of the calls to the cluster.</param>
     /// <param name="awaitLedger">See <see cref="RegionCall.AwaitLedger"/>; null if the region has only this process.</param>
     public TenantSweeper(
-        RegionId region, IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, ILogger logger, Clock clock, Func<long, CancellationToken, Task<IReadOnlyList<string>>>? awaitLedger)
-        : this(new(ledger, clock) { Region = region, SweepTenant = new Sweeps(ledger, brokers, clock).RunAsync, AwaitLedger = awaitLedger, Logger = logger })
+        RegionId region, IControlLedger ledger, ClusterAddress cluster, ILogger logger, Clock clock, Func<long, CancellationToken, Task<IReadOnlyList<string>>>? awaitLedger)
+        : this(new(ledger, clock) { Region = region, SweepTenant = new Sweeps(ledger, cluster, clock).RunAsync, AwaitLedger = awaitLedger, Logger = logger })
     {
     }
 
@@ -39,14 +46,14 @@ public sealed class TenantSweeper : IAsyncDisposable
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 
     /// <summary>The last sweep of each tenant. It counts what all its attempts have removed.</summary>
-    private sealed class Sweeps(IControlLedger ledger, IReadOnlyList<DnsEndPoint> brokers, Clock clock)
+    private sealed class Sweeps(IControlLedger ledger, ClusterAddress cluster, Clock clock)
     {
         private readonly Dictionary<TenantId, ClusterSweep> _last = [];
 
         public async Task<RemovedRemains> RunAsync(RegionCall.SweepTenant call, CancellationToken cancel)
         {
             var sweep = call.IsRepeated ? _last[call.Tenant]
-                : _last[call.Tenant] = new(brokers, $"{call.Tenant}.", ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), clock);
+                : _last[call.Tenant] = new(cluster, QualifiedName.PrefixOf(call.Tenant), ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), clock);
             await sweep.RunAsync(cancel).ConfigureAwait(false);
             return new(sweep.Topics, sweep.Groups);
         }

@@ -1,5 +1,5 @@
 using System.Net;
-using Federation.Control.Clusters;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 
@@ -19,7 +19,7 @@ internal static class TransactionSweep
 
     /// <summary>Aborts the transactions that a broker coordinates. Throws <see cref="IOException"/> if one has not ended yet: run it again.</summary>
     /// <param name="prefix">The prefix of the tenant's names on the cluster.</param>
-    public static async Task RunAsync(ClusterCalls calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
+    public static async Task RunAsync(ClusterClient calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
     {
         // Brokers of earlier releases have no transactions.
         using var versions = await calls.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(coordinator, new(), maxVersion: 0, cancel).ConfigureAwait(false);
@@ -42,7 +42,7 @@ internal static class TransactionSweep
         }
     }
 
-    private static async Task<List<string>> ListOpenAsync(ClusterCalls calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
+    private static async Task<List<string>> ListOpenAsync(ClusterClient calls, DnsEndPoint coordinator, string prefix, CancellationToken cancel)
     {
         var request = new ListTransactionsRequest { StateFilters = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"] };
         using var listed = await calls.CallAsync<ListTransactionsRequest, ListTransactionsResponse>(coordinator, request, ListTransactionsVersion, cancel).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Kernel.Ids;
 using Protocol.Contracts.Control;
 using static Federation.Control.Tenants.Wishes.TenantDraft;
 
@@ -49,7 +50,7 @@ internal sealed class BundlePlanner(TenantDraft draft, IReadOnlyList<string> usa
     {
         foreach (var bundle in Planned)
         {
-            foreach (var topic in (bundle.Create?.Topics ?? bundle.Changes.Topics ?? []).Where(topic => !draft.Image.Topics.ContainsKey($"{draft.Tenant}.{topic}")))
+            foreach (var topic in (bundle.Create?.Topics ?? bundle.Changes.Topics ?? []).Where(topic => !draft.Image.Topics.ContainsKey(QualifiedName.Of(draft.Tenant, topic))))
             {
                 draft.Problem($"bundles/{bundle.Name}/topics", $"there is no federated topic {topic}: correct the name, or add the topic below `topics`");
             }

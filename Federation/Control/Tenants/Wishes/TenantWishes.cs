@@ -4,6 +4,7 @@ using Federation.Control.Onboarding;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Hosting;
+using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Contracts.Control;
 
@@ -180,7 +181,7 @@ public sealed class TenantWishes(string region, IControlLedger ledger, ControlNo
     private async Task<ControlOutcome> CreateAsync(FederationCommand.CreateTopic topic, CancellationToken cancel)
     {
         var outcome = await control.CreateTopicAsync(topic, adopt: true, cancel).ConfigureAwait(false);
-        return outcome.Error == FederationError.Conflict && ledger.Image is var image && image.Topics.TryGetValue($"{topic.Tenant}.{topic.Name}", out var member) && image.BundleOf(member) is not null
+        return outcome.Error == FederationError.Conflict && ledger.Image is var image && image.Topics.TryGetValue(QualifiedName.Of(topic.Tenant, topic.Name), out var member) && image.BundleOf(member) is not null
             ? await control.CompleteAsync(member, cancel, hasRecords: true).ConfigureAwait(false)
             : outcome;
     }

@@ -44,7 +44,7 @@ internal sealed class TopicPlanner(TenantDraft draft, IReadOnlyList<string> usab
         var path = $"topics/{name}";
         var (settings, setting, why) = SettingUnits.ReadChanges(topic.Configs ?? []);
         var parts = ActiveActiveTopic.TopicsOf(draft.Image, draft.Tenant, name);
-        var whole = draft.Image.ActiveActive.GetValueOrDefault($"{draft.Tenant}.{name}");
+        var whole = draft.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(draft.Tenant, name));
         var mode = ModeOf(topic.Failover);
         if (settings is null)
         {

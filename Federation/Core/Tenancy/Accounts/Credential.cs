@@ -24,7 +24,7 @@ public sealed record Credential(TenantId Tenant, string Name, string Principal, 
     public long PreviousGeneration { get; init; }
 
     /// <summary>The user name for clients. Tenant names contain no '.', so the tenant's name ends at the first one.</summary>
-    public string UserName => $"{Tenant.Name}.{Name}";
+    public string UserName => QualifiedName.Of(Tenant, Name);
 
     /// <summary>The previous secrets if they still work at this time.</summary>
     public CredentialSecrets? PreviousAt(long wallMs) => wallMs < PreviousUntilMs ? Previous : null;

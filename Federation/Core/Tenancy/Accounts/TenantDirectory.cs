@@ -23,8 +23,8 @@ public sealed record TenantDirectory
     /// <summary>The credential that a client names when it signs in; null when there is none.</summary>
     public Credential? FindUser(string userName)
     {
-        var dot = userName.IndexOf('.', StringComparison.Ordinal);
-        return dot < 0 ? null : Find(userName[..dot])?.Credentials.GetValueOrDefault(userName[(dot + 1)..]);
+        var (tenant, name) = QualifiedName.Parse(userName);
+        return Find(tenant)?.Credentials.GetValueOrDefault(name);
     }
 
     /// <summary>The directory with one tenant added or replaced.</summary>

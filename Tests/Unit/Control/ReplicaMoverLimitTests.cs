@@ -8,20 +8,8 @@ using Tests.Unit.Gateway;
 
 namespace Tests.Unit.Control;
 
-public class ClusterCallsTests
+public class ReplicaMoverLimitTests
 {
-    [Fact]
-    public async Task A_broker_that_closed_its_connection_is_called_over_another()
-    {
-        var isStopping = true;
-        await using var broker = new FakeBroker();
-        broker.Answer = _ => new(isStopping ? throw new IOException("the broker stops") : broker.DefaultMetadata());
-        await using var calls = new ClusterCalls(new("127.0.0.1", broker.EndPoint.Port), Clock.System);
-        await Assert.ThrowsAnyAsync<IOException>(() => calls.LayoutAsync([], CancellationToken.None));
-        isStopping = false;
-        Assert.Single((await calls.LayoutAsync([], CancellationToken.None)).Brokers);
-    }
-
     [Fact]
     public async Task A_cluster_has_longer_for_changes_than_for_questions()
     {

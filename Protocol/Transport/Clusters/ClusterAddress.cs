@@ -1,0 +1,46 @@
+using System.Net;
+using Kernel.Ids;
+
+namespace Protocol.Transport.Clusters;
+
+/// <summary>
+/// How to reach a cluster: its addresses, its TLS settings and credential, and how names are written there. All connections to a cluster are made from it. Two
+/// values are equal if all of that is, so a host can notice a change. Immutable.
+/// </summary>
+/// <param name="Bootstrap">Some of the cluster's brokers. They name the others.</param>
+public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
+{
+    /// <summary>The TLS settings and the credential that the brokers need; null: they need neither.</summary>
+    public BrokerAccess? Access { get; init; }
+
+    /// <summary>The only tenant of an imported cluster, whose names have no prefix there; null: the cluster has qualified names.</summary>
+    public TenantId? ImportedTenant
+    {
+        get => Names?.Tenant;
+        init => Names = value is { } tenant ? new(tenant) : null;
+    }
+
+    /// <summary>Translates the names of an imported cluster; null for any other cluster.</summary>
+    public ImportedNames? Names { get; private init; }
+
+    /// <summary>A cluster with qualified names that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
+    public static ClusterAddress OfProcess(IReadOnlyList<DnsEndPoint> bootstrap) => new(bootstrap) { Access = BrokerAccess.OfProcess };
+
+    /// <summary>The same cluster, with only this bootstrap broker.</summary>
+    public ClusterAddress At(DnsEndPoint broker) => this with { Bootstrap = [broker] };
+
+    /// <summary>The options of a <see cref="FrameClient"/> for one of the cluster's brokers.</summary>
+    public FrameClientOptions OptionsFor(string clientId) => new() { ClientId = clientId, Access = Access, Names = Names };
+
+    /// <summary>A connection to one of the cluster's brokers, which its first call opens. See <see cref="ClusterConnection"/> for the parameters.</summary>
+    public ClusterConnection Connect(DnsEndPoint broker, string clientId, bool hasFixedVersions = false, TimeSpan? answerLimit = null, TimeProvider? time = null) =>
+        new(broker.Host, broker.Port, clientId, hasFixedVersions, answerLimit, time) { Cluster = this };
+
+    public bool Equals(ClusterAddress? other) =>
+        other is not null && Bootstrap.SequenceEqual(other.Bootstrap) && Access == other.Access && ImportedTenant == other.ImportedTenant;
+
+    public override int GetHashCode() => HashCode.Combine(Bootstrap.Count > 0 ? Bootstrap[0] : null, Access, ImportedTenant);
+
+    /// <summary>The bootstrap brokers, for messages.</summary>
+    public override string ToString() => string.Join(", ", Bootstrap.Select(static broker => $"{broker.Host}:{broker.Port}"));
+}

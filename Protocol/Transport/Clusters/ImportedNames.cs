@@ -1,0 +1,52 @@
+using Kernel.Ids;
+using Protocol.Wire.Records;
+
+namespace Protocol.Transport.Clusters;
+
+/// <summary>
+/// Translates between the federation's qualified names and those of an imported cluster, which has one tenant's names without the prefix: "legacy.orders" is "orders"
+/// there. Reserved names, such as "__consumer_offsets", are not the tenant's and stay as they are. If the tenant uses such a name, it keeps its prefix on the
+/// cluster, so that no two names become one. <see cref="ImportedMessages"/> applies this to requests and answers. Immutable.
+/// </summary>
+public sealed class ImportedNames(TenantId tenant)
+{
+    /// <summary>The beginning of the names of Federation's own topics, groups and transactional ids on any cluster.</summary>
+    public const string OwnPrefix = "__federation";
+
+    /// <summary>The only tenant of the cluster.</summary>
+    public TenantId Tenant => tenant;
+
+    /// <summary>The beginning of the tenant's qualified names.</summary>
+    internal string Prefix { get; } = QualifiedName.PrefixOf(tenant);
+
+    /// <summary>A topic's name on the cluster. Throws <see cref="IOException"/> if the name is neither the tenant's nor reserved.</summary>
+    public string TopicToCluster(string name) => ToCluster(name, isTopic: true);
+
+    /// <summary>The same for a group or a transactional id.</summary>
+    public string GroupToCluster(string name) => ToCluster(name, isTopic: false);
+
+    /// <summary>The name in the federation of one of the cluster's topics.</summary>
+    public string TopicToFederation(string name) => IsReserved(name, isTopic: true) ? name : Prefix + name;
+
+    /// <summary>The same for a group or a transactional id.</summary>
+    public string GroupToFederation(string name) => IsReserved(name, isTopic: false) ? name : Prefix + name;
+
+    private string ToCluster(string name, bool isTopic) =>
+        IsReserved(name, isTopic) ? name
+        : name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..]
+        : throw new IOException($"'{name}' is not a name of tenant {tenant}, and an imported cluster has no other tenant");
+
+    /// <summary>Whether a name is the same on both sides: it is reserved, or consists of the tenant's prefix, any number of times, and a reserved name.</summary>
+    private bool IsReserved(ReadOnlySpan<char> name, bool isTopic)
+    {
+        while (name.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            name = name[Prefix.Length..];
+        }
+
+        // Brokers must refuse the names "", "." and "..". The cluster may have a topic "_schemas" of another schema registry, to which ours must not write.
+        return name.IsEmpty || name.StartsWith(OwnPrefix, StringComparison.Ordinal) || (isTopic
+            && (name is "." or ".." or "__consumer_offsets" or "__transaction_state" or "__share_group_state" or "__cluster_metadata" or "_schemas"
+                || name.StartsWith(CommitLog.NamePrefix, StringComparison.Ordinal)));
+    }
+}

@@ -23,7 +23,7 @@ internal static class QuotaEndpoints
 
         app.MapMethods("/v1/quotas", Reads.Methods, (Caller caller, int? limit, int? offset, string? search, string? tenant) =>
         {
-            var (items, page) = new ListQuery(limit, offset, search).Take(quotas.List(tenant).Where(quota => caller.Sees(quota.Tenant)), static quota => QualifiedName.Of(quota.Tenant, quota.Application));
+            var (items, page) = new ListQuery(limit, offset, search).Take(quotas.List(tenant).Where(quota => caller.Sees(quota.Tenant)), static quota => QualifiedName.Of(quota.Tenant, quota.Application ?? ""));
             return Results.Json(new QuotaList(items) { Page = page }, ControlJson.Default.QuotaList);
         }).Produces<QuotaList>().For(Scope.Filtered);
         app.MapMethods("/v1/quotas/usage", Reads.Methods, async (Caller caller, string? tenant, bool? regions, CancellationToken cancel) =>

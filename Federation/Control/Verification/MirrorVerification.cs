@@ -62,7 +62,7 @@ public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IR
     private static VerifyRange[] RangesOf(FederationImage image, VerifyBody body)
     {
         var tenant = body.Tenant ?? (body.Topic is null ? null : TenantId.Development.Name);
-        var plain = image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, body.Topic));
+        var plain = body.Topic is null ? null : image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant!, body.Topic));
         return
         [
             .. from topic in image.Topics.Values

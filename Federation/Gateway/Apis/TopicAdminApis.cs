@@ -122,7 +122,7 @@ internal sealed class DeleteTopicsApi : GatewayApi<DeleteTopicsRequest, DeleteTo
             (topic.ErrorCode, topic.ErrorMessage) = ((short)ErrorCode.RequestTimedOut, $"Topic '{topic.Name}' is deleted, but some regions still have to remove it.");
         }
 
-        bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault(QualifiedName.Of(tenant, topic.Name)) is { } leaving
+        bool IsLeft(Deleted topic) => r.Connection.Image!.Leaving.GetValueOrDefault(QualifiedName.Of(tenant, topic.Name ?? "")) is { } leaving
             && !(leaving.RemovedFrom.Contains(leaving.Home) && leaving.RemovedFrom.Contains(r.Tenant.View.Region));
     }
 

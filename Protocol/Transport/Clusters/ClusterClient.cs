@@ -167,7 +167,7 @@ public sealed class ClusterClient : IAsyncDisposable
 
     /// <summary>Reads the cluster's brokers, and the leaders of some topics.</summary>
     public async Task<ClusterLayout> LayoutAsync(IEnumerable<string> topics, CancellationToken cancel) =>
-        new(await MetadataAsync(topics, cancel).ConfigureAwait(false));
+        ClusterLayout.Of(await MetadataAsync(topics, cancel).ConfigureAwait(false));
 
     /// <summary>A partition's leader; null if it has none or does not exist. Leaders are remembered until <see cref="ForgetLeaders"/>.</summary>
     public async Task<DnsEndPoint?> LeaderAsync(string topic, int partition, CancellationToken cancel)

@@ -106,7 +106,7 @@ public sealed class GroupAdminTests : IDisposable
         Assert.Null(GroupResources.Describe(groups[0], new("eu"), FederationImage.Empty).Regions[0].Details!.Lag);
     }
 
-    private static GroupSampler SamplerOf(FakeBroker broker) => new([new("127.0.0.1", broker.EndPoint.Port)], new MemoryLedger(Clock.System), Clock.System);
+    private static GroupSampler SamplerOf(FakeBroker broker) => new(new([new("127.0.0.1", broker.EndPoint.Port)]), new MemoryLedger(Clock.System), Clock.System);
 
     private static GroupResource Group(string tenant, string name, string region, int members) => new()
     {

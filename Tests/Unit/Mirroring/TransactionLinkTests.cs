@@ -68,7 +68,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         Assert.Equal(["a", "b"], await ReadAsync(_us));
         Assert.Equal((await _eu.ReadAllAsync(_id, Topic, 0)).Bytes, (await _us.ReadAllAsync(_id, Topic, 0)).Bytes);
 
-        await using LogDigester home = new([_eu.Address], Clock.System), mirror = new([_us.Address], Clock.System);
+        await using LogDigester home = new(new([_eu.Address]), Clock.System), mirror = new(new([_us.Address]), Clock.System);
         var digests = await Task.WhenAll(new[] { home, mirror }.Select(log => log.ReadAsync(new(Topic, 0, 0, long.MaxValue, 1 << 20, ListsBatches: true), _limit.Token)));
         Assert.Equal(digests[0].Batches, digests[1].Batches);
         Assert.Equal(5, digests[1].Batches.Count());

@@ -25,6 +25,7 @@ public class ClusterClientTests
     public async Task After_a_failure_all_clients_of_a_connector_ask_the_next_broker()
     {
         await using FakeBroker failing = new() { Answer = _ => throw new IOException("the broker stops") }, working = new();
+        working.Answer = _ => new(working.DefaultMetadata());
         var connector = new ClusterConnector(AddressOf(failing, working), "test");
         await Assert.ThrowsAnyAsync<IOException>(() => connector.UseAsync(client => client.LayoutAsync([], default)));
         await connector.UseAsync(client => client.LayoutAsync([], default));
@@ -39,6 +40,7 @@ public class ClusterClientTests
     public async Task A_leader_is_looked_up_again_only_after_it_was_forgotten()
     {
         await using var broker = new FakeBroker { Topics = [new() { Name = "t", Partitions = [new() { LeaderId = 1 }] }] };
+        broker.Answer = _ => new(broker.DefaultMetadata());
         await using var client = new ClusterClient(AddressOf(broker), "test");
         Assert.Equal(broker.EndPoint.Port, (await client.LeaderAsync("t", 0, default))?.Port);
         Assert.NotNull(await client.LeaderAsync("t", 0, default));

@@ -31,13 +31,16 @@ public class FloorTests
         ["Broker.Stores"] = ["Hosting", "Kernel"],
         ["Broker.Node"] = ["Broker.Core", "Broker.Stores", "Hosting", "Protocol.Transport", "Protocol.Wire", "Kernel"],
 
+        // Gateways, links and control nodes follow a region's clusters with the same code.
+        ["Federation.Clusters"] = ["Federation.Core", "Protocol.Transport"],
+
         // A gateway holds quota leases. QuotaService.Core has the rules for both sides: the gateway that holds a lease, and the quota service that grants it.
-        ["Federation.Gateway"] = ["Federation.Core", "QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
+        ["Federation.Gateway"] = ["Federation.Core", "Federation.Clusters", "QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
 
         // It is a Kafka client of the gateway, so it must not use the gateway's code.
         ["Federation.Bridge"] = ["Federation.Core", "SchemaRegistry.Serdes", "Hosting", "Protocol.Transport", "Protocol.Contracts"],
-        ["Federation.Mirror"] = ["Federation.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
-        ["Federation.Control"] = ["Federation.Core", "QuotaService.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
+        ["Federation.Mirror"] = ["Federation.Core", "Federation.Clusters", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
+        ["Federation.Control"] = ["Federation.Core", "Federation.Clusters", "QuotaService.Core", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],
 
         // It uses only the public APIs.
         ["Federation.Console"] = ["Protocol.Contracts", "Kernel"],

@@ -30,6 +30,9 @@ public sealed class MachineTls
 
     public TlsFiles Files { get; }
 
+    /// <summary>The machine's certificate for connections that it opens.</summary>
+    public TlsClient Client => _client;
+
     /// <summary>Makes a listener accept only machines of the federation.</summary>
     public void Listen(ListenOptions listen) => Encrypt(listen, _server);
 

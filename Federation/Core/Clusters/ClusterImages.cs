@@ -25,11 +25,11 @@ public sealed class ClusterImages
     public FederationImage Whole { get; }
 
     /// <summary>Whether a cluster's workers have to look at the later of its images. A region's only cluster sees every change.</summary>
-    public static bool Differ(FederationImage before, FederationImage after) => !ReferenceEquals(before, after) && (after.Scope is null || before != after with
+    public static bool Differ(FederationImage before, FederationImage after) => after.Scope is null || before != after with
     {
         Version = before.Version, CompletedCommands = before.CompletedCommands, Events = before.Events, Leases = before.Leases, LastUses = before.LastUses,
         Onboardings = before.Onboardings,
-    });
+    };
 
     /// <summary>A cluster's image. That of a region's only cluster is the whole image. A cluster that is no member has no tenants.</summary>
     public FederationImage Of(string cluster) => _images.GetValueOrDefault(cluster) ?? PartOf(Whole, cluster, parts: null);

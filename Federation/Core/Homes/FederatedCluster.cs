@@ -84,6 +84,10 @@ public sealed record FederatedCluster(string Name, RegionId Region, int Incarnat
     /// <summary>Whether new tenants go there without being asked to.</summary>
     public bool TakesTenants => State == ClusterState.Active && Owner is null;
 
+    /// <summary>Whether connections that were made for this entry also serve another one.</summary>
+    public bool IsReachedAs(FederatedCluster other) =>
+        (Name, Slot, Credentials, Owner) == (other.Name, other.Slot, other.Credentials, other.Owner) && Addresses.SequenceEqual(other.Addresses);
+
     /// <summary>Adds to a decision that this cluster has lost data.</summary>
     internal Decision<FederationRecord, FederationReply> HasLostData(Decision<FederationRecord, FederationReply> decision) =>
         decision with { Records = [new FederationRecord.ClusterLostData(Name, Region.Name, Incarnation + 1), .. decision.Records] };

@@ -1,3 +1,4 @@
+using Federation.Clusters;
 using Federation.Control;
 using Federation.Control.Audit;
 using Federation.Control.Http;
@@ -80,9 +81,16 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
 {
     public RegionId Region => Options.Region;
 
+    /// <summary>The region's clusters.</summary>
+    public MemberClusters Clusters { get; } = new(
+        Options.Region, Federation.Ledger, new(Options.Cluster) { Access = Options.Access?.Open(Federation.Loggers.CreateLogger("tls")) ?? BrokerAccess.OfProcess }, Federation.Secret)
+    {
+        MachineTls = Federation.Tls?.Client,
+        Logger = Federation.Loggers.CreateLogger($"{Options.Region}.clusters"),
+    };
+
     /// <summary>How to reach the cluster that the region's configuration names.</summary>
-    public ClusterAddress Cluster { get; init; } =
-        new(Options.Cluster) { Access = Options.Access?.Open(Federation.Loggers.CreateLogger("tls")) ?? BrokerAccess.OfProcess };
+    public ClusterAddress Cluster => Clusters.Default.Address;
 
     public IControlLedger Ledger => Federation.Ledger;
 

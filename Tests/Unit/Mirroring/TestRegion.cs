@@ -51,6 +51,10 @@ internal sealed class TestRegion : IAsyncDisposable
 
     public RegionId Id { get; }
     public DnsEndPoint Address => _cluster;
+
+    /// <summary>The tenant whose names have no prefix on the cluster, for mirror nodes that start later.</summary>
+    public TenantId? ImportedTenant { get; set; }
+
     public BrokerNode Broker { get; private set; } = null!;
     public MirrorNode Mirror { get; private set; } = null!;
 
@@ -117,7 +121,7 @@ internal sealed class TestRegion : IAsyncDisposable
         {
             IsActive = isActive,
             Region = Id,
-            Bootstrap = _bootstrap,
+            Cluster = new(_bootstrap) { ImportedTenant = ImportedTenant },
             LinkBind = new IPEndPoint(IPAddress.Loopback, port),
             LinkOf = region => _links.GetValueOrDefault(region.Name),
             View = _view,

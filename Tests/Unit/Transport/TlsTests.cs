@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Transport;
+using Protocol.Transport.Clusters;
 using Protocol.Wire.Codec;
 
 namespace Tests.Unit.Transport;
@@ -106,6 +107,25 @@ public sealed class TlsTests : IDisposable
             Assert.NotNull(client.CreateOptions("localhost").ClientCertificateContext);
             return log.Lines.Any(line => line.Contains("the changed files are not used", StringComparison.Ordinal));
         });
+    }
+
+    [Fact]
+    public async Task Each_cluster_has_its_own_certificates_which_may_be_texts()
+    {
+        var (client, root) = NewChain(_folder);
+        await using var server = Start(Requiring(root));
+        ClusterAddress Trusting(string authority) =>
+            new([]) { Access = new() { Tls = TlsClient.FromPem(File.ReadAllText(authority), File.ReadAllText(client.Certificate), File.ReadAllText(client.Key)) } };
+
+        var (cluster, other) = (Trusting(Path.Combine(_folder, "localhost.crt")), Trusting(root));
+        await using var connection = await FrameClient.ConnectAsync("localhost", server.EndPoint.Port, cluster.OptionsFor("test"));
+        using var answer = await connection.SendAsync(Frames.Writer(1), 1);
+        Frames.Check(answer.Bytes.Span, 1, 0);
+        await Assert.ThrowsAnyAsync<IOException>(() => FrameClient.ConnectAsync("localhost", server.EndPoint.Port, other.OptionsFor("test")));
+        Assert.Equal(Trusting(root), other);
+        Assert.NotEqual(cluster, other);
+        Assert.Throws<InvalidDataException>(() => TlsClient.FromPem("no certificate"));
+        Assert.Throws<InvalidDataException>(() => TlsClient.FromPem(null, File.ReadAllText(client.Certificate)));
     }
 
     [Fact]

@@ -40,6 +40,12 @@ public static class Limits
     /// <summary>The same for an answer, from a server that was asked for it: most of a fetch without a copy.</summary>
     public const int UnreceivedResponseBytes = 16 * 1024 * 1024;
 
+    /// <summary>
+    /// How long an answer in a gateway may keep segment files of a broker in the same process open, in milliseconds. Then its records are copied to memory. Clients that
+    /// keep up have read it by then.
+    /// </summary>
+    public const int MaxFileHoldMs = 2_000;
+
     /// <summary>How long a request may wait for memory, in milliseconds. Then its connection is closed, before the client gives up.</summary>
     public const int MaxMemoryWaitMs = 10_000;
 

@@ -1,18 +1,32 @@
 using Microsoft.Win32.SafeHandles;
+using Protocol.Transport.Sockets;
 using Protocol.Wire.Codec;
 
 namespace Protocol.Transport;
 
+/// <summary>Keeps a file open that may be truncated and written again while ranges of it wait to be sent.</summary>
+public interface IFileLease : IDisposable
+{
+    /// <summary>Whether the file still has the bytes that it had before a position. Thread-safe.</summary>
+    bool IsIntactBefore(long position);
+}
+
 /// <summary>
-/// A range of an open file, which the transport hands to sendfile on plaintext connections and copies elsewhere. The range must stay as it is
-/// until <see cref="Dispose"/>: appends behind it are fine, truncation below its end is not.
+/// A range of an open file, which the transport hands to sendfile on plaintext connections and copies elsewhere. Appends behind it are fine. After a truncation below its
+/// end, it cannot be read; if the file may grow again, only an <see cref="IFileLease"/> can tell that. Thread-safe.
 /// </summary>
 /// <param name="file">Open for reading; not owned.</param>
 /// <param name="offset">Where the range begins.</param>
-/// <param name="lease">What keeps the file open; disposed once with the slice. Null: the file outlives everything.</param>
+/// <param name="lease">What keeps the file open; disposed once, at the latest with the slice. Null: the file outlives everything.</param>
 public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes, IDisposable? lease = null) : IExternalBytes
 {
+    // Keeps MoveToMemory from releasing the file during a read.
+    private readonly Lock _gate = new();
+    private readonly IFileLease? _truncations = lease as IFileLease;
     private IDisposable? _lease = lease;
+    private byte[]? _copy;
+    private Exception? _failure;
+    private volatile bool _isReleased;
 
     /// <summary>The file, open for reading.</summary>
     public SafeFileHandle File => file;
@@ -23,7 +37,13 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
     /// <summary>The length of the range.</summary>
     public int LengthBytes => lengthBytes;
 
-    /// <summary>Reads bytes of the range, and returns how many: at least one, unless nothing is left. Throws <see cref="EndOfStreamException"/> if the file is too short.</summary>
+    /// <summary>False after <see cref="MoveToMemory"/> and <see cref="Dispose"/>.</summary>
+    internal bool HoldsFile => !_isReleased;
+
+    /// <summary>
+    /// Reads bytes of the range, and returns how many: at least one, unless nothing is left. Throws <see cref="EndOfStreamException"/> if the file is too short or was
+    /// truncated.
+    /// </summary>
     /// <param name="from">How many bytes of the range to leave out.</param>
     /// <param name="destination">Gets the bytes.</param>
     public int CopyTo(int from, Span<byte> destination)
@@ -34,10 +54,93 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
             return 0;
         }
 
-        var read = RandomAccess.Read(file, wanted, offset + from);
-        return read > 0 ? read : throw new EndOfStreamException($"the file ends {lengthBytes - from} bytes before the end of the slice");
+        lock (_gate)
+        {
+            if (_copy is null)
+            {
+                return _failure is null ? Read(from, wanted) : throw new IOException(_failure.Message, _failure);
+            }
+
+            _copy.AsSpan(from, wanted.Length).CopyTo(wanted);
+            return wanted.Length;
+        }
     }
 
     /// <summary>Disposes the lease that keeps the file open, if there is one. Further calls do nothing.</summary>
-    public void Dispose() => Interlocked.Exchange(ref _lease, null)?.Dispose();
+    public void Dispose() => Release(copy: null, failure: null);
+
+    /// <summary>See <see cref="StreamSocket.SendFile"/>. The result is <see cref="StreamSocket.Unsupported"/> if the slice no longer holds its file.</summary>
+    internal int SendTo(StreamSocket socket, int from)
+    {
+        lock (_gate)
+        {
+            if (_isReleased)
+            {
+                return StreamSocket.Unsupported;
+            }
+
+            CheckIntact();
+            return socket.SendFile(this, from);
+        }
+    }
+
+    /// <summary>Copies the range to memory and releases the file, also while the slice is being sent. If the copy fails, so do later reads. Blocks; call it once.</summary>
+    internal void MoveToMemory()
+    {
+        if (_isReleased)
+        {
+            return;
+        }
+
+        var copy = FrameMemory.Rent(lengthBytes);
+        try
+        {
+            for (var done = 0; done < lengthBytes;)
+            {
+                done += Read(done, copy.AsSpan(done, lengthBytes - done));
+            }
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            FrameMemory.Return(copy);
+            Release(copy: null, e);
+            return;
+        }
+
+        Release(copy, failure: null);
+    }
+
+    private int Read(int from, Span<byte> destination)
+    {
+        var read = RandomAccess.Read(file, destination, offset + from);
+        CheckIntact();
+        return read > 0 ? read : throw new EndOfStreamException($"the file ends {lengthBytes - from} bytes before the end of the slice");
+    }
+
+    private void CheckIntact()
+    {
+        if (_truncations?.IsIntactBefore(offset + lengthBytes) == false)
+        {
+            throw new EndOfStreamException("the file was truncated before its records were sent");
+        }
+    }
+
+    private void Release(byte[]? copy, Exception? failure)
+    {
+        lock (_gate)
+        {
+            // If the slice was disposed while it was copied, the new copy is the one that nobody needs.
+            if (copy is null || !_isReleased)
+            {
+                (_copy, copy, _failure, _isReleased) = (copy, _copy, failure, true);
+            }
+        }
+
+        if (copy is not null)
+        {
+            FrameMemory.Return(copy);
+        }
+
+        Interlocked.Exchange(ref _lease, null)?.Dispose();
+    }
 }

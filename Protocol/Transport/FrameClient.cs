@@ -55,7 +55,7 @@ public sealed class FrameClient : IAsyncDisposable
     /// <summary>The name under which the client presents itself (client id of every request it makes itself).</summary>
     public string ClientId { get; }
 
-    /// <summary>The local port of the connection.</summary>
+    /// <summary>The local port of the connection; 0 if it is in memory.</summary>
     public int LocalPort { get; private init; }
 
     private ImportedNames? Names { get; init; }
@@ -86,9 +86,9 @@ public sealed class FrameClient : IAsyncDisposable
 
         async Task<(ClientConnection Connection, int LocalPort)> OpenAsync(IPAddress address, CancellationToken end)
         {
-            var opened = new ClientConnection(loop, options.MaxResponseFrameBytes, options.InlineContinuations);
+            var opened = new ClientConnection(loop, options.MaxResponseFrameBytes, options.InlineContinuations) { MaxFileHold = options.MaxFileHold };
             Func<StreamSocket, TlsSocket>? secure = options.Access?.Tls is { } tls ? socket => TlsSocket.OfClient(socket, tls, host) : null;
-            var connecting = new Connecting(loop, new IPEndPoint(address, port), opened.Open, secure);
+            var connecting = new Connecting(loop, new IPEndPoint(address, port), opened.Open, secure) { Host = host };
             await connecting.RunAsync(end).ConfigureAwait(false);
             return (opened, connecting.LocalPort);
         }
@@ -161,6 +161,14 @@ public sealed class FrameClient : IAsyncDisposable
     /// </summary>
     public ValueTask<ReceivedFrame> SendAsync(FrameWriter frame, int correlationId) =>
         _connection.Send(frame, correlationId, isOneWay: false)?.Task ?? ValueTask.FromException<ReceivedFrame>(_connection.Failure());
+
+    /// <summary>
+    /// Like <see cref="SendAsync"/>, for a caller that only writes the answer's records into another frame. If the server is in this process, they may still be ranges of
+    /// its files (<see cref="WireRecords.External"/>). So read the answer with <see cref="ReceivedFrame.CreateReader"/>. Count its whole <see cref="ReceivedFrame.Length"/>
+    /// as memory: ranges that are not disposed soon are copied.
+    /// </summary>
+    public ValueTask<ReceivedFrame> ForwardAsync(FrameWriter frame, int correlationId) =>
+        _connection.Send(frame, correlationId, isOneWay: false, acceptsFiles: true)?.Task ?? ValueTask.FromException<ReceivedFrame>(_connection.Failure());
 
     /// <summary>Sends a frame to which no answer comes (Produce with acks=0). When the connection has ended the frame is dropped, as it could be on the way.</summary>
     public void SendOneWay(FrameWriter frame) => _connection.Send(frame, correlationId: 0, isOneWay: true);

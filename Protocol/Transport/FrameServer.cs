@@ -23,7 +23,7 @@ public sealed class FrameServer : IAsyncDisposable
     private readonly EventLoop _acceptLoop;
     private readonly Acceptor _acceptor;
     private readonly LoopTimer _sweep;
-    private readonly InnerClients _innerClients = new();
+    private readonly InnerClients _innerClients;
     private readonly Lock _lock = new();
     private readonly HashSet<ServerConnection> _connections = [];
     private readonly AddressCounts _open = new();
@@ -42,6 +42,7 @@ public sealed class FrameServer : IAsyncDisposable
         var socket = _acceptLoop.Platform.Listen(options.Bind);
         EndPoint = socket.EndPoint;
         _acceptor = new Acceptor(this, _acceptLoop, socket, options.NewConnections, options.Proxy);
+        _innerClients = new InnerClients(this, options);
         _sweep = new LoopTimer(Sweep);
         Handshakes = new HandshakeLog(options.Logger);
     }
@@ -115,18 +116,7 @@ public sealed class FrameServer : IAsyncDisposable
             far.Handler.OnEncrypted(certificate);
         }
 
-        far.LimitFrames();
-        lock (_lock)
-        {
-            if (!_isStopping && loop.Post(Open))
-            {
-                Remember(far);
-                return new(new FrameClient(near, client.ClientId), far.Handler);
-            }
-        }
-
-        far.Handler.OnClosed();
-        throw new IOException("the server has stopped");
+        return TryOpen(far, Open) ? new(new FrameClient(near, client.ClientId), far.Handler) : throw new IOException("the server has stopped");
 
         void Open()
         {
@@ -199,6 +189,30 @@ public sealed class FrameServer : IAsyncDisposable
         loop.Post(() => connection.Accept(socket));
     }
 
+    /// <summary>
+    /// Accepts a client of this process on the client's loop, and returns the client's end. Null if that is not possible. The client then uses a socket, so refusals are
+    /// the same as for other clients.
+    /// </summary>
+    internal MemorySocket? TryAdmitInMemory(EventLoop loop, IPAddress client)
+    {
+        try
+        {
+            if (!_loops.Has(loop) || ConnectionCount >= (_options.PresentMaxConnections?.Invoke() ?? _options.MaxConnections))
+            {
+                return null;
+            }
+
+            var (clientEnd, serverEnd) = MemorySocket.CreatePair(loop);
+            var connection = new ServerConnection(this, loop, new(new(client, 0), Interlocked.Increment(ref _lastConnectionId)), _options);
+            return TryOpen(connection, () => connection.Open(serverEnd)) ? clientEnd : null;
+        }
+        catch (Exception e)
+        {
+            TransportLog.AcceptFailed(_options.Logger, new(client, 0), e);
+            return null;
+        }
+    }
+
     internal void OnExhausted() => TransportLog.OutOfDescriptors(_options.Logger, EndPoint);
 
     /// <summary>A new connection is closed because too many others wait. On the thread that accepts.</summary>
@@ -236,6 +250,23 @@ public sealed class FrameServer : IAsyncDisposable
         _open.Add(connection.Address, 1);
         connection.AwaitsSignIn = _options.Tls is not null && connection.Tenant == LoopTenants.NotSignedIn;
         _awaitingSignIn.Add(connection.Address, connection.AwaitsSignIn ? 1 : 0);
+    }
+
+    /// <summary>Opens a connection in memory on its loop, unless the server stops.</summary>
+    private bool TryOpen(ServerConnection connection, Action open)
+    {
+        connection.LimitFrames();
+        lock (_lock)
+        {
+            if (!_isStopping && connection.Loop.Post(open))
+            {
+                Remember(connection);
+                return true;
+            }
+        }
+
+        connection.Handler.OnClosed();
+        return false;
     }
 
     /// <summary>Thousands of refusals may follow each other, so only some are logged.</summary>

@@ -24,6 +24,18 @@ public sealed record FrameServerOptions
     /// <summary>How load balancers name their clients, before TLS; null: they cannot. <see cref="AcceptedConnection.Remote"/> and all limits then have the client's address.</summary>
     public ProxyProtocol? Proxy { get; init; }
 
+    /// <summary>
+    /// Whether a <see cref="FrameClient"/> in this process gets a connection in memory instead of a socket. Both ends work as with a socket, but
+    /// <see cref="NewConnections"/> does not apply. A server with <see cref="Tls"/> or <see cref="Proxy"/> always uses sockets.
+    /// </summary>
+    public bool AcceptsInMemory { get; init; }
+
+    /// <summary>
+    /// For <see cref="AcceptsInMemory"/>, if the server listens on all addresses: the name or address that, with the server's port, leads only to this server. Null: only
+    /// loopback addresses are known to do that.
+    /// </summary>
+    public string? OwnHost { get; init; }
+
     /// <summary>Makes the handler of an accepted connection. It must not block.</summary>
     public required Func<AcceptedConnection, IConnectionHandler> Accept { get; init; }
 

@@ -35,6 +35,10 @@ internal sealed class OpenListener : IAsyncDisposable
             PresentMaxConnections = () => Math.Min(limits.MaxConnections(), Limits.MaxConnectionsPerListener),
             MaxIdle = limits.MaxIdle,
             Tls = listener.Tls,
+            AcceptsInMemory = true,
+
+            // With another port, the advertised host may be a load balancer, at which this listener's port leads to another broker.
+            OwnHost = listener.AdvertisedPort == 0 || listener.AdvertisedPort == listener.Bind.Port ? listener.AdvertisedHost : null,
             Logger = logger,
             Accept = accepted => open.Accept(accepted, apis, metrics, logger),
         });

@@ -9,6 +9,7 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
     private readonly Lock _lock = new();
     private string _path = path;
     private OpenFile? _open;
+    private volatile Truncation? _truncation;
 
     /// <summary>Whether the file was used since <see cref="OpenFiles"/> last cleared this.</summary>
     internal bool WasUsed;
@@ -36,7 +37,7 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
                 return other;
             }
 
-            _open = open = new OpenFile(storage.Open(_path, create));
+            _open = open = new OpenFile(storage.Open(_path, create), this);
             open.TryHold();
         }
 
@@ -57,6 +58,24 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
         open?.Dispose();
     }
 
+    /// <summary>Call this before the file is truncated. Responses that wait to be sent must not get the batches that are later written in the place of theirs.</summary>
+    /// <param name="successor">Stands for the file from now on.</param>
+    public void NoteTruncation(long lengthBytes, LazyFile successor) => _truncation = new(lengthBytes, successor);
+
+    /// <summary>Whether no truncation has removed bytes before a position, also not one of a successor.</summary>
+    public bool IsIntactBefore(long position)
+    {
+        for (var truncation = _truncation; truncation is not null; truncation = truncation.Successor._truncation)
+        {
+            if (truncation.LengthBytes < position)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     /// <summary>Renames the file.</summary>
     public void Rename(string to)
     {
@@ -66,4 +85,6 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
             _path = to;
         }
     }
+
+    private sealed record Truncation(long LengthBytes, LazyFile Successor);
 }

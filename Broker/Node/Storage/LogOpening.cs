@@ -110,6 +110,7 @@ internal sealed class LogOpening(IStorage storage, OpenFiles openFiles, ILogger 
         var length = CutPosition(old, offset, settings);
         var cut = new Segment(storage, openFiles, log.Folder, old.BaseOffset, length, old.Index.OffsetCount, old.Index.TimeCount, old.CreatedMs);
         var dropped = log.ReplaceFrom(at, cut);
+        old.File.NoteTruncation(length, cut.File);
         if (old.SizeBytes > 0)
         {
             using var held = cut.File.Hold();

@@ -1,10 +1,12 @@
+using Protocol.Transport;
+
 namespace Broker.Node.Storage;
 
 /// <summary>
 /// An open file with several users, such as its segment, a writer, and responses that are being sent. Each user disposes it once, and the
 /// last one closes the file. So running reads can finish even if the segment is deleted meanwhile.
 /// </summary>
-internal sealed class OpenFile(IStorageFile file) : IDisposable
+internal sealed class OpenFile(IStorageFile file, LazyFile owner) : IFileLease
 {
     private int _holds = 1;
 
@@ -28,6 +30,8 @@ internal sealed class OpenFile(IStorageFile file) : IDisposable
 
         return false;
     }
+
+    public bool IsIntactBefore(long position) => owner.IsIntactBefore(position);
 
     public void Dispose()
     {

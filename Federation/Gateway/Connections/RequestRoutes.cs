@@ -121,7 +121,7 @@ internal static class RequestRoutes
         try
         {
             received = await link.SendAsync(asked).ConfigureAwait(false);
-            link.Budget.Take(received?.Bytes.Length ?? 0);
+            link.Budget.Take(received?.Length ?? 0);
         }
         finally
         {
@@ -134,7 +134,7 @@ internal static class RequestRoutes
             return null;
         }
 
-        if (asked.Key is not (ApiKey.Fetch or ApiKey.ShareFetch or ApiKey.Produce) && received.Bytes.Length >= TenantConnection.LargeBytes)
+        if (asked.Key is not (ApiKey.Fetch or ApiKey.ShareFetch or ApiKey.Produce) && received.Length >= TenantConnection.LargeBytes)
         {
             // The answer may have all topics of the cluster or all members of a group, and other clients would wait for the thread of the event loop.
             await Task.Yield();
@@ -143,7 +143,7 @@ internal static class RequestRoutes
         var reply = new UpstreamReply<TResponse>(new TResponse(), received, link.Budget);
         try
         {
-            var reader = new WireReader(received.Bytes);
+            var reader = received.CreateReader();
             ResponseHeader.ReadCorrelationId(ref reader, asked.Key, asked.Version);
             reply.Message.Read(ref reader, asked.Version);
             link.Broker.Names?.ToFederation(reply.Message, asked.Body, asked.Version);

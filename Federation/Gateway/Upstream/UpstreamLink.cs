@@ -138,7 +138,7 @@ internal sealed class UpstreamLink(UpstreamBroker broker, string clientId, Answe
         _unanswered.Sent(request, watch.Now);
         if (!request.OneWay)
         {
-            return client.SendAsync(frame, correlationId)!;
+            return client.ForwardAsync(frame, correlationId)!;
         }
 
         client.SendOneWay(frame);

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Kernel;
 using Protocol.Transport.Loops;
+using Protocol.Transport.Sockets;
 using Protocol.Wire.Codec;
 
 namespace Protocol.Transport.Connections;
@@ -25,6 +26,7 @@ internal sealed class ClientConnection : FrameConnection
     private readonly bool _isInline;
     private bool _isTurnAsked;
     private IOException? _failure;
+    private HeldFiles? _files;
 
     public ClientConnection(EventLoop loop, int maxFrameBytes, bool isInline)
         : base(loop, new FrameReceiver(maxFrameBytes, Limits.UnreceivedResponseBytes))
@@ -42,6 +44,9 @@ internal sealed class ClientConnection : FrameConnection
     public Func<string>? WorksFor { get; set; }
 
     public override string Tenant => WorksFor?.Invoke() ?? LoopTenants.Own;
+
+    /// <summary>How long answers may keep the server's files open.</summary>
+    public TimeSpan MaxFileHold { get; init; } = TimeSpan.FromMilliseconds(Limits.MaxFileHoldMs);
 
     /// <summary>Answers are always wanted: only those that were asked for come.</summary>
     protected override bool WantsFrames => true;
@@ -75,7 +80,8 @@ internal sealed class ClientConnection : FrameConnection
 
     /// <summary>Puts a request in line, and disposes its frame when it is sent. Returns null if the connection has ended.</summary>
     /// <param name="signsIn">Whether it is a SASL request, which is sent although other requests are held back.</param>
-    public PendingCall? Send(FrameWriter frame, int correlationId, bool isOneWay, bool signsIn = false)
+    /// <param name="acceptsFiles">See <see cref="PendingCall.AcceptsFiles"/>.</param>
+    public PendingCall? Send(FrameWriter frame, int correlationId, bool isOneWay, bool signsIn = false, bool acceptsFiles = false)
     {
         PendingCall? call = null;
         var asksForTurn = false;
@@ -85,6 +91,7 @@ internal sealed class ClientConnection : FrameConnection
             {
                 call = _free.TryPop(out var free) ? free : new PendingCall(this);
                 call.Begin(frame, correlationId, isOneWay, _isInline || Loop.IsCurrent);
+                call.AcceptsFiles = acceptsFiles;
                 (signsIn ? _lined : _held ?? _lined).Add(call);
                 asksForTurn = !Loop.IsCurrent && !_isTurnAsked;
                 _isTurnAsked |= asksForTurn;
@@ -175,6 +182,18 @@ internal sealed class ClientConnection : FrameConnection
             call.Complete(frame);
             call.LetGo();
         }
+    }
+
+    protected override bool TryTakeWithFiles()
+    {
+        if (Socket is not MemorySocket memory || !_underWay.TryPeek(out var call) || !call.AcceptsFiles || memory.TakeWithFiles(Receiver.MaxFrameBytes) is not { } answer)
+        {
+            return false;
+        }
+
+        (_files ??= new(this, MaxFileHold)).Add(answer);
+        OnFrame(new ReceivedFrame(answer));
+        return true;
     }
 
     protected override void OnReadEnded() => Close(new IOException("the server has closed the connection"));

@@ -22,6 +22,9 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
     /// <summary>The tenant whose work has asked for the connection.</summary>
     public string Tenant { get; } = EventLoop.Current?.Tenant ?? LoopTenants.Own;
 
+    /// <summary>The name or the address by which the caller knows the server.</summary>
+    public required string Host { get; init; }
+
     /// <summary>The local port, when connected.</summary>
     public int LocalPort { get; private set; }
 
@@ -80,6 +83,14 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
     {
         if (_isDone)
         {
+            return;
+        }
+
+        if (secure is null && InnerClients.TryConnectInMemory(loop, Host, remote) is { } memory)
+        {
+            _isDone = true;
+            connected(memory);
+            _done.TrySetResult();
             return;
         }
 

@@ -134,6 +134,9 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
     /// <summary>Takes one frame and owns it.</summary>
     protected abstract void OnFrame(ReceivedFrame frame);
 
+    /// <summary>Handles the next frame without receiving its bytes, if that is possible: see <see cref="MemorySocket.TakeWithFiles"/>.</summary>
+    protected virtual bool TryTakeWithFiles() => false;
+
     /// <summary>The peer sends nothing more; what it sent before has been handled or waits until frames are wanted again.</summary>
     protected abstract void OnReadEnded();
 
@@ -240,6 +243,12 @@ internal abstract class FrameConnection(EventLoop loop, FrameReceiver receiver) 
                 // The connection does not wait for the poller: meanwhile, its tenant would lose its share of the time.
                 _isReadable = true;
                 return;
+            }
+
+            if (TryTakeWithFiles())
+            {
+                Pump();
+                continue;
             }
 
             var received = receiver.Receive(_socket!, loop.Scratch, out isDrained);

@@ -1,21 +1,35 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Net.Sockets;
 using Protocol.Transport.Loops;
 using Protocol.Transport.Sockets;
 
 namespace Protocol.Transport.Connections;
 
 /// <summary>
-/// The clients of one server that are in the server's own process, such as a gateway beside its broker. Says on which loop each of them runs, so that the server can use
-/// the same loop. With two loops, each request and each answer would wake another thread, and its bytes would move to the cache of another processor. Thread-safe.
+/// The clients of one server that are in the server's own process, such as a gateway beside its broker. They connect in memory if the server allows it. For the others,
+/// this says on which loop each of them runs, so that the server can use the same loop. With two loops, each request and each answer would wake another thread, and its
+/// bytes would move to the cache of another processor. Thread-safe.
 /// </summary>
-internal sealed class InnerClients
+internal sealed class InnerClients(FrameServer owner, FrameServerOptions options)
 {
     private static readonly ConcurrentDictionary<IPEndPoint, InnerClients> Servers = new();
 
     // By the client's end of the connection, from the attempt to connect until the server accepts it.
     private readonly Dictionary<IPEndPoint, EventLoop> _loops = [];
     private readonly Lock _lock = new();
+
+    /// <summary>Connects a client without TLS, on its loop. Returns null if it has to use a socket.</summary>
+    /// <param name="host">What the client has resolved to the server's address.</param>
+    public static MemorySocket? TryConnectInMemory(EventLoop loop, string host, IPEndPoint remote) => Find(remote)?.TryAdmit(loop, host, remote.Address);
+
+    /// <summary>Whether a client that connects to a server's port certainly means this server, and not one with the same port on another machine.</summary>
+    public static bool IsMeant(FrameServerOptions server, string host, IPAddress address)
+    {
+        var bind = server.Bind.Address;
+        var listensOnAll = bind.Equals(IPAddress.IPv6Any) || (bind.Equals(IPAddress.Any) && address.AddressFamily == bind.AddressFamily);
+        return listensOnAll ? IPAddress.IsLoopback(address) || host.Equals(server.OwnHost, StringComparison.OrdinalIgnoreCase) : bind.Equals(address);
+    }
 
     /// <summary>Begins to connect a client on its loop to any server.</summary>
     public static StreamSocket BeginConnect(EventLoop loop, IPEndPoint remote)
@@ -53,6 +67,17 @@ internal sealed class InnerClients
         {
             return _loops.Remove(client, out var loop) ? loop : null;
         }
+    }
+
+    private MemorySocket? TryAdmit(EventLoop loop, string host, IPAddress address)
+    {
+        if (options is not { AcceptsInMemory: true, Tls: null, Proxy: null } || !IsMeant(options, host, address))
+        {
+            return null;
+        }
+
+        // The server sees the address that the kernel would give the client.
+        return owner.TryAdmitInMemory(loop, address.AddressFamily == AddressFamily.InterNetwork && IPAddress.IsLoopback(address) ? IPAddress.Loopback : address);
     }
 
     private static InnerClients? Find(IPEndPoint remote) =>

@@ -19,6 +19,9 @@ internal sealed class PendingCall(ClientConnection connection) : Outgoing, IValu
     /// <summary>No answer comes: the call ends when its frame has been sent.</summary>
     public bool IsOneWay { get; private set; }
 
+    /// <summary>Whether the answer's records may stay in files (<see cref="FrameClient.ForwardAsync"/>).</summary>
+    public bool AcceptsFiles { get; set; }
+
     /// <summary>Whether the frame has been handed to the kernel.</summary>
     public bool IsSent { get; set; }
 

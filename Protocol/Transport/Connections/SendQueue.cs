@@ -49,6 +49,35 @@ internal sealed class SendQueue
     /// <param name="sent">Told of each item whose bytes have all been handed to the kernel; it must not touch the queue.</param>
     public SendResult Flush(StreamSocket socket, OutputGather gather, FrameConnection sent)
     {
+        try
+        {
+            return socket is MemorySocket memory ? HandOver(memory, sent) : SendBytes(socket, gather, sent);
+        }
+        finally
+        {
+            // Reading a file may throw. All connections of the loop share the pieces, so the next one would send what this one has collected.
+            gather.Clear();
+        }
+    }
+
+    /// <summary>Drops everything that has not been sent.</summary>
+    /// <param name="dropped">Called for each item, after its frame was disposed.</param>
+    public void Drop(Action<Outgoing> dropped)
+    {
+        while (_head is { } item)
+        {
+            _head = (Outgoing?)item.Next;
+            item.Next = null;
+            item.DropFrame();
+            dropped(item);
+        }
+
+        _tail = null;
+        _cursor = default;
+    }
+
+    private SendResult SendBytes(StreamSocket socket, OutputGather gather, FrameConnection sent)
+    {
         var hasSent = false;
         while (_head is not null)
         {
@@ -68,7 +97,7 @@ internal sealed class SendQueue
             else if (slice is not null)
             {
                 wanted = slice.LengthBytes - from;
-                done = socket.SendFile(slice, from);
+                done = slice.SendTo(socket, from);
                 if (done == StreamSocket.Unsupported)
                 {
                     continue;
@@ -96,20 +125,20 @@ internal sealed class SendQueue
         return SendResult.Empty;
     }
 
-    /// <summary>Drops everything that has not been sent.</summary>
-    /// <param name="dropped">Called for each item, after its frame was disposed.</param>
-    public void Drop(Action<Outgoing> dropped)
+    private SendResult HandOver(MemorySocket socket, FrameConnection sent)
     {
         while (_head is { } item)
         {
-            _head = (Outgoing?)item.Next;
-            item.Next = null;
-            item.DropFrame();
-            dropped(item);
+            if (item.Frame is { } frame && !socket.TrySend(frame))
+            {
+                return SendResult.Blocked;
+            }
+
+            item.Frame = null;
+            RemoveHead(item, sent);
         }
 
-        _tail = null;
-        _cursor = default;
+        return SendResult.Empty;
     }
 
     /// <summary>Collects what one call can send. Returns the file slice that comes next, if one does and the socket can send files.</summary>
@@ -120,7 +149,7 @@ internal sealed class SendQueue
         {
             while (item.Frame is not null && cursor.TryPiece(item.Frame, out var memory, out var external, out var from, out var length))
             {
-                if (external is FileSlice slice && socket.CanSendFile)
+                if (external is FileSlice { HoldsFile: true } slice && socket.CanSendFile)
                 {
                     sliceFrom = from;
                     return slice;
@@ -181,12 +210,17 @@ internal sealed class SendQueue
                 bytes -= step;
             }
 
-            _head = (Outgoing?)item.Next;
-            _tail = _head is null ? null : _tail;
-            _cursor = default;
-            item.Next = null;
-            item.DropFrame();
-            sent.OnSent(item);
+            RemoveHead(item, sent);
         }
+    }
+
+    private void RemoveHead(Outgoing item, FrameConnection sent)
+    {
+        _head = (Outgoing?)item.Next;
+        _tail = _head is null ? null : _tail;
+        _cursor = default;
+        item.Next = null;
+        item.DropFrame();
+        sent.OnSent(item);
     }
 }

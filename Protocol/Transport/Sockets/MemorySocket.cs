@@ -1,28 +1,36 @@
-using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
+using Protocol.Transport.Connections;
 using Protocol.Transport.Loops;
+using Protocol.Wire.Codec;
 
 namespace Protocol.Transport.Sockets;
 
 /// <summary>
-/// One end of a connection within this process. Both ends belong to the same loop, and tell each other when they are ready, so no poller watches them. An end holds memory only
-/// while it has bytes that were not received.
+/// One end of a connection within this process. The sender hands over whole frames, and the receiver reads their bytes as from any socket. So they are copied once,
+/// and all limits of the receiver apply. Both ends belong to the same loop, and tell each other when they are ready, so no poller watches them.
 /// </summary>
 internal sealed class MemorySocket : StreamSocket
 {
-    /// <summary>The most bytes that wait for the receiver. The sender then waits, as it does for the kernel.</summary>
+    /// <summary>If this many bytes wait for the receiver, the sender waits, as it does for the kernel.</summary>
     private const int CapacityBytes = 256 * 1024;
 
-    private readonly Signal _signal;
+    /// <summary>Ranges of files that are shorter on average are copied. That is cheaper than two system calls for each of them.</summary>
+    private static readonly int MinRangeBytes = int.Parse(Environment.GetEnvironmentVariable("X_RANGE") ?? "16") * 1024;
+
+    private readonly Queue<FrameWriter> _input = new();
+    private readonly EventLoop _loop;
+    private readonly bool _isClient;
     private MemorySocket _peer;
-    private byte[]? _input;
-    private int _start;
-    private int _end;
+
+    // The length of the frames in the queue, and how much of the first one was received.
+    private int _inputBytes;
+    private int _receivedBytes;
+    private FrameCursor _cursor;
     private bool _isBlocked;
     private bool _isClosed;
 
-    private MemorySocket(EventLoop loop) => (_signal, _peer) = (new(this, loop), this);
+    private MemorySocket(EventLoop loop, bool isClient) => (_loop, _peer, _isClient) = (loop, this, isClient);
 
     public override IPEndPoint? LocalEnd => null;
 
@@ -30,73 +38,67 @@ internal sealed class MemorySocket : StreamSocket
 
     public override bool CanSendFile => false;
 
-    public override bool HasInput => _input is not null || _peer._isClosed;
+    public override bool HasInput => _input.Count > 0 || _peer._isClosed;
 
     public static (MemorySocket Client, MemorySocket Server) CreatePair(EventLoop loop)
     {
-        var (client, server) = (new MemorySocket(loop), new MemorySocket(loop));
+        var (client, server) = (new MemorySocket(loop, isClient: true), new MemorySocket(loop, isClient: false));
         (client._peer, server._peer) = (server, client);
         return (client, server);
     }
 
+    /// <summary>Takes over a frame, and disposes it when it was received. Returns false if the sender has to wait.</summary>
+    public bool TrySend(FrameWriter frame)
+    {
+        // As with TCP, the sender learns of the end when it receives. If it failed here, it would lose the answers that it has not received yet.
+        if (_peer._isClosed || frame.TotalBytes == 0)
+        {
+            frame.Dispose();
+            return true;
+        }
+
+        _isBlocked = _peer._inputBytes >= CapacityBytes;
+        if (_isBlocked)
+        {
+            return false;
+        }
+
+        _peer._input.Enqueue(frame);
+        _peer._inputBytes += frame.TotalBytes;
+        _peer.Report(Interest.Read);
+        return true;
+    }
+
+    /// <summary>Takes the next frame as it is, if its records are long ranges of files. The caller disposes it. Null: the frame has to be received.</summary>
+    /// <param name="maxFrameBytes">The longest frame to take, without its length field.</param>
+    public FrameWriter? TakeWithFiles(int maxFrameBytes) =>
+        _receivedBytes == 0 && _input.TryPeek(out var frame) && HasLongRanges(frame) && frame.TotalBytes - sizeof(int) <= maxFrameBytes ? TakeFirst() : null;
+
     public override int Receive(Span<byte> first, Span<byte> second)
     {
-        if (_input is null)
+        if (_input.Count == 0)
         {
             return _peer._isClosed ? 0 : WouldBlock;
         }
 
-        var received = MoveTo(first) + MoveTo(second);
-        if (_start == _end)
+        var received = 0;
+        while (received < first.Length + second.Length && _input.TryPeek(out var frame))
         {
-            DropInput();
-            if (_peer._isBlocked)
+            if (received > 0 && _receivedBytes == 0 && HasLongRanges(frame))
             {
-                _peer._isBlocked = false;
-                _peer._signal.Raise(Interest.Write);
+                // The receiver may want to take this frame as it is.
+                break;
             }
+
+            received += ReceivePiece(frame, received < first.Length ? first[received..] : second[(received - first.Length)..]);
         }
 
         return received;
     }
 
-    public override int Send(OutputGather output, bool more)
-    {
-        var sent = 0;
-        foreach (var segment in output.Segments)
-        {
-            var result = Send(segment.Span);
-            if (result < segment.Length)
-            {
-                return result < 0 && sent == 0 ? result : sent + Math.Max(0, result);
-            }
+    public override int Send(OutputGather output, bool more) => throw new NotSupportedException("frames are sent whole");
 
-            sent += result;
-        }
-
-        return sent;
-    }
-
-    public override int Send(ReadOnlySpan<byte> bytes)
-    {
-        if (_peer._isClosed)
-        {
-            Failure = "the other end has closed it";
-            return Failed;
-        }
-
-        var count = Math.Min(bytes.Length, CapacityBytes - _peer._end);
-        _isBlocked |= count < bytes.Length;
-        if (count == 0)
-        {
-            return bytes.IsEmpty ? 0 : WouldBlock;
-        }
-
-        bytes[..count].CopyTo((_peer._input ??= ArrayPool<byte>.Shared.Rent(CapacityBytes)).AsSpan(_peer._end));
-        _peer._end += count;
-        _peer._signal.Raise(Interest.Read);
-        return count;
-    }
+    public override int Send(ReadOnlySpan<byte> bytes) => throw new NotSupportedException("frames are sent whole");
 
     public override int SendFile(FileSlice slice, int from) => Unsupported;
 
@@ -104,56 +106,89 @@ internal sealed class MemorySocket : StreamSocket
 
     public override void Close()
     {
-        if (!_isClosed)
+        if (_isClosed)
         {
-            _isClosed = true;
-            DropInput();
-            _peer._signal.Raise(Interest.Read | Interest.Write | Interest.Broken);
+            return;
         }
+
+        _isClosed = true;
+        Ready = Interest.None;
+        DropInput();
+        if (_isClient)
+        {
+            // The calls fail now, and their callers may then reuse the memory of their records. Answers own their memory, so they can still be received.
+            _peer.DropInput();
+        }
+
+        _peer.Report(Interest.Read | Interest.Write | Interest.Broken);
     }
 
-    private int MoveTo(Span<byte> destination)
+    /// <summary>Other external bytes are always copied. For example, a slow client must not hold chunks of the cache of tiered storage, which all tenants share.</summary>
+    private static bool HasLongRanges(FrameWriter frame)
     {
-        var count = Math.Min(destination.Length, _end - _start);
-        _input.AsSpan(_start, count).CopyTo(destination);
-        _start += count;
+        var splices = frame.Splices;
+        for (var i = 0; i < splices.Count; i++)
+        {
+            if (splices[i].Records.External is not FileSlice)
+            {
+                return false;
+            }
+        }
+
+        return splices.Count > 0 && (frame.TotalBytes - frame.MemoryBytes) / splices.Count >= MinRangeBytes;
+    }
+
+    private int ReceivePiece(FrameWriter frame, Span<byte> destination)
+    {
+        _cursor.TryPiece(frame, out var memory, out var external, out var from, out var length);
+        var count = Math.Min(length, destination.Length);
+        if (external is null)
+        {
+            memory.Span[..count].CopyTo(destination);
+        }
+        else
+        {
+            count = external.CopyTo(from, destination[..count]);
+        }
+
+        _cursor.Move(frame, count);
+        _receivedBytes += count;
+        if (_receivedBytes == frame.TotalBytes)
+        {
+            TakeFirst().Dispose();
+        }
+
         return count;
+    }
+
+    private FrameWriter TakeFirst()
+    {
+        var frame = _input.Dequeue();
+        _inputBytes -= frame.TotalBytes;
+        (_receivedBytes, _cursor) = (0, default);
+        if (_peer._isBlocked && _inputBytes < CapacityBytes)
+        {
+            _peer._isBlocked = false;
+            _peer.Report(Interest.Write);
+        }
+
+        return frame;
     }
 
     private void DropInput()
     {
-        if (_input is { } input)
+        while (_input.Count > 0)
         {
-            ArrayPool<byte>.Shared.Return(input);
+            TakeFirst().Dispose();
         }
-
-        (_input, _start, _end) = (null, 0, 0);
     }
 
-    /// <summary>Tells an end's connection what it can do, after the other end's turn.</summary>
-    private sealed class Signal(MemorySocket socket, EventLoop loop) : LoopWork
+    /// <summary>Tells this end's connection what it can do, after the other end's turn.</summary>
+    private void Report(Interest ready)
     {
-        private Interest _ready;
-
-        public override string Tenant => socket.Tenant;
-
-        public void Raise(Interest ready)
+        if (!_isClosed)
         {
-            if (_ready == Interest.None)
-            {
-                loop.Post(this);
-            }
-
-            _ready |= ready;
-        }
-
-        public override void Run()
-        {
-            (var ready, _ready) = (_ready, Interest.None);
-            if (!socket._isClosed)
-            {
-                socket.Sink?.OnReady(ready);
-            }
+            _loop.Report(this, ready);
         }
     }
 }

@@ -12,6 +12,8 @@ public ref struct WireReader
 {
     private readonly ReadOnlyMemory<byte> _memory;
     private readonly ReadOnlySpan<byte> _span;
+    private readonly IReadOnlyList<FrameWriter.Splice>? _splices;
+    private int _splice;
     private int _position;
     private int _objectsLeft;
     private int _depth;
@@ -22,6 +24,15 @@ public ref struct WireReader
         _span = frame.Span;
         _objectsLeft = Limits.MaxObjectsPerFrame;
     }
+
+    private WireReader(ReadOnlyMemory<byte> frame, IReadOnlyList<FrameWriter.Splice> splices)
+        : this(frame) => _splices = splices;
+
+    /// <summary>
+    /// Reads a complete frame that was written in this process, behind its length field. Spliced records are returned as they were written, and do not count in
+    /// <see cref="Position"/> and <see cref="Remaining"/>.
+    /// </summary>
+    public static WireReader Of(FrameWriter frame) => new(frame.Buffer[sizeof(int)..], frame.Splices);
 
     /// <summary>Bytes read so far.</summary>
     public readonly int Position => _position;
@@ -73,21 +84,28 @@ public ref struct WireReader
     /// <summary>Bytes as a slice of the frame, or null.</summary>
     public ReadOnlyMemory<byte>? ReadNullableBytes(bool compact)
     {
-        var length = compact ? (long)ReadVarUInt() - 1 : ReadInt32();
+        var length = ReadLength(compact);
         if (length < 0)
         {
             return null;
         }
 
-        var start = _position;
-        Take(length);
-        return _memory.Slice(start, (int)length);
+        return TakeSlice(length);
     }
 
     public ReadOnlyMemory<byte> ReadBytes(bool compact) => ReadNullableBytes(compact) ?? throw new WireFormatException("null where bytes are required");
 
     /// <summary>Record batches as a slice of the frame; null on the wire gives the null value.</summary>
-    public WireRecords ReadRecords(bool compact) => ReadNullableBytes(compact) is { } bytes ? new WireRecords(bytes) : default;
+    public WireRecords ReadRecords(bool compact)
+    {
+        var length = ReadLength(compact);
+        if (_splice < _splices?.Count && _splices[_splice].At == _position + sizeof(int))
+        {
+            return _splices[_splice++].Records;
+        }
+
+        return length < 0 ? default : new WireRecords(TakeSlice(length));
+    }
 
     /// <summary>
     /// The length of an array, -1 for null. Each element takes at least <paramref name="minElementBytes"/> of what is left, so a
@@ -95,7 +113,7 @@ public ref struct WireReader
     /// </summary>
     public int ReadArrayLength(bool compact, int minElementBytes = 1)
     {
-        var length = compact ? (long)ReadVarUInt() - 1 : ReadInt32();
+        var length = ReadLength(compact);
         if (length < 0)
         {
             return -1;
@@ -145,6 +163,15 @@ public ref struct WireReader
 
     /// <summary>Skips bytes.</summary>
     public void Skip(long bytes) => Take(bytes);
+
+    private long ReadLength(bool compact) => compact ? (long)ReadVarUInt() - 1 : ReadInt32();
+
+    private ReadOnlyMemory<byte> TakeSlice(long length)
+    {
+        var start = _position;
+        Take(length);
+        return _memory.Slice(start, (int)length);
+    }
 
     private ReadOnlySpan<byte> Take(long length)
     {

@@ -131,6 +131,35 @@ public sealed class PipeliningTests : IAsyncLifetime
         Assert.Equal(Enumerable.Range(0, Rounds), answers.Select(static answer => (int)answer.Responses[0].PartitionResponses[0].BaseOffset));
     }
 
+    /// <summary>The gateway sends the first answers from the broker's file, and copies the last one, which is short.</summary>
+    [Theory]
+    [InlineData(false, 4)]
+    [InlineData(true, 4)]
+    [InlineData(true, 12)]
+    public async Task Fetches_have_the_records_that_were_produced_before(bool isGateway, short version)
+    {
+        await using var client = await ConnectAsync(isGateway);
+        (await CreateAsync(client, "t")).Dispose();
+        int[] sizes = [900_000, 20_000, 500_000, 10];
+        var batches = sizes.Select(static (bytes, i) => PartitionWorld.Batch(valueBytes: bytes, seed: i)).ToList();
+        var produced = batches.ConvertAll(batch => Ask<ProduceRequest, ProduceResponse>(
+            client, new() { Acks = -1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = new(batch) }] }] }, 12));
+        var fetched = Enumerable.Range(0, sizes.Length).Select(FetchAsync).ToList();
+
+        await Task.WhenAll(produced);
+        foreach (var (batch, records) in batches.Zip(await Task.WhenAll(fetched)))
+        {
+            Assert.True(batch.AsSpan(RecordBatchHeader.SizeBytes).SequenceEqual(records.AsSpan(RecordBatchHeader.SizeBytes)));
+        }
+
+        async Task<byte[]> FetchAsync(int offset)
+        {
+            using var reply = await client.CallAsync<FetchRequest, FetchResponse>(
+                new() { MaxBytes = 1, Topics = [new() { Topic = "t", Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = 1 }] }] }, version);
+            return reply.Message.Responses[0].Partitions[0].Records.Memory.ToArray();
+        }
+    }
+
     private Task<FrameClient> ConnectAsync(bool isGateway) =>
         FrameClient.ConnectAsync("127.0.0.1", isGateway ? _gateway!.EndPoint.Port : _broker!.EndPoints[0].Port, "test");
 

@@ -1,6 +1,8 @@
 using Broker.Node.Partitions;
+using Broker.Node.Storage;
 using Protocol.Wire;
 using Tests.Unit.Cluster;
+using Tests.Unit.Storage;
 
 namespace Tests.Unit.Partitions;
 
@@ -45,6 +47,34 @@ public class ReadDuringTruncationTests
         lines.Clear();
         Assert.Equal(ErrorCode.KafkaStorageError, pair[1].Read(0, 9999, minOneBatch: true).Error);
         Assert.Empty(lines);
+    }
+
+    [Fact]
+    public async Task A_range_that_waits_to_be_sent_never_gets_the_batches_that_replace_its_own()
+    {
+        await using var pair = new ReplicaPair();
+        var position = await DivergeAsync(pair);
+        var before = PartitionWorld.Bytes(pair[1].Read(0, 9999, minOneBatch: true));
+        var (kept, removed) = (pair[1].Read(0, 9999, minOneBatch: true), pair[1].ReadForFollower(2, 9999, minOneBatch: true));
+        Assert.True(removed.Records.LengthBytes > 0);
+
+        Assert.Equal(ErrorCode.None, Truncate(pair, position));
+        await pair.FetchAsync(1);
+
+        Assert.Throws<EndOfStreamException>(() => PartitionWorld.Bytes(removed));
+        Assert.Equal(before, PartitionWorld.Bytes(kept));
+    }
+
+    [Fact]
+    public void A_second_truncation_also_counts_for_ranges_from_before_the_first()
+    {
+        var (disk, open) = (new FaultyStorage(), new OpenFiles(10));
+        var (first, second, third) = (new LazyFile(disk, open, "/x"), new LazyFile(disk, open, "/x"), new LazyFile(disk, open, "/x"));
+        first.NoteTruncation(100, second);
+        Assert.Equal((true, false, true), (first.IsIntactBefore(100), first.IsIntactBefore(101), second.IsIntactBefore(101)));
+
+        second.NoteTruncation(50, third);
+        Assert.Equal((true, false, true), (first.IsIntactBefore(50), first.IsIntactBefore(51), third.IsIntactBefore(51)));
     }
 
     /// <summary>Both brokers have two committed records. Broker 1 has four more, and broker 2, the new leader, has others. Returns broker 1's next fetch.</summary>

@@ -436,7 +436,9 @@ public sealed class FaultyStorage : IStorage
 
         public int LengthBytes => lengthBytes;
 
-        public int CopyTo(int offset, Span<byte> destination) => file.Read(destination[..Math.Min(destination.Length, lengthBytes - offset)], position + offset);
+        public int CopyTo(int offset, Span<byte> destination) => _lease is Protocol.Transport.IFileLease held && !held.IsIntactBefore(position + lengthBytes)
+            ? throw new EndOfStreamException("the file was truncated")
+            : file.Read(destination[..Math.Min(destination.Length, lengthBytes - offset)], position + offset);
 
         public void Dispose() => Interlocked.Exchange(ref _lease, null)?.Dispose();
     }

@@ -128,6 +128,35 @@ public class SpliceTests
         Assert.Contains("the file ends", Assert.Single(server.Log.Lines), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_file_that_cannot_be_read_leaves_no_bytes_for_the_next_connection()
+    {
+        using var file = OpenFile(out _);
+        await using var server = new TestServer(
+            (frame, closed) =>
+            {
+                if (Frames.Number(frame.Bytes.Span) != 1)
+                {
+                    return Frames.Echo(frame, closed);
+                }
+
+                frame.Dispose();
+                var writer = new FrameWriter();
+                writer.BeginFrame();
+                writer.WriteRecords(new WireRecords(new FileSlice(file, FileBytes - 1000, 2000)), compact: false);
+                writer.EndFrame();
+                return new(new Answer(writer));
+            },
+            Kind.Portable, threads: 1);
+        using var first = new RawPeer(server.Server);
+        first.Send(Frames.Bytes(1));
+        Assert.True(first.IsAtEnd());
+
+        using var next = new RawPeer(server.Server);
+        next.Send(Frames.Bytes(2, 5000));
+        Frames.Check(next.ReadFrame(), 2, 5000);
+    }
+
     /// <summary>A frame of pieces: 0 copied bytes, 1 spliced memory, 2 a slice of the file.</summary>
     private static FrameWriter Write((int What, int Length)[] pieces, SafeFileHandle file, byte[] content, Leases leases)
     {

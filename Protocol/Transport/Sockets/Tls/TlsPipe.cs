@@ -13,6 +13,12 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
     /// <summary>Room for two TLS records of the largest size.</summary>
     private const int ReceiveBytes = 36 * 1024;
 
+    /// <summary>The buffer for long answers. The kernel gets it with one call, and it stays in the processor's cache.</summary>
+    private static readonly int SendBytes = int.Parse(Environment.GetEnvironmentVariable("X_SEND") ?? "256") * 1024;
+
+    /// <summary>With more bytes than this, the buffer gets its full size at once, so that it does not grow by several copies.</summary>
+    private const int ShortOutputBytes = 16 * 1024;
+
     private ManualResetValueTaskSourceCore<int> _read;
     private Memory<byte> _wanted;
     private bool _isWaiting;
@@ -30,14 +36,14 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
     /// <summary>Whether some written bytes have not been sent.</summary>
     public bool HasOutput => _outputAt < _outputEnd;
 
-    /// <summary>The number of written bytes that have not been sent.</summary>
-    public int OutputBytes => _outputEnd - _outputAt;
-
     public override bool CanRead => true;
     public override bool CanSeek => false;
     public override bool CanWrite => true;
     public override long Length => throw new NotSupportedException();
     public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+
+    /// <summary>Whether so many bytes should be written before the earlier ones are sent.</summary>
+    public bool HasRoomFor(int bytes) => _outputEnd + bytes <= SendBytes;
 
     /// <summary>Receives once, and completes a waiting read. All earlier bytes must have been read. Returns the socket's result.</summary>
     public int Receive()
@@ -104,7 +110,8 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
         var length = _outputEnd - _outputAt;
         if (_output is null || _output.Length - _outputEnd < buffer.Length)
         {
-            var larger = ArrayPool<byte>.Shared.Rent(length + buffer.Length);
+            var needed = length + buffer.Length;
+            var larger = ArrayPool<byte>.Shared.Rent(needed > ShortOutputBytes ? Math.Max(needed, SendBytes) : needed);
             _output.AsSpan(_outputAt, length).CopyTo(larger);
             ReturnOutput();
             _output = larger;

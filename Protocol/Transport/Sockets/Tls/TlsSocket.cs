@@ -12,8 +12,11 @@ namespace Protocol.Transport.Sockets.Tls;
 /// </summary>
 internal sealed class TlsSocket : StreamSocket
 {
-    /// <summary>If the kernel has not accepted this many encrypted bytes, no more are encrypted.</summary>
-    private const int MaxOutputBytes = 256 * 1024;
+    /// <summary>The most bytes that are encrypted at once: two full records.</summary>
+    private static readonly int PieceBytes = int.Parse(Environment.GetEnvironmentVariable("X_PIECE") ?? "32") * 1024;
+
+    /// <summary>More than encryption adds to a piece.</summary>
+    private const int OverheadBytes = 1024;
 
     private readonly StreamSocket _socket;
     private readonly TlsPipe _pipe;
@@ -89,26 +92,27 @@ internal sealed class TlsSocket : StreamSocket
         }
     }
 
+    /// <summary>Encrypts into the pipe's buffer, and sends only when that is full. The caller sends the rest with <see cref="Flush"/>.</summary>
     public override int Send(OutputGather output, bool more)
     {
         var sent = 0;
         foreach (var segment in output.Segments)
         {
-            if (Flush() is Failed)
+            for (var rest = segment.Span; !rest.IsEmpty;)
             {
-                return Failed;
-            }
+                var piece = rest[..Math.Min(rest.Length, PieceBytes)];
+                if (!_pipe.HasRoomFor(piece.Length + OverheadBytes) && Flush() is var result and < 0)
+                {
+                    return result == WouldBlock && sent > 0 ? sent : result;
+                }
 
-            if (_pipe.OutputBytes >= MaxOutputBytes)
-            {
-                break;
+                _stream.Write(piece);
+                rest = rest[piece.Length..];
+                sent += piece.Length;
             }
-
-            _stream.Write(segment.Span);
-            sent += segment.Length;
         }
 
-        return Flush() is Failed ? Failed : sent == 0 ? WouldBlock : sent;
+        return sent;
     }
 
     public override int Send(ReadOnlySpan<byte> bytes) => throw new NotSupportedException("TLS over TLS");

@@ -12,7 +12,7 @@ public interface IFileLease : IDisposable
 }
 
 /// <summary>
-/// A range of an open file, which the transport hands to sendfile on plaintext connections and copies elsewhere. Appends behind it are fine. After a truncation below its
+/// A range of an open file, which the transport hands to sendfile if it is long and the connection has no TLS, and else copies. Appends behind it are fine. After a truncation below its
 /// end, it cannot be read; if the file may grow again, only an <see cref="IFileLease"/> can tell that. Thread-safe.
 /// </summary>
 /// <param name="file">Open for reading; not owned.</param>
@@ -20,6 +20,9 @@ public interface IFileLease : IDisposable
 /// <param name="lease">What keeps the file open; disposed once, at the latest with the slice. Null: the file outlives everything.</param>
 public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes, IDisposable? lease = null) : IExternalBytes
 {
+    /// <summary>Shorter ranges are copied, so that many of them leave with one call to the kernel (docs/decisions/0033-path-of-records.md).</summary>
+    internal const int MinSendFileBytes = 32 * 1024;
+
     // Keeps MoveToMemory from releasing the file during a read.
     private readonly Lock _gate = new();
     private readonly IFileLease? _truncations = lease as IFileLease;

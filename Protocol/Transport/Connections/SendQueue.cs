@@ -19,8 +19,8 @@ internal enum SendResult
 }
 
 /// <summary>
-/// Frames in line for one socket, in order. Small frames leave together; spliced bytes leave from where they are, files by sendfile where the
-/// socket can. Owned by one connection, used on its loop's thread.
+/// Frames in line for one socket, in order. Small frames leave together; spliced bytes leave from where they are, long ranges of files by sendfile
+/// where the socket can. Owned by one connection, used on its loop's thread.
 /// </summary>
 internal sealed class SendQueue
 {
@@ -141,7 +141,7 @@ internal sealed class SendQueue
         return SendResult.Empty;
     }
 
-    /// <summary>Collects what one call can send. Returns the file slice that comes next, if one does and the socket can send files.</summary>
+    /// <summary>Collects what one call can send. Returns the file slice that comes next, if that is one for sendfile.</summary>
     private FileSlice? Gather(StreamSocket socket, OutputGather gather, out int sliceFrom)
     {
         var cursor = _cursor;
@@ -149,7 +149,7 @@ internal sealed class SendQueue
         {
             while (item.Frame is not null && cursor.TryPiece(item.Frame, out var memory, out var external, out var from, out var length))
             {
-                if (external is FileSlice { HoldsFile: true } slice && socket.CanSendFile)
+                if (external is FileSlice { HoldsFile: true, LengthBytes: >= FileSlice.MinSendFileBytes } slice && socket.CanSendFile)
                 {
                     sliceFrom = from;
                     return slice;

@@ -15,9 +15,6 @@ internal sealed class MemorySocket : StreamSocket
     /// <summary>If this many bytes wait for the receiver, the sender waits, as it does for the kernel.</summary>
     private const int CapacityBytes = 256 * 1024;
 
-    /// <summary>Ranges of files that are shorter on average are copied. That is cheaper than two system calls for each of them.</summary>
-    private static readonly int MinRangeBytes = int.Parse(Environment.GetEnvironmentVariable("X_RANGE") ?? "16") * 1024;
-
     private readonly Queue<FrameWriter> _input = new();
     private readonly EventLoop _loop;
     private readonly bool _isClient;
@@ -69,7 +66,7 @@ internal sealed class MemorySocket : StreamSocket
         return true;
     }
 
-    /// <summary>Takes the next frame as it is, if its records are long ranges of files. The caller disposes it. Null: the frame has to be received.</summary>
+    /// <summary>Takes the next frame as it is, if its records are ranges of files that are long on average. The caller disposes it. Null: the frame has to be received.</summary>
     /// <param name="maxFrameBytes">The longest frame to take, without its length field.</param>
     public FrameWriter? TakeWithFiles(int maxFrameBytes) =>
         _receivedBytes == 0 && _input.TryPeek(out var frame) && HasLongRanges(frame) && frame.TotalBytes - sizeof(int) <= maxFrameBytes ? TakeFirst() : null;
@@ -135,7 +132,7 @@ internal sealed class MemorySocket : StreamSocket
             }
         }
 
-        return splices.Count > 0 && (frame.TotalBytes - frame.MemoryBytes) / splices.Count >= MinRangeBytes;
+        return splices.Count > 0 && (frame.TotalBytes - frame.MemoryBytes) / splices.Count >= FileSlice.MinSendFileBytes;
     }
 
     private int ReceivePiece(FrameWriter frame, Span<byte> destination)

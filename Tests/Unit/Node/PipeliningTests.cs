@@ -140,7 +140,7 @@ public sealed class PipeliningTests : IAsyncLifetime
     {
         await using var client = await ConnectAsync(isGateway);
         (await CreateAsync(client, "t")).Dispose();
-        int[] sizes = [900_000, 20_000, 500_000, 10];
+        int[] sizes = [900_000, 40_000, 500_000, 10];
         var batches = sizes.Select(static (bytes, i) => PartitionWorld.Batch(valueBytes: bytes, seed: i)).ToList();
         var produced = batches.ConvertAll(batch => Ask<ProduceRequest, ProduceResponse>(
             client, new() { Acks = -1, TimeoutMs = 30_000, TopicData = [new() { Name = "t", PartitionData = [new() { Records = new(batch) }] }] }, 12));

@@ -105,9 +105,10 @@ public class SpliceTests
     }
 
     [Theory]
-    [InlineData(Kind.Native)]
-    [InlineData(Kind.Portable)]
-    public async Task A_file_that_is_shorter_than_its_slice_closes_the_connection_with_one_line(Kind kind)
+    [InlineData(Kind.Native, 2000)]
+    [InlineData(Kind.Native, 100_000)]
+    [InlineData(Kind.Portable, 2000)]
+    public async Task A_file_that_is_shorter_than_its_slice_closes_the_connection_with_one_line(Kind kind, int length)
     {
         using var file = OpenFile(out _);
         await using var server = new TestServer(
@@ -116,7 +117,7 @@ public class SpliceTests
                 frame.Dispose();
                 var writer = new FrameWriter();
                 writer.BeginFrame();
-                writer.WriteRecords(new WireRecords(new FileSlice(file, FileBytes - 1000, 2000)), compact: false);
+                writer.WriteRecords(new WireRecords(new FileSlice(file, FileBytes - 1000, length)), compact: false);
                 writer.EndFrame();
                 return new(new Answer(writer));
             },

@@ -14,7 +14,7 @@ internal sealed class TlsPipe(StreamSocket socket) : Stream, IValueTaskSource<in
     private const int ReceiveBytes = 36 * 1024;
 
     /// <summary>The buffer for long answers. The kernel gets it with one call, and it stays in the processor's cache.</summary>
-    private static readonly int SendBytes = int.Parse(Environment.GetEnvironmentVariable("X_SEND") ?? "256") * 1024;
+    private const int SendBytes = 256 * 1024;
 
     /// <summary>With more bytes than this, the buffer gets its full size at once, so that it does not grow by several copies.</summary>
     private const int ShortOutputBytes = 16 * 1024;

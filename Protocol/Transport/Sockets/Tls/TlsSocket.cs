@@ -13,7 +13,7 @@ namespace Protocol.Transport.Sockets.Tls;
 internal sealed class TlsSocket : StreamSocket
 {
     /// <summary>The most bytes that are encrypted at once: two full records.</summary>
-    private static readonly int PieceBytes = int.Parse(Environment.GetEnvironmentVariable("X_PIECE") ?? "32") * 1024;
+    private const int PieceBytes = 32 * 1024;
 
     /// <summary>More than encryption adds to a piece.</summary>
     private const int OverheadBytes = 1024;

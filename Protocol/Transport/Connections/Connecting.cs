@@ -88,9 +88,7 @@ internal sealed class Connecting(EventLoop loop, IPEndPoint remote, Action<Strea
 
         if (secure is null && InnerClients.TryConnectInMemory(loop, Host, remote) is { } memory)
         {
-            _isDone = true;
-            connected(memory);
-            _done.TrySetResult();
+            Complete(memory);
             return;
         }
 

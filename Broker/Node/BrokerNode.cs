@@ -311,7 +311,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         metrics.Write("broker_connections", "gauge", "Connections that are open.", _listeners.ConnectionCount);
         metrics.Write("broker_topics", "gauge", "Topics of the cluster.", image.Topics.Count);
         metrics.Write("broker_partitions", "gauge", "Partitions that the broker stores.", Partitions.Topics.Sum(t => (long)t.Partitions.Count));
-        metrics.Write("broker_log_bytes", "gauge", "Size of the broker's logs.", Partitions.Topics.Sum(t => t.Partitions.Sum(p => p.SizeBytes)));
+        metrics.Write("broker_log_bytes", "gauge", "Size of the broker's logs.", Partitions.Topics.Sum(t => t.Replicas.Sum(p => p.SizeBytes)));
         metrics.Write("broker_appended_bytes_total", "counter", "Bytes of batches written to logs.", Partitions.Metrics.BytesAppended);
         metrics.Write("broker_appended_records_total", "counter", "Records written to logs.", Partitions.Metrics.RecordsAppended);
         metrics.Write("broker_appended_batches_total", "counter", "Batches written to logs.", Partitions.Metrics.BatchesAppended);

@@ -13,7 +13,7 @@ internal static class TransactionMetrics
     public static void Write(MetricWriter metrics, PartitionTable partitions, int maxTimeoutMs)
     {
         var lateMs = partitions.Options.Clock.WallMs - maxTimeoutMs - AbortMs;
-        var led = partitions.Topics.SelectMany(static topic => topic.Partitions).Where(static partition => partition is { IsOpen: true, IsLeader: true }).ToList();
+        var led = partitions.Topics.SelectMany(static topic => topic.Replicas).Where(static partition => partition is { IsOpen: true, IsLeader: true }).ToList();
         metrics.Write(
             "broker_partitions_with_late_transactions",
             "gauge",

@@ -52,7 +52,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
                 if (_machine.Log[offset] is { Kind: EntryKind.Records } entry)
                 {
                     var records = LedgerPayload.Decode(_codec, entry.Payload.Span);
-                    records.ForEach(_ledger.Apply);
+                    _ledger.ApplyAll(records);
                     _committed = _ledger.Image;
                     _publications.Enqueue(new Publication(offset + 1, records, _committed, null));
                 }

@@ -101,11 +101,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
     private void Propose(Proposal proposal, IReadOnlyList<TRecord> records)
     {
         var payload = LedgerPayload.Encode(_codec, records);
-        foreach (var record in records)
-        {
-            _ledger.Apply(record);
-        }
-
+        _ledger.ApplyAll(records);
         (proposal.End, proposal.Records, proposal.After) = (_machine.Log.End + 1, records, _ledger.Image);
         _proposals.Enqueue(proposal);
         StepInside(new RaftInput.Propose(payload));
@@ -142,7 +138,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
             if (_machine.Log[offset] is { Kind: EntryKind.Records } entry)
             {
                 var records = LedgerPayload.Decode(_codec, entry.Payload.Span);
-                records.ForEach(_ledger.Apply);
+                _ledger.ApplyAll(records);
                 _proposals.Enqueue(new Proposal(entry.Epoch, default, null) { End = offset + 1, Records = records, After = _ledger.Image });
             }
         }

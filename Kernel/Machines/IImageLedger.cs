@@ -11,6 +11,15 @@ public interface IImageLedger<in TCommand, TRecord, TReply, TImage> : ILedger<TC
     /// <summary>Everything applied so far.</summary>
     TImage Image { get; }
 
+    /// <summary>Applies the records of one command, with the same result as one after the other. A ledger can save the images in between, which no reader sees.</summary>
+    void ApplyAll(IReadOnlyList<TRecord> records)
+    {
+        foreach (var record in records)
+        {
+            Apply(record);
+        }
+    }
+
     /// <summary>Continues from an image: an earlier one, or one from a snapshot.</summary>
     void Return(TImage image);
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.InteropServices;
 using Kernel;
 
 namespace Broker.Core.Metadata;
@@ -20,7 +21,7 @@ public sealed partial class ClusterLedger
             ClusterRecord.PartitionsAdded added => With(added.Id, topic => WithMore(
                 topic, topic.PartitionCount, TopicImage.OnOneBroker(_static.NodeId, Math.Max(0, added.PartitionCount - topic.PartitionCount)))),
             ClusterRecord.PartitionsPlaced placed => With(placed.TopicId, topic => WithMore(topic, placed.First, placed.Partitions)),
-            ClusterRecord.PartitionChanged changed => With(changed.TopicId, topic => WithPartition(topic, changed)),
+            ClusterRecord.PartitionChanged changed => With(changed.TopicId, topic => WithPartitions(topic, [changed])),
             ClusterRecord.BrokerRegistered { Broker: var broker } => WithBroker(broker),
             ClusterRecord.BrokerChanged changed => WithBroker(changed),
             ClusterRecord.BrokerRemoved removed => Image.Brokers.GetValueOrDefault(removed.NodeId)?.BrokerEpoch == removed.BrokerEpoch
@@ -37,10 +38,31 @@ public sealed partial class ClusterLedger
         Image = image with { Version = Image.Version + 1 };
     }
 
+    /// <summary>Applies the records of one command. A topic's partitions are copied once for all changes that follow each other, such as those for a lost broker.</summary>
+    public void ApplyAll(IReadOnlyList<ClusterRecord> records)
+    {
+        var changes = new List<ClusterRecord.PartitionChanged>();
+        for (var i = 0; i < records.Count; i++)
+        {
+            if (records[i] is not ClusterRecord.PartitionChanged changed)
+            {
+                Apply(records[i]);
+                continue;
+            }
+
+            changes.Add(changed);
+            if (i + 1 == records.Count || (records[i + 1] as ClusterRecord.PartitionChanged)?.TopicId != changed.TopicId)
+            {
+                Image = With(changed.TopicId, topic => WithPartitions(topic, changes)) with { Version = Image.Version + changes.Count };
+                changes.Clear();
+            }
+        }
+    }
+
     /// <summary>Returns to an earlier image, because the records that were applied since could not be written.</summary>
     public void Return(ClusterImage image)
     {
-        Image = image;
+        (Image, _load) = (image, BrokerLoad.In(image));
         _byCollisionKey.Clear();
         foreach (var name in image.Topics.Keys)
         {
@@ -59,8 +81,7 @@ public sealed partial class ClusterLedger
     /// <summary>Replaces everything by a snapshot: the records that rebuild an image, and the version that the image had.</summary>
     public void Restore(IEnumerable<ClusterRecord> snapshot, long version)
     {
-        Image = ClusterImage.Empty;
-        _byCollisionKey.Clear();
+        Return(ClusterImage.Empty);
         foreach (var record in snapshot)
         {
             Apply(record);
@@ -142,16 +163,36 @@ public sealed partial class ClusterLedger
 
         var configs = NoConfigs.SetItems(placed.Configs);
         _byCollisionKey[TopicNames.CollisionKey(placed.Name)] = placed.Name;
+        _load.Count(placed.Partitions.AsSpan(), 1);
         return With(new TopicImage(placed.Id, placed.Name, placed.Partitions, configs, placed.FirstLeaderEpoch, placed.Mirror));
     }
 
-    private static TopicImage WithMore(TopicImage topic, int first, ImmutableArray<PartitionImage> more)
-        => first == topic.PartitionCount && more.Length > 0 ? topic with { Partitions = topic.Partitions.AddRange(more) } : topic;
+    private TopicImage WithMore(TopicImage topic, int first, ImmutableArray<PartitionImage> more)
+    {
+        if (first != topic.PartitionCount || more.IsEmpty)
+        {
+            return topic;
+        }
 
-    private static TopicImage WithPartition(TopicImage topic, ClusterRecord.PartitionChanged changed)
-        => topic.Find(changed.Index) is { } present && changed.State.PartitionEpoch > present.PartitionEpoch
-            ? topic with { Partitions = topic.Partitions.SetItem(changed.Index, changed.State) }
-            : topic;
+        _load.Count(more.AsSpan(), 1);
+        return topic with { Partitions = topic.Partitions.AddRange(more) };
+    }
+
+    private TopicImage WithPartitions(TopicImage topic, IReadOnlyList<ClusterRecord.PartitionChanged> changes)
+    {
+        PartitionImage[]? partitions = null;
+        foreach (var (_, index, state) in changes)
+        {
+            if (topic.Find(index) is { } before && (partitions?[index] ?? before) is var present && state.PartitionEpoch > present.PartitionEpoch)
+            {
+                _load.Count([present], -1);
+                _load.Count([state], 1);
+                (partitions ??= [.. topic.Partitions])[index] = state;
+            }
+        }
+
+        return partitions is null ? topic : topic with { Partitions = ImmutableCollectionsMarshal.AsImmutableArray(partitions) };
+    }
 
     private ClusterImage WithBroker(BrokerImage broker)
         => Image.Brokers.GetValueOrDefault(broker.NodeId) is { } present && present.BrokerEpoch > broker.BrokerEpoch
@@ -171,6 +212,7 @@ public sealed partial class ClusterLedger
         }
 
         _byCollisionKey.Remove(TopicNames.CollisionKey(topic.Name));
+        _load.Count(topic.Partitions.AsSpan(), -1);
         return Image with { Topics = Image.Topics.Remove(topic.Name), TopicsById = Image.TopicsById.Remove(id) };
     }
 

@@ -23,10 +23,7 @@ public sealed partial class ClusterLedger
 
         foreach (var topic in Image.Topics.Values)
         {
-            for (var i = 0; i < topic.PartitionCount; i++)
-            {
-                Apply(new ClusterRecord.PartitionChanged(topic.Id, i, LeaderElection.Stopped(topic.Partitions[i], founder)));
-            }
+            ApplyAll([.. topic.Partitions.Select((partition, i) => new ClusterRecord.PartitionChanged(topic.Id, i, LeaderElection.Stopped(partition, founder)))]);
         }
     }
 
@@ -107,6 +104,7 @@ public sealed partial class ClusterLedger
         else
         {
             Settle(
+                Image.Topics.Values,
                 (_, partition) => partition.Leader == PartitionImage.NoLeader && partition.Replicas.Contains(change.NodeId) ? partition : null,
                 id => id == change.NodeId || Image.IsActive(id),
                 records);
@@ -139,6 +137,7 @@ public sealed partial class ClusterLedger
     /// <param name="lost">The broker's id if its logs may lack acknowledged records.</param>
     /// <param name="lostAll">Whether the broker has an empty disk.</param>
     private void TakeOutOfService(int nodeId, int? lost, bool lostAll, List<ClusterRecord> records) => Settle(
+        Image.Topics.Values,
         (_, partition) => partition.Leader == nodeId || partition.InSync.Contains(nodeId) || (lost == nodeId && partition.Eligible.Contains(nodeId))
             || (lostAll && partition.LastKnownEligible.Contains(nodeId))
             ? partition with { InSync = partition.InSync.Without(nodeId) }
@@ -149,14 +148,19 @@ public sealed partial class ClusterLedger
         lostAll);
 
     /// <summary>
-    /// Runs a leader election for every partition for which <paramref name="change"/> returns a wanted state, and adds a record for each partition that
+    /// Runs a leader election for every partition of these topics for which <paramref name="change"/> returns a wanted state, and adds a record for each partition that
     /// changes.
     /// </summary>
     private void Settle(
-        Func<TopicImage, PartitionImage, PartitionImage?> change, Func<int, bool> isActive, List<ClusterRecord> records, int? lost = null, bool lostAll = false)
+        IEnumerable<TopicImage> topics,
+        Func<TopicImage, PartitionImage, PartitionImage?> change,
+        Func<int, bool> isActive,
+        List<ClusterRecord> records,
+        int? lost = null,
+        bool lostAll = false)
     {
         var view = View;
-        foreach (var topic in Image.Topics.Values)
+        foreach (var topic in topics)
         {
             ElectionRules? rules = null;
             PartitionImage? last = null;

@@ -16,14 +16,18 @@ public sealed partial class ClusterLedger
         }
 
         var after = new ClusterLedger(_static) { Image = Image };
-        foreach (var record in decision.Records)
-        {
-            after.Apply(record);
-        }
+        after.ApplyAll(decision.Records);
 
+        // A broker's setting is the default of all topics.
+        var changed = decision.Records.Where(ChangesElections).Cast<ClusterRecord.ConfigChanged>().Select(static record => record.Resource).Distinct().ToList();
         var elections = new List<ClusterRecord>();
         after.Settle(
-            static (_, partition) => partition.Leader == PartitionImage.NoLeader || !partition.Eligible.IsEmpty ? partition : null, after.Image.IsActive, elections);
+            changed.TrueForAll(static resource => resource.Type == ConfigResourceType.Topic)
+                ? changed.Select(resource => after.Image.Find(resource.Name)).OfType<TopicImage>()
+                : after.Image.Topics.Values,
+            static (_, partition) => partition.Leader == PartitionImage.NoLeader || !partition.Eligible.IsEmpty ? partition : null,
+            after.Image.IsActive,
+            elections);
         return elections.Count == 0 ? decision : decision with { Records = [.. decision.Records, .. elections] };
     }
 

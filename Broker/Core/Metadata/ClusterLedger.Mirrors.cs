@@ -116,7 +116,7 @@ public sealed partial class ClusterLedger
     private (ImmutableArray<PartitionImage> Partitions, ErrorCode Error, string Message) PlaceMirror(int count, ImmutableArray<PartitionImage> present)
     {
         var factor = present.IsEmpty ? View.Int("default.replication.factor") : present[0].Replicas.Count;
-        return Place(count, factor, present, new ReplicaPlacement(Image, (ulong)Image.Version));
+        return Place(count, factor, present, new ReplicaPlacement(Image, _load, (ulong)Image.Version));
     }
 
     private Decision<ClusterRecord, ClusterReply> FenceMirror(ClusterCommand.FenceMirror fence)

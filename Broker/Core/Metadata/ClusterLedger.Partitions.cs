@@ -13,7 +13,7 @@ public sealed partial class ClusterLedger
         var records = new List<ClusterRecord>();
         var results = new List<TopicResult>(command.Topics.Count);
         var added = 0L;
-        var placement = new Lazy<ReplicaPlacement>(() => new ReplicaPlacement(Image, (ulong)Image.Version));
+        var placement = new Lazy<ReplicaPlacement>(() => new ReplicaPlacement(Image, _load, (ulong)Image.Version));
         foreach (var wanted in command.Topics)
         {
             var result = repeated.Contains(wanted.Name)

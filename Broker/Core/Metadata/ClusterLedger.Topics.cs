@@ -15,7 +15,7 @@ public sealed partial class ClusterLedger
         var repeated = command.Topics.Select(t => t.Name).Where(name => !seen.Add(name)).ToHashSet(StringComparer.Ordinal);
         var collisions = new Dictionary<string, string>(StringComparer.Ordinal);
         var chance = new Prng(command.Entropy);
-        var placement = new Lazy<ReplicaPlacement>(() => new ReplicaPlacement(Image, command.Entropy));
+        var placement = new Lazy<ReplicaPlacement>(() => new ReplicaPlacement(Image, _load, command.Entropy));
         var records = new List<ClusterRecord>();
         var results = new List<TopicResult>(command.Topics.Count);
         var partitions = 0L;

@@ -16,6 +16,7 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
 
     // The topic for each collision key, so that a new name need not be compared with all others.
     private readonly Dictionary<string, string> _byCollisionKey = new(StringComparer.Ordinal);
+    private BrokerLoad _load = new();
 
     /// <summary>Everything applied so far.</summary>
     public ClusterImage Image { get; private set; } = ClusterImage.Empty;

@@ -14,13 +14,15 @@ public sealed class ReplicaPlacement
 
     /// <param name="entropy">Seeds the random choice between equal brokers.</param>
     public ReplicaPlacement(ClusterImage image, ulong entropy)
+        : this(image, BrokerLoad.In(image), entropy)
+    {
+    }
+
+    /// <param name="load">That of the image.</param>
+    internal ReplicaPlacement(ClusterImage image, BrokerLoad load, ulong entropy)
     {
         _chance = new Prng(entropy);
-        _brokers = [.. image.Brokers.Values.Where(b => !b.IsShuttingDown).Select(b => new Candidate(b.NodeId, b.Rack, b.IsFenced))];
-        if (_brokers.Length > 1)
-        {
-            CountLoad(image);
-        }
+        _brokers = [.. image.Brokers.Values.Where(b => !b.IsShuttingDown).Select(b => new Candidate(b.NodeId, b.Rack, b.IsFenced, load.Of(b.NodeId)))];
     }
 
     /// <summary>The number of brokers that can have replicas.</summary>
@@ -69,12 +71,7 @@ public sealed class ReplicaPlacement
         while (chosen.Count < replicationFactor)
         {
             var isLeader = chosen.Count == 0;
-            var next = _brokers.Where(b => !chosen.Contains(b)).MinBy(b => (
-                b.IsFenced,
-                chosen.Count(c => c.Rack is not null && c.Rack == b.Rack),
-                isLeader ? b.TopicLeaders : b.TopicReplicas,
-                isLeader ? b.Leaders : b.Replicas,
-                b.Lot))!;
+            var next = Best(chosen);
             chosen.Add(next);
             next.Replicas++;
             next.TopicReplicas++;
@@ -88,26 +85,29 @@ public sealed class ReplicaPlacement
         return NodeList.Of(chosen.Select(c => c.NodeId));
     }
 
-    private void CountLoad(ClusterImage image)
+    /// <summary>The broker for a partition's next replica. This runs for each replica and each broker, so it allocates nothing.</summary>
+    private Candidate Best(List<Candidate> chosen)
     {
-        var byId = _brokers.ToDictionary(b => b.NodeId);
-        foreach (var topic in image.Topics.Values)
+        var (isLeader, best, lowest) = (chosen.Count == 0, (Candidate?)null, default((bool, int, int, int, ulong)));
+        foreach (var broker in _brokers)
         {
-            foreach (var partition in topic.Partitions)
+            var inRack = 0;
+            foreach (var other in chosen)
             {
-                foreach (var id in partition.Replicas.Span)
-                {
-                    if (byId.TryGetValue(id, out var broker))
-                    {
-                        broker.Replicas++;
-                        broker.Leaders += id == partition.Replicas[0] ? 1 : 0;
-                    }
-                }
+                inRack += other.Rack is not null && other.Rack == broker.Rack ? 1 : 0;
+            }
+
+            var rank = (broker.IsFenced, inRack, isLeader ? broker.TopicLeaders : broker.TopicReplicas, isLeader ? broker.Leaders : broker.Replicas, broker.Lot);
+            if ((best is null || rank.CompareTo(lowest) < 0) && !chosen.Contains(broker))
+            {
+                (best, lowest) = (broker, rank);
             }
         }
+
+        return best!;
     }
 
-    private sealed class Candidate(int nodeId, string? rack, bool isFenced)
+    private sealed class Candidate(int nodeId, string? rack, bool isFenced, (int Replicas, int Leaders) load)
     {
         public int NodeId { get; } = nodeId;
 
@@ -115,9 +115,9 @@ public sealed class ReplicaPlacement
 
         public bool IsFenced { get; } = isFenced;
 
-        public int Leaders { get; set; }
+        public int Leaders { get; set; } = load.Leaders;
 
-        public int Replicas { get; set; }
+        public int Replicas { get; set; } = load.Replicas;
 
         public int TopicLeaders { get; set; }
 

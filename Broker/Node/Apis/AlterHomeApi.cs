@@ -27,7 +27,9 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
         }
 
         // A mirror's log has its source's leader epochs. The ledger needs them to give this cluster's own records a higher one.
-        var epochs = partitions.FindTopic(request.TopicId)?.Partitions.Select(p => p.LeaderEpoch).ToList() ?? [];
+        List<int> epochs = partitions.FindTopic(request.TopicId) is { } present
+            ? [.. Enumerable.Range(0, present.Partitions.Count).Select(i => present.FindReplica(i)?.LeaderEpoch ?? -1)]
+            : [];
         ClusterReply.HomeAltered reply;
         try
         {
@@ -77,7 +79,7 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
         }
 
         // The same partitions for both steps: in one that this broker began to lead in between, a transaction may be open.
-        List<Partition> led = [.. topic.Partitions.Where(static partition => partition.IsLeader)];
+        List<Partition> led = [.. topic.Replicas.Where(static partition => partition.IsLeader)];
         var leaderEpochs = led.ConvertAll(static partition => partition.AssignedEpoch);
         var answer = await EndTransactionsAsync(topic, image, led).ConfigureAwait(false) ?? await new Ends(led).CollectAsync().ConfigureAwait(false);
 

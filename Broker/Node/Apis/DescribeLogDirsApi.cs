@@ -1,4 +1,3 @@
-using Broker.Core.Replication;
 using Broker.Node.Partitions;
 using Broker.Node.Tiering;
 using Protocol.Wire.Messages;
@@ -18,7 +17,7 @@ internal sealed class DescribeLogDirsApi(PartitionTable partitions) : Api<Descri
         var result = new Answered { LogDir = directory };
         foreach (var (topic, indexes) in topics)
         {
-            var found = indexes.Select(i => topic?.Find(i)).OfType<Partition>().Where(static partition => partition.Role != ReplicaRole.None).ToList();
+            var found = indexes.Select(i => topic?.FindReplica(i)).OfType<Partition>().ToList();
             if (found.Count > 0)
             {
                 result.Topics.Add(new Answered.DescribeLogDirsTopic { Name = topic!.Name, Partitions = found.ConvertAll(Describe) });

@@ -56,12 +56,12 @@ internal sealed class MirrorOpenApi(MetadataStore metadata, PartitionTable parti
         return new MirrorOpenResponse
         {
             ErrorMessage = reply.Message,
-            Partitions = [.. open.Partitions.Select(p => new MirrorOpenResponse.PartitionState
+            Partitions = [.. Enumerable.Range(0, open.Partitions.Count).Select(open.FindReplica).Select(static (p, index) => new MirrorOpenResponse.PartitionState
             {
-                Index = p.Index,
-                LogStartOffset = p.LogStartOffset,
-                LogEndOffset = p.HighWatermark,
-                IsLedElsewhere = !p.IsLeader,
+                Index = index,
+                LogStartOffset = p?.LogStartOffset ?? 0,
+                LogEndOffset = p?.HighWatermark ?? 0,
+                IsLedElsewhere = p is not { IsLeader: true },
             })],
         };
     }

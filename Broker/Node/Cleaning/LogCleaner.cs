@@ -49,7 +49,7 @@ internal sealed partial class LogCleaner(PartitionTable partitions, MetadataStor
                 return false;
             }
 
-            var all = partitions.Topics.Where(static topic => topic.Settings.IsCompacted).SelectMany(static topic => topic.Partitions).Where(static log => log.IsOpen).ToList();
+            var all = partitions.Topics.Where(static topic => topic.Settings.IsCompacted).SelectMany(static topic => topic.Replicas).Where(static log => log.IsOpen).ToList();
             _uncleanable = all.Where(_uncleanable.ContainsKey).ToDictionary(static partition => partition, partition => _uncleanable[partition]);
             var plans = new List<(Partition Partition, CleaningPlan Plan)>();
             var heldBytes = 0L;

@@ -16,7 +16,7 @@ public static class LeaderEpochGaps
     /// <summary>Raises the epochs of the partitions that this broker leads, unless they are mirrors. Throws <see cref="IOException"/> if that fails.</summary>
     public static async Task SkipAsync(MetadataStore metadata, PartitionTable partitions, IReadOnlyList<Guid> topics, CancellationToken cancel)
     {
-        var wanted = topics.Select(id => partitions.FindTopic(id)).Where(static topic => topic is { Mirror: null }).SelectMany(static topic => topic!.Partitions)
+        var wanted = topics.Select(id => partitions.FindTopic(id)).Where(static topic => topic is { Mirror: null }).SelectMany(static topic => topic!.Replicas)
             .Where(static partition => partition.IsLeader).Select(static partition => (Partition: partition, Epoch: EpochAfterGap(partition))).ToList();
         if (wanted.Count == 0)
         {

@@ -93,57 +93,35 @@ public sealed class PartitionTable
     /// </param>
     public Topic Put(TopicImage image, LogSettings settings, int leaderEpoch, bool mayLead = true)
     {
-        if (_byId.TryGetValue(image.Id, out var topic))
+        var topic = _byId.GetValueOrDefault(image.Id) ?? new Topic(image, settings);
+        var added = topic.Update(image, settings, Options.NodeId, index => new(topic, index, _services, AssignmentOf(topic, index, leaderEpoch, mayLead)));
+        foreach (var partition in topic.Created)
         {
-            // A mirror that becomes a home must need its lease before it accepts the first write.
-            topic.Settings = settings;
-            topic.Image = image;
+            Assign(partition, AssignmentOf(topic, partition.Index, leaderEpoch, mayLead), isNew: added.Contains(partition.Index));
         }
-        else
-        {
-            topic = new Topic(image, settings);
-        }
-
-        var known = topic.Partitions.Count;
-        if (known < image.PartitionCount)
-        {
-            var partitions = new Partition[image.PartitionCount];
-            for (var i = 0; i < partitions.Length; i++)
-            {
-                partitions[i] = topic.Find(i) ?? new Partition(topic, i, _services, AssignmentOf(topic, i, leaderEpoch, mayLead));
-            }
-
-            topic.SetPartitions(partitions);
-        }
-
-        Assign(topic, known, leaderEpoch, mayLead);
 
         _byId[image.Id] = topic;
         _byName[image.Name] = topic;
         return topic;
     }
 
-    /// <param name="known">How many partitions existed before. New ones already have their assignment.</param>
-    private void Assign(Topic topic, int known, int leaderEpoch, bool mayLead)
+    /// <param name="isNew">The partition was created with this assignment.</param>
+    private void Assign(Partition partition, in ReplicaAssignment assignment, bool isNew)
     {
-        for (var i = 0; i < topic.Partitions.Count; i++)
+        if (partition.Role != ReplicaRole.None && !assignment.Replicas.Contains(Options.NodeId))
         {
-            var partition = topic.Partitions[i];
-            var assignment = AssignmentOf(topic, i, leaderEpoch, mayLead);
-            var isNew = i >= known;
-            if (partition.Role != ReplicaRole.None && !assignment.Replicas.Contains(Options.NodeId))
-            {
-                partition = Replace(topic, partition, assignment);
-                isNew = true;
-            }
-
-            if (partition.Assign(assignment) || (isNew && partition.Assignment is not null))
-            {
-                Options.OnAssigned?.Invoke(partition);
-            }
-
-            partition.RefreshSettings();
+            // This broker's replica was moved to another broker.
+            partition.Topic.Remove(partition.Index);
+            Delete([partition], $"{partition.Name}");
+            return;
         }
+
+        if (partition.Assign(assignment) || (isNew && partition.Assignment is not null))
+        {
+            Options.OnAssigned?.Invoke(partition);
+        }
+
+        partition.RefreshSettings();
     }
 
     private ReplicaAssignment AssignmentOf(Topic topic, int index, int leaderEpoch, bool mayLead)
@@ -151,16 +129,6 @@ public sealed class PartitionTable
         var partition = topic.Image.Partitions[index];
         var assignment = ReplicaAssignment.Of(partition, leaderEpoch + partition.LeaderChanges, topic.Settings.AllowsUncleanLeader);
         return mayLead || assignment.Leader != Options.NodeId || assignment.Replicas.Count == 1 ? assignment : assignment with { Leader = PartitionImage.NoLeader };
-    }
-
-    /// <summary>This broker's replica was moved to another broker: deletes its log, and puts a new object without a log in its place.</summary>
-    private Partition Replace(Topic topic, Partition old, in ReplicaAssignment assignment)
-    {
-        var partitions = topic.Partitions.ToArray();
-        partitions[old.Index] = new Partition(topic, old.Index, _services, assignment);
-        topic.SetPartitions(partitions);
-        Delete([old], $"{old.Name}");
-        return partitions[old.Index];
     }
 
     /// <summary>
@@ -180,7 +148,7 @@ public sealed class PartitionTable
         _upkeep.Start();
         _opening = Task.Run(() =>
         {
-            var partitions = Topics.SelectMany(static topic => topic.Partitions).ToArray();
+            var partitions = Topics.SelectMany(static topic => topic.Replicas).ToArray();
             Parallel.ForEach(partitions, new ParallelOptions { MaxDegreeOfParallelism = OpenersAtOnce }, (partition, loop) =>
             {
                 if (_closing.IsCancellationRequested)
@@ -203,7 +171,7 @@ public sealed class PartitionTable
         }
 
         _byName.TryRemove(new KeyValuePair<string, Topic>(topic.Name, topic));
-        Delete(topic.Partitions, $"topic {topic.Name}");
+        Delete([.. topic.Created], $"topic {topic.Name}");
     }
 
     private void Delete(IReadOnlyList<Partition> partitions, string what)
@@ -256,7 +224,7 @@ public sealed class PartitionTable
         await _closing.CancelAsync().ConfigureAwait(false);
         await _opening.ConfigureAwait(false);
         _upkeep.Dispose();
-        var partitions = Topics.SelectMany(static topic => topic.Partitions).ToArray();
+        var partitions = Topics.SelectMany(static topic => topic.Replicas).ToArray();
         await Task.Run(() => Parallel.ForEach(partitions, new ParallelOptions { MaxDegreeOfParallelism = Math.Max(1, Options.FlusherThreads) }, Close)).ConfigureAwait(false);
         try
         {

@@ -102,7 +102,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
         _due.Clear();
         foreach (var topic in table.Topics)
         {
-            foreach (var partition in topic.Partitions)
+            foreach (var partition in topic.Replicas)
             {
                 if (partition.IsOpen)
                 {

@@ -62,7 +62,7 @@ internal sealed partial class TieredStorage : IAsyncDisposable
     private Clock Clock => _options.Clock;
 
     private IEnumerable<Partition> Replicas => _partitions().Topics.Where(static topic => topic.Settings.Remote is not null)
-        .SelectMany(static topic => topic.Partitions).Where(static partition => partition.IsOpen);
+        .SelectMany(static topic => topic.Replicas).Where(static partition => partition.IsOpen);
 
     /// <summary>Call this when the broker has the current metadata. Partitions use the store only after that, and after it has passed its check.</summary>
     public void Start()

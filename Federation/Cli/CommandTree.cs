@@ -71,6 +71,7 @@ internal static class CommandTree
             DoctorCommand.Build(),
             TrafficCommands.BuildTraffic(),
             TrafficCommands.BuildUsage(),
+            Capacity.CapacityCommand.Build(),
             InitCommand.Build(),
             CertCommand.Build(),
             OperatorCommand.Build(),

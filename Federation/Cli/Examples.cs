@@ -103,6 +103,8 @@ internal static class Examples
         "fed schema undelete orders-value --version 2",
         "fed schema export --out schemas.jsonl",
         "fed schema import schemas.jsonl --dry-run",
+        "fed capacity --rate 1M --size 1kB --retention 1d",
+        "fed capacity --rate 10M --compression 4 --groups 3 --regions 3 --mirrors 1 --retention 30d --local-retention 2h",
         "fed init --region eu-west=eu-1.example,eu-2.example,eu-3.example",
         "fed init --region eu-west=eu.example --region us-east=us.example --witness witness.example",
         "fed cert --out certs eu-west.example us-east.example",

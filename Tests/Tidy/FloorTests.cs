@@ -45,7 +45,9 @@ public class FloorTests
         // It uses only the public APIs.
         ["Federation.Console"] = ["Protocol.Contracts", "Kernel"],
         ["Federation.Standalone"] = ["Broker.Node", "Federation.Gateway", "Federation.Bridge", "Federation.Console", "Federation.Mirror", "Federation.Control", "SchemaRegistry.Service", "QuotaService.Service", "Hosting", "Protocol.Contracts"],
-        ["Federation.Cli"] = ["Protocol.Contracts", "SchemaRegistry.Serdes", "Kernel"],
+
+        // It reads sizes and rates as quotas do.
+        ["Federation.Cli"] = ["Protocol.Contracts", "SchemaRegistry.Serdes", "QuotaService.Core", "Kernel"],
 
         // Puts both programs into one package.
         ["Federation.Tool"] = ["Federation.Standalone", "Federation.Cli", "Loadtests"],

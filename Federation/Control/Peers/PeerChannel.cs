@@ -17,7 +17,7 @@ internal sealed class PeerChannel : IDisposable
     private const int StreamWindowBytes = 1024 * 1024;
 
     // Older versions report a sentence for each partition of a mirror that has a problem.
-    private const int MaxReplyBytes = 64 * 1024 * 1024;
+    internal const int MaxReplyBytes = 64 * 1024 * 1024;
     private readonly GrpcChannel _channel;
 
     public PeerChannel(Uri address, Action<SocketsHttpHandler>? secure = null)

@@ -27,6 +27,10 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     private readonly Dictionary<string, string> _logged = new(StringComparer.Ordinal);
     private readonly BackgroundLoop _loop;
 
+    // The topics that have changed, or that were not complete in the last round.
+    private readonly SortedSet<string> _due = new(StringComparer.Ordinal);
+    private FederationImage _seen = FederationImage.Empty;
+
     /// <param name="cluster">The region's cluster; owned by the caller.</param>
     public TopicReconciler(RegionId region, IControlLedger ledger, ClusterAdmin cluster, ILogger logger)
     {
@@ -64,7 +68,10 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         var image = _ledger.Image;
         string? unreachable = null;
         var isDone = true;
-        foreach (var topic in image.Topics.Values.Where(t => t.Home == _region && (t.HomeId is null || !HomeOf(t).IsThere)))
+        _due.UnionWith(image.TopicsChangedSince(_seen).Select(static change => change.Name));
+        _due.RemoveWhere(name => !image.Topics.TryGetValue(name, out var t) || t.Home != _region || (t.HomeId is not null && HomeOf(t).IsThere));
+        _seen = image;
+        foreach (var topic in _due.Select(name => image.Topics[name]))
         {
             var reason = unreachable;
             if (reason is null)

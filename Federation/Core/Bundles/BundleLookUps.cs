@@ -32,7 +32,7 @@ public static class BundleLookUps
 
     /// <summary>The commit log of one of the image's bundles, and then its other members by name.</summary>
     public static IReadOnlyList<FederatedTopic> MembersOf(this FederationImage image, FederatedBundle bundle) =>
-        [image.LogOf(bundle), .. image.Topics.Values.Where(topic => topic.Tenant == bundle.Tenant && !topic.IsCommitLog && bundle.Covers(topic.Name))];
+        [image.LogOf(bundle), .. image.TopicsOf(bundle.Tenant).Where(topic => !topic.IsCommitLog && bundle.Covers(topic.Name))];
 
     /// <summary>The topics whose home changes when this one's does: for a commit log, all members of its bundle. Otherwise only the topic itself.</summary>
     public static IReadOnlyList<FederatedTopic> LedBy(this FederationImage image, FederatedTopic topic) =>

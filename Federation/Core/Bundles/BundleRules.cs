@@ -114,7 +114,7 @@ internal static class BundleRules
     private static Decision<FederationRecord, FederationReply> Set(FederationImage image, FederatedBundle bundle, FederatedTopic log, List<FederationRecord> records, Now now)
     {
         var tenant = bundle.Tenant.Name;
-        var members = image.Topics.Values.Where(topic => topic.Tenant == bundle.Tenant && !topic.IsCommitLog && bundle.Covers(topic.Name)).ToList();
+        var members = image.TopicsOf(bundle.Tenant).Where(topic => !topic.IsCommitLog && bundle.Covers(topic.Name)).ToList();
         if ((Math.Max(members.Count, bundle.Topics.Length) > Limits.MaxBundleTopics ? TooManyMembers(bundle) : WhyIllegalTopics(bundle)) is { } illegal)
         {
             return Refuse(FederationError.Invalid, illegal);

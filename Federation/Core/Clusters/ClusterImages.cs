@@ -44,27 +44,37 @@ public sealed class ClusterImages
 
         var images = image.ClustersOf(_region).ToDictionary(static cluster => cluster.Name, cluster => PartOf(image, cluster.Name, _images.GetValueOrDefault(cluster.Name)));
         var moved = Changes(Whole.PlacementsIn(_region), image.PlacementsIn(_region)).ToHashSet(StringComparer.Ordinal);
+        void Put(string key, bool exists, Func<FederationImage, FederationImage> remove, Func<FederationImage, FederationImage> set)
+        {
+            var (from, to) = (Whole.PlacementOf(_region, TenantOf(key)), image.PlacementOf(_region, TenantOf(key)));
+            if ((from != to || !exists) && images.TryGetValue(from, out var left))
+            {
+                images[from] = remove(left);
+            }
+
+            if (exists && images.TryGetValue(to, out var entered))
+            {
+                images[to] = set(entered);
+            }
+        }
+
         void Update<T>(Func<FederationImage, ImmutableSortedDictionary<string, T>> read, Func<FederationImage, ImmutableSortedDictionary<string, T>, FederationImage> write)
         {
             var (before, after) = (read(Whole), read(image));
             var ofMoved = moved.Count == 0 ? [] : after.Keys.Where(key => moved.Contains(TenantOf(key)));
             foreach (var key in Changes(before, after).Concat(ofMoved))
             {
-                var (from, to) = (Whole.PlacementOf(_region, TenantOf(key)), image.PlacementOf(_region, TenantOf(key)));
-                var exists = after.TryGetValue(key, out var value);
-                if ((from != to || !exists) && images.TryGetValue(from, out var left))
-                {
-                    images[from] = write(left, read(left).Remove(key));
-                }
-
-                if (exists && images.TryGetValue(to, out var entered))
-                {
-                    images[to] = write(entered, read(entered).SetItem(key, value!));
-                }
+                Put(key, after.TryGetValue(key, out var value), part => write(part, read(part).Remove(key)), part => write(part, read(part).SetItem(key, value!)));
             }
         }
 
-        Update(static part => part.Topics, static (part, topics) => part with { Topics = topics });
+        var topics = image.TopicsChangedSince(Whole).Select(static change => (change.Name, Topic: change.After))
+            .Concat(moved.SelectMany(tenant => image.TopicsOf(new(tenant))).Select(static topic => (Name: topic.ClusterName, Topic: (FederatedTopic?)topic)));
+        foreach (var (name, topic) in topics)
+        {
+            Put(name, topic is not null, part => part.WithoutTopic(name), part => part.WithTopic(topic!));
+        }
+
         Update(static part => part.Leaving, static (part, topics) => part with { Leaving = topics });
         Update(static part => part.ActiveActive, static (part, topics) => part with { ActiveActive = topics });
         Update(static part => part.Bundles, static (part, bundles) => part with { Bundles = bundles });
@@ -113,7 +123,7 @@ public sealed class ClusterImages
         {
             Scope = (_region, cluster),
             Tenants = parts?.Tenants ?? new() { Tenants = from.Tenants.Tenants.Clear() },
-            Topics = from.Topics, Leaving = from.Leaving, ActiveActive = from.ActiveActive, Bundles = from.Bundles, Leftovers = from.Leftovers,
+            TopicIndex = from.TopicIndex, Leaving = from.Leaving, ActiveActive = from.ActiveActive, Bundles = from.Bundles, Leftovers = from.Leftovers,
         };
     }
 }

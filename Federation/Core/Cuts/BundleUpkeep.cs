@@ -16,6 +16,7 @@ public sealed class BundleUpkeep
 
     private readonly RegionMachine _machine;
     private readonly HashSet<Guid> _running = [];
+    private FederationImage _seen = FederationImage.Empty;
 
     public BundleUpkeep(RegionMachine machine)
     {
@@ -39,7 +40,11 @@ public sealed class BundleUpkeep
 
     private IEnumerable<RegionCall> Watch()
     {
-        foreach (var log in _machine.Image.Bundles.Values.SelectMany(static bundles => bundles).Select(_machine.Image.LogOf))
+        var image = _machine.Image;
+        var logs = ReferenceEquals(image.Bundles, _seen.Bundles)
+            ? image.TopicsChangedSince(_seen).Select(static change => change.After).OfType<FederatedTopic>().Where(topic => topic.IsCommitLog && image.BundleOf(topic) is not null)
+            : image.Bundles.Values.SelectMany(static bundles => bundles).Select(image.LogOf);
+        foreach (var log in logs)
         {
             if (log.HomeId is { } id && log.IsIn(_machine.Region) && _running.Add(id))
             {
@@ -47,7 +52,7 @@ public sealed class BundleUpkeep
             }
         }
 
-        yield return new Pause(null, _machine.Image);
+        yield return new Pause(null, _seen = image);
     }
 
     private IEnumerable<RegionCall> Keep(string name, Guid id)

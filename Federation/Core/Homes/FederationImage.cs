@@ -80,8 +80,10 @@ public sealed record FederationImage
     /// <summary>The last commands that were carried out, newest last.</summary>
     public ImmutableArray<CompletedCommand> CompletedCommands { get; init; } = [];
 
-    /// <summary>All topics, by the name that they have on the clusters.</summary>
-    public ImmutableSortedDictionary<string, FederatedTopic> Topics { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
+    /// <summary>All topics, by the name that they have on the clusters. See <see cref="TopicChanges"/> for changing one, and for finding those that have changed.</summary>
+    public ImmutableSortedDictionary<string, FederatedTopic> Topics { get => TopicIndex.Topics; init => TopicIndex = new(value); }
+
+    internal TopicIndex TopicIndex { get; init; } = TopicIndex.Empty;
 
     /// <summary>A region's default cluster.</summary>
     public FederatedCluster ClusterOf(RegionId region) => Clusters.GetValueOrDefault(region.Name) ?? new(region.Name, region, Incarnation: 0);

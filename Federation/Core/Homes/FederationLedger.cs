@@ -129,7 +129,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
             FederationRecord.ClusterLostData lost => ClusterRules.Apply(image, lost),
             FederationRecord.OfCluster cluster => ClusterRules.Apply(image, cluster),
-            FederationRecord.TopicCreated created => With(image, created),
+            FederationRecord.TopicCreated created => image.WithTopic(TopicOf(created)),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving => Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)),
             FederationRecord.TopicDeleted deleted => image with { Leaving = image.Leaving.Remove(QualifiedName.Of(deleted.Tenant, deleted.Name)) },
@@ -156,22 +156,15 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         };
     }
 
-    private static FederationImage With(FederationImage image, FederationRecord.TopicCreated created)
-    {
-        var topic = TopicOf(created);
-        return image with { Topics = image.Topics.SetItem(topic.ClusterName, topic) };
-    }
-
     private static FederationImage WithHome(FederationImage image, FederationRecord.HomeMade made) =>
         image.Topics.TryGetValue(QualifiedName.Of(made.Tenant, made.Name), out var topic)
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { HomeId = made.TopicId }) }
+            ? image.WithTopic(topic with { HomeId = made.TopicId })
             : PlacementRules.ApplyToLeaving(image, made);
 
     private static FederationImage Without(FederationImage image, string clusterName) =>
         image.Topics.TryGetValue(clusterName, out var topic)
-            ? LeftoverRules.AfterDeletion(BundleRules.Without(ActiveActiveRules.Without(image, topic), topic), topic) with
+            ? LeftoverRules.AfterDeletion(BundleRules.Without(ActiveActiveRules.Without(image, topic), topic), topic).WithoutTopic(clusterName) with
             {
-                Topics = image.Topics.Remove(clusterName),
                 Leaving = image.Leaving.SetItem(clusterName, MirrorRemovalRules.AsLeaving(image, topic)),
             }
             : image;

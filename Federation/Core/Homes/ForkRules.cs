@@ -12,14 +12,15 @@ public static class ForkRules
 {
     /// <summary>The forks that a region has to reconcile, because it is the topic's home, or to delete, because it keeps them.</summary>
     public static IReadOnlyList<(FederatedTopic Topic, TopicFork Fork)> Due(FederationImage image, RegionId region) =>
-    [
-        .. image.Topics.Values.SelectMany(topic => topic.Forks.Where(fork => fork.State switch
-        {
-            ForkState.Reconciling => topic.Home == region && topic.Move is null,
-            ForkState.Discarding => fork.Region == region,
-            _ => false,
-        }).Select(fork => (topic, fork))),
-    ];
+        [.. image.Topics.Values.SelectMany(topic => Due(topic, region))];
+
+    /// <summary>Those of one topic.</summary>
+    internal static IEnumerable<(FederatedTopic Topic, TopicFork Fork)> Due(FederatedTopic topic, RegionId region) => topic.Forks.Where(fork => fork.State switch
+    {
+        ForkState.Reconciling => topic.Home == region && topic.Move is null,
+        ForkState.Discarding => fork.Region == region,
+        _ => false,
+    }).Select(fork => (topic, fork));
 
     /// <summary>A topic's fork, by its <see cref="KeyOf"/>; null if there is none.</summary>
     public static TopicFork? Find(FederatedTopic topic, string name) =>

@@ -54,7 +54,7 @@ internal static class MoveRules
     /// <summary>The ledger after a record about a topic's home.</summary>
     public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record) =>
         image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic)
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, Apply(topic, record)) }
+            ? image.WithTopic(Apply(topic, record))
             : image;
 
     /// <summary>The topic after a record about its home. A record that does not match the topic's state changes nothing.</summary>

@@ -54,7 +54,7 @@ internal static class PartitionRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.PartitionsAdded added) =>
         image.Topics.TryGetValue(QualifiedName.Of(added.Tenant, added.Name), out var topic) && topic.Partitions < added.Partitions
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { Partitions = added.Partitions }) }
+            ? image.WithTopic(topic with { Partitions = added.Partitions })
             : image;
 
     private static Decision<FederationRecord, FederationReply> Refuse(FederationError error, string message) => new([], FederationReply.Refused(error, message));

@@ -48,7 +48,7 @@ internal static class PlacementRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorAdded added) =>
         image.Topics.TryGetValue(QualifiedName.Of(added.Tenant, added.Name), out var topic) && !topic.Mirrors.Contains(new(added.Region))
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, WithMirror(topic, new(added.Region))) }
+            ? image.WithTopic(WithMirror(topic, new(added.Region)))
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.TopicRemoved removed) =>

@@ -1,4 +1,4 @@
-using System.Collections.Frozen;
+using System.Collections.Immutable;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -6,28 +6,49 @@ namespace Federation.Core.Homes;
 /// <summary>The topics that a region replicates, with their home regions, which accept the writes. Immutable; made from one image of the ledger.</summary>
 public sealed class RemoteHomes
 {
-    private readonly FrozenDictionary<string, FederatedTopic> _byName;
-    private readonly FrozenDictionary<Guid, FederatedTopic> _byId;
+    private readonly FederationImage _image;
+    private readonly ImmutableDictionary<string, FederatedTopic> _byName;
+    private readonly ImmutableDictionary<Guid, FederatedTopic> _byId;
 
-    private RemoteHomes(FrozenDictionary<string, FederatedTopic> byName, FrozenDictionary<Guid, FederatedTopic> byId)
-    {
-        _byName = byName;
-        _byId = byId;
-    }
+    private RemoteHomes(FederationImage image, ImmutableDictionary<string, FederatedTopic> byName, ImmutableDictionary<Guid, FederatedTopic> byId) =>
+        (_image, _byName, _byId) = (image, byName, byId);
 
     /// <summary>No topic.</summary>
-    public static RemoteHomes None { get; } = new(FrozenDictionary<string, FederatedTopic>.Empty, FrozenDictionary<Guid, FederatedTopic>.Empty);
+    public static RemoteHomes None { get; } = new(FederationImage.Empty, ImmutableDictionary<string, FederatedTopic>.Empty, ImmutableDictionary<Guid, FederatedTopic>.Empty);
 
     /// <summary>The region replicates nothing.</summary>
     public bool IsEmpty => _byName.Count == 0;
 
     /// <summary>The topics that a region replicates, according to the ledger.</summary>
-    public static RemoteHomes Of(FederationImage image, RegionId region)
+    public static RemoteHomes Of(FederationImage image, RegionId region) => Of(image, region, None);
+
+    /// <summary>The same, from the region's result for another image. Only the topics that differ are looked at.</summary>
+    public static RemoteHomes Of(FederationImage image, RegionId region, RemoteHomes earlier)
     {
-        var topics = image.Topics.Values.Where(topic => topic.Home != region && topic.Mirrors.Contains(region)).ToList();
-        return topics.Count == 0 ? None : new(
-            topics.ToFrozenDictionary(topic => topic.ClusterName, StringComparer.Ordinal),
-            topics.Where(topic => topic.HomeId is not null).DistinctBy(topic => topic.HomeId).ToFrozenDictionary(topic => topic.HomeId!.Value));
+        if (ReferenceEquals(image.Topics, earlier._image.Topics))
+        {
+            return earlier;
+        }
+
+        var (byName, byId) = (earlier._byName.ToBuilder(), earlier._byId.ToBuilder());
+        foreach (var (name, before, topic) in image.TopicsChangedSince(earlier._image))
+        {
+            if (byName.Remove(name) && before!.HomeId is { } former && ReferenceEquals(byId.GetValueOrDefault(former), before))
+            {
+                byId.Remove(former);
+            }
+
+            if (topic is not null && topic.Home != region && topic.Mirrors.Contains(region))
+            {
+                byName.Add(name, topic);
+                if (topic.HomeId is { } id)
+                {
+                    byId[id] = topic;
+                }
+            }
+        }
+
+        return new(image, byName.ToImmutable(), byId.ToImmutable());
     }
 
     /// <summary>

@@ -22,6 +22,6 @@ internal static class SettingsRules
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SettingsChanged changed) =>
         image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic)
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { Configs = changed.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal) }) }
+            ? image.WithTopic(topic with { Configs = changed.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal) })
             : image;
 }

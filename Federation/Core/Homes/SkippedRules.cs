@@ -52,6 +52,6 @@ public static class SkippedRules
 
     internal static FederationImage Apply(FederationImage image, FederationRecord.RecordsSkipped skipped) =>
         image.Topics.TryGetValue(QualifiedName.Of(skipped.Tenant, skipped.Name), out var topic) && topic.LastMove is { } last && last.FencingEpoch == skipped.FencingEpoch
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, topic with { LastMove = last with { Skipped = [.. skipped.Partitions] } }) }
+            ? image.WithTopic(topic with { LastMove = last with { Skipped = [.. skipped.Partitions] } })
             : image;
 }

@@ -7,9 +7,9 @@ namespace Federation.Core.Mirroring;
 // The copies of the link: asking for topics, opening, resuming, appending, failing.
 public sealed partial class MirrorMachine
 {
-    private void AskForTopics(Now now, Outbox<MirrorEffect> outbox)
+    private void AskForTopics(IEnumerable<MirroredTopic> topics, Now now, Outbox<MirrorEffect> outbox)
     {
-        foreach (var topic in _topics.Values)
+        foreach (var topic in topics)
         {
             if (topic.Phase != TopicPhase.Unasked)
             {

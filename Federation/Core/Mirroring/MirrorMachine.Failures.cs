@@ -133,7 +133,7 @@ public sealed partial class MirrorMachine
     private void Retry(Now now, Outbox<MirrorEffect> outbox)
     {
         _retryAt = null;
-        AskForTopics(now, outbox);
+        AskForTopics(_topics.Values, now, outbox);
         foreach (var topic in _topics.Values.Where(t => t.Phase == TopicPhase.Described))
         {
             var isDue = false;

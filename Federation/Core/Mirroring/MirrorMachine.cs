@@ -25,6 +25,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
     private readonly Dictionary<string, MirroredTopic> _topics = new(StringComparer.Ordinal);
     private readonly Dictionary<uint, MirroredTopic> _byHandle = [];
     private readonly List<MirroredPartition> _ackDue = [];
+    private FederationImage _image = FederationImage.Empty;
     private LinkPhase _link;
     private int _stream;
     private int _linkFailures;
@@ -104,12 +105,21 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
 
     private void OnImage(FederationImage image, Now now, Outbox<MirrorEffect> outbox)
     {
-        foreach (var topic in _topics.Values.ToList())
+        var changes = image.TopicsChangedSince(_image);
+        _image = image;
+        foreach (var (name, _, target) in changes)
         {
-            if (!image.Topics.TryGetValue(topic.Name, out var target) || !IsOurs(target))
+            if (!_topics.TryGetValue(name, out var topic))
+            {
+                if (target is not null && IsOurs(target))
+                {
+                    _topics.Add(name, new(target) { RetryAt = now.Monotonic });
+                }
+            }
+            else if (target is null || !IsOurs(target))
             {
                 Abandon(topic, now, outbox);
-                _topics.Remove(topic.Name);
+                _topics.Remove(name);
             }
             else if (target != topic.Target)
             {
@@ -123,14 +133,6 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                     topic.Partitions.ForEach(p => p.RetryAt = now.Monotonic);
                     WakeAt(topic.RetryAt);
                 }
-            }
-        }
-
-        foreach (var target in image.Topics.Values)
-        {
-            if (IsOurs(target) && !_topics.ContainsKey(target.ClusterName))
-            {
-                _topics.Add(target.ClusterName, new(target) { RetryAt = now.Monotonic });
             }
         }
 
@@ -150,7 +152,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
         }
         else if (_link == LinkPhase.Open)
         {
-            AskForTopics(now, outbox);
+            AskForTopics(changes.Select(change => _topics.GetValueOrDefault(change.Name)).OfType<MirroredTopic>(), now, outbox);
         }
     }
 
@@ -175,7 +177,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
         _heardAt = now.Monotonic;
         _owedCredits = 0;
         outbox.Add(new MirrorEffect.SendCredits(settings.WindowBytes));
-        AskForTopics(now, outbox);
+        AskForTopics(_topics.Values, now, outbox);
     }
 
     private void LoseStream(string reason, Now now, Outbox<MirrorEffect> outbox)

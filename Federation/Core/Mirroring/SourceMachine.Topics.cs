@@ -54,15 +54,15 @@ public sealed partial class SourceMachine
 
     private void OnImage(FederationImage image, Outbox<SourceEffect> outbox)
     {
-        var old = _image;
+        var changes = image.TopicsChangedSince(_image);
         _image = image;
-        foreach (var topic in _topics.Values.ToList())
+        foreach (var topic in changes.Select(change => _byName.GetValueOrDefault(change.Name)).OfType<SourceTopic>())
         {
             if (Objection(topic) is { } objection)
             {
                 Refuse(topic, objection.Error, objection.Text, outbox);
             }
-            else if (!ReferenceEquals(old.Topics.GetValueOrDefault(topic.Name), image.Topics[topic.Name]))
+            else
             {
                 // Partitions or settings may have changed.
                 _unresolved.Add(topic.Name);

@@ -56,7 +56,7 @@ public static class PartitionQuota
 
         // A topic that is replaced does not count.
         var names = decision.Records.OfType<FederationRecord.TopicCreated>().Select(static created => created.Name);
-        var present = image.Topics.Values.Where(topic => topic.Tenant.Name == tenant && !topic.IsCommitLog && !names.Contains(topic.Name));
+        var present = image.TopicsOf(new(tenant)).Where(topic => !topic.IsCommitLog && !names.Contains(topic.Name));
         var why = topics > 0 && TopicLimitOf(image, tenant) is { } most ? WhyTopicsRefused(tenant, most, present.Count(), topics) : null;
         why ??= more > 0 && LimitOf(image, tenant) is { } limit ? WhyRefused(tenant, limit, present.Sum(static topic => (long)topic.Partitions), more) : null;
         return why is null ? decision : new([], FederationReply.Refused(FederationError.Invalid, why));

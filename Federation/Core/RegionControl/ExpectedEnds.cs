@@ -17,8 +17,8 @@ public sealed class ExpectedEnds
     private readonly RegionMachine _machine;
     private readonly Func<Guid, bool> _isHeld;
 
-    // The region's topics in the last image. Those of an old disk's ledger may be fewer than consumers know.
-    private HashSet<Guid> _seen = [];
+    // The last image. That of an old disk may have fewer topics than consumers know.
+    private FederationImage _seen = FederationImage.Empty;
 
     // The mirrors that have not caught up yet, with the home's end offsets; empty if these are unknown.
     private volatile ImmutableDictionary<Guid, ImmutableArray<long>> _mirrors = ImmutableDictionary<Guid, ImmutableArray<long>>.Empty;
@@ -59,14 +59,40 @@ public sealed class ExpectedEnds
 
     private void Take(FederationImage image)
     {
-        var topics = TopicsOf(image);
-        _gathering = [.. topics.Where(topic => topic.Home == _machine.Region && topic.IsStartUnknown).Select(IdOf)];
-        _bundled = [.. topics.Where(topic => topic.Home != _machine.Region && image.BundleOf(topic) is not null).Select(IdOf)];
+        var (gathering, bundled, mirrors) = (_gathering.ToBuilder(), _bundled.ToBuilder(), _mirrors.ToBuilder());
+        var changes = ReferenceEquals(image.Bundles, _seen.Bundles) ? image.TopicsChangedSince(_seen)
+            : image.TopicsChangedSince(_seen).UnionBy(image.Topics.Select(static topic => new TopicChange(topic.Key, topic.Value, topic.Value)), static change => change.Name);
+        foreach (var (_, before, topic) in changes)
+        {
+            var (known, ends) = (IsHere(before) ? before!.HomeId : null, (ImmutableArray<long>?)null);
+            if (known is { } former)
+            {
+                gathering.Remove(former);
+                bundled.Remove(former);
+                ends = mirrors.TryGetValue(former, out var heard) && mirrors.Remove(former) ? heard : null;
+            }
 
-        // Before a mirror removes records, the offsets of an earlier home say nothing about the topic.
-        _mirrors = topics.Where(topic => topic.Home != _machine.Region && (!_seen.Contains(IdOf(topic)) || _mirrors.ContainsKey(IdOf(topic))))
-            .ToImmutableDictionary(IdOf, topic => topic.IsCutDue(_machine.Region) ? [] : _mirrors.GetValueOrDefault(IdOf(topic), []));
-        _seen = [.. topics.Select(IdOf)];
+            if (topic is null || !IsHere(topic))
+            {
+                continue;
+            }
+
+            var id = IdOf(topic);
+            if (topic.Home == _machine.Region)
+            {
+                gathering.UnionWith(topic.IsStartUnknown ? [id] : []);
+                continue;
+            }
+
+            bundled.UnionWith(image.BundleOf(topic) is null ? [] : [id]);
+            if (id != known || ends is not null)
+            {
+                // Before a mirror removes records, the offsets of an earlier home say nothing about the topic.
+                mirrors[id] = id != known || topic.IsCutDue(_machine.Region) ? [] : ends!.Value;
+            }
+        }
+
+        (_gathering, _bundled, _mirrors, _seen) = (gathering.ToImmutable(), bundled.ToImmutable(), mirrors.ToImmutable(), image);
         if (!_mirrors.IsEmpty && !_isAsking)
         {
             _isAsking = true;
@@ -114,8 +140,9 @@ public sealed class ExpectedEnds
         _mirrors = mirrors.ToImmutable();
     }
 
-    private List<FederatedTopic> TopicsOf(FederationImage image) =>
-        [.. image.Topics.Values.Where(topic => topic.HomeId is not null && topic.IsIn(_machine.Region)).DistinctBy(IdOf)];
+    private List<FederatedTopic> TopicsOf(FederationImage image) => [.. image.Topics.Values.Where(IsHere).DistinctBy(IdOf)];
+
+    private bool IsHere(FederatedTopic? topic) => topic is { HomeId: not null } && topic.IsIn(_machine.Region);
 
     private static Guid IdOf(FederatedTopic topic) => topic.HomeId!.Value;
 }

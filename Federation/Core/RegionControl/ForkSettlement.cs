@@ -11,11 +11,12 @@ public sealed class ForkSettlement
 {
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(2);
     private readonly RegionMachine _machine;
+    private readonly TopicSelection _due;
     private volatile string? _problem;
 
     public ForkSettlement(RegionMachine machine)
     {
-        _machine = machine;
+        (_machine, _due) = (machine, new(topic => ForkRules.Due(topic, machine.Region).Any()));
         machine.Repeat(Watch, RetryAfter);
     }
 
@@ -60,7 +61,7 @@ public sealed class ForkSettlement
     private IEnumerable<RegionCall> Watch()
     {
         var (image, problem) = (_machine.Image, (string?)null);
-        foreach (var (topic, fork) in ForkRules.Due(image, _machine.Region))
+        foreach (var (topic, fork) in _due.In(image).SelectMany(topic => ForkRules.Due(topic, _machine.Region)))
         {
             var attempt = All.One(fork.State == ForkState.Discarding ? Discard(topic, fork) : Reconcile(topic, fork)) with { MayFail = true };
             yield return attempt;

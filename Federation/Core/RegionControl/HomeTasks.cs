@@ -28,6 +28,7 @@ public sealed class HomeTasks
 
     // The last task of each topic that has no report. A topic that was deleted and created again has the same name, and often the same task, but another id.
     private readonly Dictionary<string, (Guid? TopicId, HomeTask Task)> _done = new(StringComparer.Ordinal);
+    private FederationImage _seen = FederationImage.Empty;
     private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
 
     /// <param name="compares">Whether other regions can be asked for their records.</param>
@@ -57,12 +58,17 @@ public sealed class HomeTasks
 
     private IEnumerable<RegionCall> Watch()
     {
-        foreach (var topic in _machine.Image.Topics.Values)
+        // A topic can join or leave a bundle without any change of its own.
+        var image = _machine.Image;
+        foreach (var change in image.TopicsChangedSince(ReferenceEquals(image.Bundles, _seen.Bundles) ? _seen : FederationImage.Empty))
         {
-            Begin(topic);
+            if (change.After is { } topic)
+            {
+                Begin(topic);
+            }
         }
 
-        yield return new Pause(null, _machine.Image);
+        yield return new Pause(null, _seen = image);
     }
 
     private void Begin(FederatedTopic topic)

@@ -19,11 +19,12 @@ public sealed class MirrorDeletions
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
     private readonly RegionMachine _machine;
+    private readonly TopicSelection _due;
     private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
 
     public MirrorDeletions(RegionMachine machine)
     {
-        _machine = machine;
+        (_machine, _due) = (machine, new(topic => topic.FormerMirrorIn(machine.Region)?.HasReplica() == true));
         machine.Repeat(Watch, RetryAfter);
     }
 
@@ -33,7 +34,7 @@ public sealed class MirrorDeletions
     private IEnumerable<RegionCall> Watch()
     {
         var image = _machine.Image;
-        var due = image.Topics.Values.Where(topic => topic.FormerMirrorIn(_machine.Region)?.HasReplica() == true).ToList();
+        var due = _due.In(image).ToList();
         _problems = _problems.RemoveRange(_problems.Keys.Except(due.Select(static topic => topic.ClusterName)));
         yield return new All(due.Select(TryToDelete), TopicsAtOnce);
 

@@ -108,12 +108,24 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
     private IEnumerable<FederatedTopic> Present() => Begun().Select(TopicOf).OfType<FederatedTopic>().SelectMany(_machine.Image.LedBy);
 
-    /// <summary>The move's topic as it is now; null if it was deleted, even if another one has its name.</summary>
-    private FederatedTopic? TopicOf(TopicOutcome move) =>
-        _machine.Image.Topics.GetValueOrDefault(move.Topic.ClusterName) is { } topic && (move.Topic.HomeId is null || move.Topic.HomeId == topic.HomeId) ? topic : null;
+    private FederatedTopic? TopicOf(TopicOutcome move) => TopicIn(_machine.Image, move);
 
-    /// <summary>How many steps the moves still have to make.</summary>
-    private int StepsLeft() => Present().Sum(static topic => topic.Move is { } move ? MovePhase.Promoting - move.Phase + 1 : 0);
+    /// <summary>The move's topic in an image; null if it was deleted, even if another one has its name.</summary>
+    private static FederatedTopic? TopicIn(FederationImage image, TopicOutcome move) =>
+        image.Topics.GetValueOrDefault(move.Topic.ClusterName) is { } topic && (move.Topic.HomeId is null || move.Topic.HomeId == topic.HomeId) ? topic : null;
+
+    /// <summary>How many steps some moves still have to make.</summary>
+    private static int StepsLeft(FederationImage image, List<TopicOutcome> moves) => moves.Select(move => TopicIn(image, move)).OfType<FederatedTopic>()
+        .SelectMany(image.LedBy).Sum(static topic => topic.Move is { } move ? MovePhase.Promoting - move.Phase + 1 : 0);
+
+    /// <summary>The moves whose steps may differ between two images. Counting all for each image would grow with the square of their number.</summary>
+    /// <param name="moves">By the names of their topics on the clusters.</param>
+    private static List<TopicOutcome> Changed(ILookup<string, TopicOutcome> moves, FederationImage before, FederationImage image)
+    {
+        var names = !ReferenceEquals(image.Bundles, before.Bundles) ? moves.Select(static move => move.Key) : image.TopicsChangedSince(before)
+            .SelectMany(change => image.BundleOf(change.After ?? change.Before!) is { } bundle ? [change.Name, bundle.LogClusterName] : new[] { change.Name });
+        return [.. names.Distinct().SelectMany(name => moves[name])];
+    }
 
     /// <summary>Waits until all moves have ended, or the old home does not hand over the others.</summary>
     private IEnumerable<RegionCall> WaitForOldHome()
@@ -129,7 +141,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             }
 
             // Copying the last records can take longer than the limit for a step. If the old home were given up meanwhile, the other records would be missing.
-            var (steps, draining) = (StepsLeft(), Present().Where(static topic => topic.Move is { Phase: MovePhase.Draining }).ToList());
+            var (steps, draining) = (StepsLeft(_machine.Image, Begun()), Present().Where(static topic => topic.Move is { Phase: MovePhase.Draining }).ToList());
             var read = new ReadReports([.. draining.Select(static topic => topic.Move!.To).Distinct()]);
             yield return read;
             var left = (Steps: steps, Records: draining.Sum(topic => read.Result.CountMissing(topic, topic.Move!.To)));
@@ -150,9 +162,12 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     {
         var end = _machine.Now + limit;
         var (fewest, stuck) = (int.MaxValue, end);
+        var (moves, seen, left) = (Begun().ToLookup(static move => move.Topic.ClusterName), _machine.Image, StepsLeft(_machine.Image, Begun()));
         while (true)
         {
-            var (left, now) = (StepsLeft(), _machine.Now);
+            var (image, now) = (_machine.Image, _machine.Now);
+            var changed = Changed(moves, seen, image);
+            (left, seen) = (left + StepsLeft(image, changed) - StepsLeft(seen, changed), image);
             if (left < fewest)
             {
                 (fewest, stuck) = (left, now + (stepLimit ?? TimeSpan.MaxValue));
@@ -164,7 +179,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
                 yield break;
             }
 
-            yield return new Pause((stuck < end ? stuck : end) - now, _machine.Image);
+            yield return new Pause((stuck < end ? stuck : end) - now, image);
         }
     }
 

@@ -82,12 +82,12 @@ internal static class MirrorRemovalRules
     public static FederationImage Apply(FederationImage image, FederationRecord.MirrorRemoved removed) =>
         image.Topics.TryGetValue(QualifiedName.Of(removed.Tenant, removed.Name), out var topic) && new RegionId(removed.Region) is var region && topic.Mirrors.Contains(region)
             && new FormerMirror(region, image.Version) { IsWithRegion = removed.IsWithRegion } is var former
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic with { Mirrors = topic.Mirrors.Remove(region) }, former)) }
+            ? image.WithTopic(With(topic with { Mirrors = topic.Mirrors.Remove(region) }, former))
             : image;
 
     public static FederationImage Apply(FederationImage image, FederationRecord.FormerMirrorChanged changed) =>
         image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic) && topic.FormerMirrorIn(new(changed.Region)) is { } former
-            ? image with { Topics = image.Topics.SetItem(topic.ClusterName, With(topic, former with { Since = former.HasReplica() ? former.Since : image.Version, State = changed.State })) }
+            ? image.WithTopic(With(topic, former with { Since = former.HasReplica() ? former.Since : image.Version, State = changed.State }))
             : image;
 
     /// <summary>The topic with a former mirror, which replaces the earlier one in that region.</summary>

@@ -22,8 +22,8 @@ internal sealed class AnswerWatch : IDisposable
     private readonly GatewayOptions _options;
     private readonly ITimer _timer;
     private readonly Lock _gate = new();
-    private object? _topics;
-    private HashSet<(RegionId Region, string Topic, long FencingEpoch)> _lostHomes = [];
+    private readonly TopicTally<RegionId> _lostRegions = new(static topic => LostHome(topic) is { } home ? [home.Region] : []);
+    private FederationImage _seen = FederationImage.Empty;
 
     /// <summary>The regions of the lost homes, and when this gateway learned of the last of their failovers.</summary>
     private volatile Dictionary<RegionId, Instant> _lost = [];
@@ -58,32 +58,29 @@ internal sealed class AnswerWatch : IDisposable
     }
 
     /// <summary>
-    /// The regions that lost a topic's home to another region in a failover, until they have set aside their own records of the topic. Mirrors of such a topic may also
+    /// The region that lost the topic's home to another region in a failover, until it has set aside its own records of the topic; else null. Mirrors of such a topic may also
     /// have to truncate their replica, but their regions are not lost.
     /// </summary>
-    internal static HashSet<(RegionId Region, string Topic, long FencingEpoch)> LostHomes(FederationImage image) =>
-    [
-        .. image.Topics.Values.Where(static topic => topic.LastMove is { } last && topic.Cuts.Any(cut => cut.Region == last.From))
-            .Select(static topic => (topic.LastMove!.From, topic.ClusterName, topic.LastMove.FencingEpoch)),
-    ];
+    internal static (RegionId Region, long FencingEpoch)? LostHome(FederatedTopic? topic) =>
+        topic is { LastMove: { } last } && topic.CutOf(last.From) is not null ? (last.From, last.FencingEpoch) : null;
 
     private void OnLedgerChanged()
     {
         lock (_gate)
         {
             var image = _options.Directory!.Image;
-            if (ReferenceEquals(image.Topics, _topics))
+            if (ReferenceEquals(image.Topics, _seen.Topics))
             {
                 return;
             }
 
-            _topics = image.Topics;
-            var (before, known, homes, now) = (_lost, _lostHomes, LostHomes(image), Now);
-            homes.RemoveWhere(home => home.Region == _options.Region);
-            var lost = homes.GroupBy(static home => home.Region)
-                .ToDictionary(static region => region.Key, region => region.All(known.Contains) ? before[region.Key] : now);
-            (_lost, _lostHomes) = (lost, homes);
-            if (!homes.IsSubsetOf(known))
+            var failed = image.TopicsChangedSince(_seen).Where(static change => LostHome(change.After) is { } home && home != LostHome(change.Before))
+                .Select(static change => change.After!.LastMove!.From).Where(region => region != _options.Region).ToHashSet();
+            var (before, now) = (_lost, Now);
+            var lost = _lostRegions.In(image).Where(region => region != _options.Region)
+                .ToDictionary(static region => region, region => failed.Contains(region) ? now : before[region]);
+            (_lost, _seen) = (lost, image);
+            if (failed.Count > 0)
             {
                 _timer.Change(TimeSpan.Zero, LostInterval);
             }

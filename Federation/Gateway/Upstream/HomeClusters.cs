@@ -29,7 +29,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
             var snapshot = _snapshot;
             if (options.Directory?.Image is { } image && !ReferenceEquals(image.Topics, snapshot.From))
             {
-                _snapshot = snapshot = new(image.Topics, RemoteHomes.Of(image, options.Region));
+                _snapshot = snapshot = new(image.Topics, RemoteHomes.Of(image, options.Region, snapshot.Topics));
             }
 
             return snapshot.Topics;

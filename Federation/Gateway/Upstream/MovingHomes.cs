@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Federation.Core.Homes;
 using Hosting;
 
@@ -17,8 +18,10 @@ internal sealed class MovingHomes : IDisposable
 
     private readonly GatewayOptions _options;
     private readonly Lock _gate = new();
-    private volatile Step[] _steps = [];
-    private object? _topics;
+    private readonly ConcurrentDictionary<string, Step> _byName = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<Guid, Step> _byId = new();
+    private FederationImage _seen = FederationImage.Empty;
+    private volatile bool _isAny;
 
     public MovingHomes(GatewayOptions options)
     {
@@ -30,21 +33,11 @@ internal sealed class MovingHomes : IDisposable
         }
     }
 
-    public bool IsAny => _steps.Length > 0;
+    public bool IsAny => _isAny;
 
     /// <summary>The present step of a topic's move, for which writes are held; null if there is none. Finds the topic by name or, if that is empty, by id.</summary>
-    public Step? Find(string name, Guid id)
-    {
-        foreach (var step in _steps)
-        {
-            if (!step.Ended.IsCompleted && (name.Length > 0 ? step.Name == name : step.Id == id))
-            {
-                return step;
-            }
-        }
-
-        return null;
-    }
+    public Step? Find(string name, Guid id) =>
+        (name.Length > 0 ? _byName.TryGetValue(name, out var step) : _byId.TryGetValue(id, out step)) && !step.Ended.IsCompleted ? step : null;
 
     public void Dispose()
     {
@@ -58,38 +51,45 @@ internal sealed class MovingHomes : IDisposable
     {
         lock (_gate)
         {
-            var topics = _options.Directory!.Image.Topics;
-            if (ReferenceEquals(topics, _topics))
+            var (image, ended) = (_options.Directory!.Image, new List<Step>());
+            if (ReferenceEquals(image.Topics, _seen.Topics))
             {
                 return;
             }
 
-            _topics = topics;
-            var ended = _steps.ToDictionary(static step => step.Name, StringComparer.Ordinal);
-            var steps = new List<Step>();
-            foreach (var (name, topic) in topics)
+            foreach (var (name, _, topic) in image.TopicsChangedSince(_seen))
             {
-                if (topic.Move is null)
+                var known = _byName.GetValueOrDefault(name);
+                if (known?.Move == topic?.Move)
                 {
                     continue;
                 }
 
-                if (ended.TryGetValue(name, out var known) && known.Move == topic.Move)
+                // The next step replaces the last one at once, so that no write passes between them.
+                if (topic is { Move: not null })
                 {
-                    ended.Remove(name);
-                    steps.Add(known);
+                    Add(new(name, topic, _options.Clock));
                 }
-                else
+
+                if (known is not null)
                 {
-                    steps.Add(new(name, topic, _options.Clock));
+                    _byName.TryRemove(KeyValuePair.Create(name, known));
+                    _byId.TryRemove(KeyValuePair.Create(known.Id ?? Guid.Empty, known));
+                    ended.Add(known);
                 }
             }
 
-            _steps = [.. steps];
-            foreach (var step in ended.Values)
-            {
-                step.End();
-            }
+            (_seen, _isAny) = (image, !_byName.IsEmpty);
+            ended.ForEach(static step => step.End());
+        }
+    }
+
+    private void Add(Step step)
+    {
+        _byName[step.Name] = step;
+        if (step.Id is { } id)
+        {
+            _byId[id] = step;
         }
     }
 

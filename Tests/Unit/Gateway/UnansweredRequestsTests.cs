@@ -1,6 +1,7 @@
 using Federation.Core.Homes;
 using Federation.Gateway.Upstream;
 using Hosting;
+using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Time.Testing;
 using Protocol.Wire;
@@ -67,7 +68,7 @@ public class UnansweredRequestsTests
         ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "us", "eu"));
         ledger.Do(new FederationCommand.NoteFenced("demo", "orders", 2, [0]));
         ledger.Do(new FederationCommand.NotePromoted("demo", "orders", new("eu"), 2, [0]));
-        Assert.Equal("us", Assert.Single(AnswerWatch.LostHomes(ledger.Image)).Region.Name);
+        Assert.Equal("us", Assert.Single(ledger.Image.Topics.Values.Select(AnswerWatch.LostHome).OfType<(RegionId Region, long)>()).Region.Name);
     }
 
     private static Instant At(int seconds) => new(TimeSpan.FromSeconds(seconds).Ticks);

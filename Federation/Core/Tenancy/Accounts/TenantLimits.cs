@@ -3,8 +3,8 @@ namespace Federation.Core.Tenancy.Accounts;
 /// <summary>Limits of the tenant directory, and of what a client may send before it is authenticated.</summary>
 public static class TenantLimits
 {
-    /// <summary>Tenants of a federation, deleted ones included.</summary>
-    public const int MaxTenants = 10_000;
+    /// <summary>Tenants of a federation, deleted ones included. Twice as many as the simulator runs, because deleted ones count for ever.</summary>
+    public const int MaxTenants = 20_000;
 
     /// <summary>Credentials of one tenant.</summary>
     public const int MaxCredentials = 1_000;

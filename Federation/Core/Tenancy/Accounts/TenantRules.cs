@@ -203,7 +203,7 @@ public static class TenantRules
     private static Decision<FederationRecord, FederationReply> Delete(FederationImage image, TenantAccount account, FederationCommand.DeleteTenant delete)
     {
         var name = account.Id.Name;
-        var topics = image.Topics.Values.Where(topic => topic.Tenant == account.Id).Select(static topic => topic.Name).ToList();
+        var topics = image.TopicsOf(account.Id).Select(static topic => topic.Name).ToList();
         return topics.Count > 0 && !delete.WithTopics
             ? Refuse(
                 FederationError.Conflict,

@@ -95,7 +95,9 @@ internal sealed class CapacityPlanner
         [
             Step("brokers by network", (Max(received, sent) / Step("a broker's network carries", AfterZoneLoss(network), BytesPerSecond)).Up()),
             Step("brokers by disk size", (disks / (Of(_input.DiskBytes, Bytes) * _usable)).Up()),
-            Step("brokers by disk speed", (received / AfterZoneLoss(Of(_input.DiskBytesPerSecond, BytesPerSecond) * _usable)).Up()),
+
+            // The loss of a zone moves leaders, but no replicas. So the other disks write no more than before.
+            Step("brokers by disk speed", (received / (Of(_input.DiskBytesPerSecond, BytesPerSecond) * _usable)).Up()),
             Step("brokers by replicas", (Count(partitions.Value, "partition") * _replicas / Of(_input.MaxBrokerReplicas)).Up()),
         ];
         if (_input.LocalRetentionSeconds is not null)

@@ -109,7 +109,7 @@ public sealed class CapacityTests
 
         Fits(Math.Max(sent, stored * input.Replicas), plan.Brokers * left, input.NetworkBitsPerSecond / 8);
         Fits(sent + (input.LocalRetentionSeconds is null ? 0 : stored), plan.Brokers, input.NetworkBitsPerSecond / 8);
-        Fits(stored * input.Replicas, plan.Brokers * left, input.DiskBytesPerSecond);
+        Fits(stored * input.Replicas, plan.Brokers, input.DiskBytesPerSecond);
         Fits(stored * input.Replicas * (input.LocalRetentionSeconds ?? input.RetentionSeconds), plan.Brokers, input.DiskBytes);
         Fits(written * (1 + input.Groups), plan.Gateways * left, input.GatewayBytesPerSecond);
         Fits(2 * mirrored, plan.LinkProcesses * left, input.LinkBytesPerSecond);

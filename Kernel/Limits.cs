@@ -738,7 +738,7 @@ public static class Limits
     /// </summary>
     public const int MaxSchemaKeysEndedPerWrite = 100;
 
-    /// <summary>Records of a schema log after which its snapshot is written again. Replaying so many takes some tens of milliseconds.</summary>
+    /// <summary>Records of a schema log after which its snapshot is written again, unless the snapshot has more than twice as many. Replaying them takes some tens of milliseconds.</summary>
     public const int SchemaRecordsPerSnapshot = 5000;
 
     /// <summary>Longest wait for a schema write of another region to arrive, in milliseconds. After that, the client gets an error.</summary>

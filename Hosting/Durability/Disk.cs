@@ -82,23 +82,19 @@ public static partial class Disk
     /// <param name="isSecret">Only the file's owner can read it, from its first byte on. On Windows, the folder's permissions apply.</param>
     public static void ReplaceFile(string path, ReadOnlySpan<byte> content, bool isSecret = false)
     {
-        var temporary = path + ".tmp";
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, BufferSize = 0 };
-        if (isSecret && !OperatingSystem.IsWindows())
-        {
-            // A file that an interrupted call left would keep its permissions.
-            File.Delete(temporary);
-            (options.Mode, options.UnixCreateMode) = (FileMode.CreateNew, OwnerOnly);
-        }
+        using var file = CreateTemporary(path, isSecret, bufferBytes: 0);
+        RandomAccess.Write(file.SafeFileHandle, content, 0);
+        Replace(path, file);
+    }
 
-        using (var file = new FileStream(temporary, options))
-        {
-            RandomAccess.Write(file.SafeFileHandle, content, 0);
-            SyncData(file.SafeFileHandle, temporary);
-        }
-
-        File.Move(temporary, path, overwrite: true);
-        SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+    /// <summary>The same for content that is too large to be kept in memory.</summary>
+    /// <param name="write">Writes the content.</param>
+    public static void ReplaceFile(string path, Action<Stream> write)
+    {
+        using var file = CreateTemporary(path, isSecret: false, bufferBytes: 64 * 1024);
+        write(file);
+        file.Flush();
+        Replace(path, file);
     }
 
     /// <summary>
@@ -137,6 +133,28 @@ public static partial class Disk
         return OperatingSystem.IsWindows()
             ? refused.HResult == DiskFull
             : refused is IOException { HResult: 5 or 23 or 24 or 28 } || refused.HResult == Numbers.QuotaExceeded; // EIO, ENFILE, EMFILE, ENOSPC
+    }
+
+    private static FileStream CreateTemporary(string path, bool isSecret, int bufferBytes)
+    {
+        var temporary = path + ".tmp";
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, BufferSize = bufferBytes };
+        if (isSecret && !OperatingSystem.IsWindows())
+        {
+            // A file that an interrupted call left would keep its permissions.
+            File.Delete(temporary);
+            (options.Mode, options.UnixCreateMode) = (FileMode.CreateNew, OwnerOnly);
+        }
+
+        return new FileStream(temporary, options);
+    }
+
+    private static void Replace(string path, FileStream temporary)
+    {
+        SyncData(temporary.SafeFileHandle, temporary.Name);
+        temporary.Dispose();
+        File.Move(temporary.Name, path, overwrite: true);
+        SyncDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
     }
 
     private static SafeFileHandle OpenDirectory(string path)

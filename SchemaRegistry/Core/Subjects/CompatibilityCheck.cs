@@ -87,7 +87,7 @@ public static class CompatibilityCheck
         if (problems.Count > first)
         {
             problems.Add($"{{oldSchemaVersion: {version.Version}}}");
-            problems.Add(version.Text.Length > Limits.MaxSchemaCharsInMessage
+            problems.Add(version.TextLength > Limits.MaxSchemaCharsInMessage
                 ? $"{{oldSchema: <truncated> '{version.Text[..Limits.MaxSchemaCharsInMessage]}...'}}"
                 : $"{{oldSchema: '{version.Text}'}}");
         }

@@ -120,7 +120,7 @@ public sealed partial record RegistryImage
             foreach (var schema in subject.Versions.Values.Where(schema => schema.IsDeleted && schema.Version > upTo))
             {
                 // They are written with the next write, which must not become too large for the log.
-                chars += schema.Text.Length;
+                chars += schema.TextLength;
                 if (chars > Limits.MaxSchemaRepairChars)
                 {
                     yield break;

@@ -18,7 +18,7 @@ public static class SchemaLookup
         }
 
         var guid = candidate.Guid;
-        var versions = (latestOnly ? subject.LiveNewestFirst.Take(1) : subject.Versions.Values.Reverse()).Where(version => withDeleted || !version.IsDeleted);
+        var versions = Eligible(subject, withDeleted, latestOnly);
         if (versions.FirstOrDefault(version => version.Guid == guid && version.Type == candidate.Type) is { } equal)
         {
             return equal;
@@ -27,6 +27,31 @@ public static class SchemaLookup
         // This may have to parse all versions.
         var resolved = new ResolvedTexts(image, parser, candidate);
         return versions.FirstOrDefault(version => IsSame(resolved, version, candidate));
+    }
+
+    /// <summary>
+    /// Like <see cref="FindAsRegistered"/> for the parsed request, but parses a <see cref="Spelling"/> only once. Throws <see cref="RegistryException"/> if the
+    /// request cannot be parsed.
+    /// </summary>
+    public static StoredSchema? FindRequested(
+        RegistryImage image, SchemaParser parser, SubjectName name, SchemaRequest request, bool normalize, RegistryConfig config, bool withDeleted, bool latestOnly = false)
+    {
+        var subject = image.Subject(name);
+        var spelling = subject is null ? null : Spelling.Of(request, normalize);
+        if (spelling is not null && subject!.Versions.Values.FirstOrDefault(version => version.Spelling == spelling) is { } known
+            && Eligible(subject, withDeleted, latestOnly).FirstOrDefault(version => version.Guid == known.Guid && version.Type == known.Type) is { } equal)
+        {
+            return equal;
+        }
+
+        var candidate = parser.Parse(image, name.Context, request, normalize, ParseRules.Lookup);
+        var found = FindAsRegistered(image, parser, name, candidate, config, withDeleted, latestOnly);
+        if (spelling is not null && found is { References.Count: 0, Metadata: null, Rules: null } && found.Guid == candidate.Guid)
+        {
+            found.Spelling = spelling;
+        }
+
+        return found;
     }
 
     /// <summary>
@@ -69,10 +94,19 @@ public static class SchemaLookup
     public static StoredSchema? Existing(
         RegistryImage image, SchemaParser parser, SubjectName name, SchemaRequest request, bool normalize, RegistryConfig config)
     {
-        Candidate candidate;
+        var latestOnly = request.Version == -1;
+        StoredSchema? found;
         try
         {
-            candidate = parser.Parse(image, name.Context, request, normalize, ParseRules.Lookup);
+            if (config.HasContract && !request.HasId)
+            {
+                var candidate = parser.Parse(image, name.Context, request, normalize, ParseRules.Lookup);
+                found = Find(image, parser, name, WithContract(candidate, config, image.Subject(name)?.Latest), withDeleted: false, latestOnly);
+            }
+            else
+            {
+                found = FindRequested(image, parser, name, request, normalize, config, withDeleted: false, latestOnly);
+            }
         }
         catch (RegistryException)
         {
@@ -80,10 +114,6 @@ public static class SchemaLookup
             return null;
         }
 
-        var latestOnly = request.Version == -1;
-        var found = config.HasContract && !request.HasId
-            ? Find(image, parser, name, WithContract(candidate, config, image.Subject(name)?.Latest), withDeleted: false, latestOnly)
-            : FindAsRegistered(image, parser, name, candidate, config, withDeleted: false, latestOnly);
         return found is not null && (!request.HasVersion || request.Version == found.Version) && (!request.HasId || request.Id == found.Id) ? found : null;
     }
 
@@ -107,8 +137,7 @@ public static class SchemaLookup
         var previous = image.Subject(name)?.Latest ?? throw new RegistryException(RegistryError.EmptySchema());
         return request with
         {
-            // A string of its own: what is parsed of a request's text is remembered as long as that text lives.
-            Text = new string(previous.Text.AsSpan()),
+            Text = previous.Text,
             Type = previous.Type.Name(),
             References = request.References.Count > 0 ? request.References : previous.References,
         };
@@ -124,6 +153,10 @@ public static class SchemaLookup
         var hasVersion = candidate.Metadata?.Property(SchemaMetadata.VersionProperty) is not null;
         return candidate with { Metadata = hasVersion ? metadata : WithoutVersion(metadata), Rules = rules };
     }
+
+    /// <summary>The versions that a look-up may find, newest first.</summary>
+    private static IEnumerable<StoredSchema> Eligible(SubjectImage subject, bool withDeleted, bool latestOnly) =>
+        (latestOnly ? subject.LiveNewestFirst.Take(1) : subject.Versions.Values.Reverse()).Where(version => withDeleted || !version.IsDeleted);
 
     private static bool IsSame(ResolvedTexts resolved, StoredSchema version, Candidate candidate)
     {
@@ -143,7 +176,8 @@ public static class SchemaLookup
     /// attributes has no meaning in Avro.
     /// </summary>
     private static bool HasSameContent(ResolvedTexts resolved, StoredSchema version, Candidate candidate) =>
-        HasSameReferences(version, candidate) && (version.Text == candidate.Text || version.Type != SchemaType.Json && resolved.IsSame(version));
+        HasSameReferences(version, candidate)
+        && (version.TextLength == candidate.Text.Length && version.Text == candidate.Text || version.Type != SchemaType.Json && resolved.IsSame(version));
 
     private static bool HasSameReferences(StoredSchema version, Candidate candidate)
     {

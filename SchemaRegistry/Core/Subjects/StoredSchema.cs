@@ -1,3 +1,4 @@
+using System.Text;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects.Contracts;
 
@@ -23,6 +24,9 @@ public sealed class StoredSchema(
     bool isDeleted,
     long timestampMs)
 {
+    // The texts are most of a registry's memory, and need half as much in UTF-8.
+    private readonly byte[] _text = Encoding.UTF8.GetBytes(text);
+
     public string Subject { get; } = subject;
     public int Version { get; } = version;
     public int Id { get; } = id;
@@ -31,7 +35,15 @@ public sealed class StoredSchema(
     public IReadOnlyList<SchemaReference> References { get; } = references;
     public SchemaMetadata? Metadata { get; } = metadata;
     public RuleSet? Rules { get; } = rules;
-    public string Text { get; } = text;
+
+    /// <summary>A new string for each call.</summary>
+    public string Text => Encoding.UTF8.GetString(_text);
+
+    /// <summary>The text in UTF-8.</summary>
+    public ReadOnlySpan<byte> Utf8Text => _text;
+
+    /// <summary>The number of characters in <see cref="Text"/>.</summary>
+    public int TextLength { get; } = text.Length;
 
     /// <summary>Softly: readable by id and on request, no longer part of its subject.</summary>
     public bool IsDeleted { get; } = isDeleted;
@@ -44,6 +56,9 @@ public sealed class StoredSchema(
 
     /// <summary>What <see cref="ResolvedTexts"/> found out about it. Any thread may set it; losing it costs finding it out again.</summary>
     internal ResolvedDigest? Resolved { get; set; }
+
+    /// <summary>The last spelling that was parsed to exactly this schema. Any thread may set it; losing it costs parsing again.</summary>
+    internal Spelling? Spelling { get; set; }
 
     public StoredSchema AsDeleted() => With(Version, isDeleted: true);
 

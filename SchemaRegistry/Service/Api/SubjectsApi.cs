@@ -1,4 +1,3 @@
-using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Core.Subjects;
 using SchemaRegistry.Service.Http;
 
@@ -96,8 +95,7 @@ internal static class SubjectsApi
             }
 
             var config = call.Image.EffectiveConfig(name, ledger.Settings.DefaultLevel);
-            var candidate = ledger.Parser.Parse(call.Image, name.Context, request, call.Flag("normalize") || config.Normalize == true, ParseRules.Lookup);
-            return SchemaLookup.FindAsRegistered(call.Image, ledger.Parser, name, candidate, config, withDeleted);
+            return SchemaLookup.FindRequested(call.Image, ledger.Parser, name, request, call.Flag("normalize") || config.Normalize == true, config, withDeleted);
         }) ?? throw new RegistryException(RegistryError.SchemaNotFound());
         var shape = SchemaAnswers.Shape.Of(call);
         return Answer.Object(writer => SchemaAnswers.WriteVersion(writer, schema, shape, SchemaAnswers.TextOf(call, schema, shape.Format)));

@@ -28,36 +28,14 @@ public sealed class SnapshotFile(string path)
     private const uint Magic = 0x46535233;
     private const int HeaderBytes = 4 + 16 + 8 + 4 + 4 + 4;
 
+    // The file is read and written in pieces: it is as large as all schemas together.
+    private const int BufferBytes = 16 * 1024;
+
     /// <summary>Replaces the file. Throws <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</summary>
     public void Write(Snapshot snapshot)
     {
-        using var content = new MemoryStream();
-        Span<byte> header = stackalloc byte[HeaderBytes];
-        BinaryPrimitives.WriteUInt32BigEndian(header, Magic);
-        snapshot.Identity.TryWriteBytes(header[4..], bigEndian: true, out _);
-        BinaryPrimitives.WriteInt64BigEndian(header[20..], snapshot.Next);
-        BinaryPrimitives.WriteInt32BigEndian(header[28..], snapshot.Records.Count);
-        BinaryPrimitives.WriteInt32BigEndian(header[32..], snapshot.Overwritten.Count);
-        BinaryPrimitives.WriteInt32BigEndian(header[36..], snapshot.OtherKeys.Count);
-        content.Write(header);
-        foreach (var record in snapshot.Records.Concat(snapshot.Overwritten))
-        {
-            WriteRecord(content, record);
-        }
-
-        foreach (var key in snapshot.OtherKeys)
-        {
-            WriteBytes(content, key);
-        }
-
-        Span<byte> epoch = stackalloc byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32BigEndian(epoch, snapshot.LastEpoch);
-        content.Write(epoch);
-        Span<byte> crc = stackalloc byte[sizeof(uint)];
-        BinaryPrimitives.WriteUInt32BigEndian(crc, Crc32C.Compute(content.GetBuffer().AsSpan(0, (int)content.Length)));
-        content.Write(crc);
         Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-        Disk.ReplaceFile(path, content.GetBuffer().AsSpan(0, (int)content.Length));
+        Disk.ReplaceFile(path, file => new Writer(file).Write(snapshot));
     }
 
     /// <summary>
@@ -75,67 +53,71 @@ public sealed class SnapshotFile(string path)
     /// <summary>The snapshot of this log; null when there is none that can be used.</summary>
     public Snapshot? Read(Guid identity)
     {
-        byte[] content;
         try
         {
-            content = File.ReadAllBytes(path);
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, BufferBytes);
+            return IsIntact(file) ? Read(file, identity) : null;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             return null;
         }
+    }
 
-        if (content.Length < HeaderBytes + sizeof(uint)
-            || BinaryPrimitives.ReadUInt32BigEndian(content) != Magic
-            || BinaryPrimitives.ReadUInt32BigEndian(content.AsSpan(content.Length - sizeof(uint))) != Crc32C.Compute(content.AsSpan(..^sizeof(uint)))
-            || new Guid(content.AsSpan(4, 16), bigEndian: true) != identity)
+    private static bool IsIntact(FileStream file)
+    {
+        if (file.Length < HeaderBytes + sizeof(uint))
+        {
+            return false;
+        }
+
+        var crc = uint.MaxValue;
+        var buffer = new byte[BufferBytes];
+        for (var left = file.Length - sizeof(uint); left > 0; left -= BufferBytes)
+        {
+            var piece = buffer.AsSpan(0, (int)Math.Min(left, BufferBytes));
+            file.ReadExactly(piece);
+            crc = Crc32C.Update(crc, piece);
+        }
+
+        return (uint)ReadNumber(file) == ~crc;
+    }
+
+    /// <summary>The checksum holds, so the lengths are those that were written.</summary>
+    private static Snapshot? Read(FileStream file, Guid identity)
+    {
+        Span<byte> header = stackalloc byte[HeaderBytes];
+        file.Position = 0;
+        file.ReadExactly(header);
+        if (BinaryPrimitives.ReadUInt32BigEndian(header) != Magic || new Guid(header.Slice(4, 16), bigEndian: true) != identity)
         {
             return null;
         }
 
-        // The checksum holds, so the lengths are those that were written.
-        var position = HeaderBytes;
-        var records = ReadRecords(content, ref position, BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(28)));
-        var overwritten = ReadRecords(content, ref position, BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(32)));
-        var otherKeys = new byte[BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(36))][];
+        var records = ReadRecords(file, BinaryPrimitives.ReadInt32BigEndian(header[28..]));
+        var overwritten = ReadRecords(file, BinaryPrimitives.ReadInt32BigEndian(header[32..]));
+        var otherKeys = new byte[BinaryPrimitives.ReadInt32BigEndian(header[36..])][];
         for (var i = 0; i < otherKeys.Length; i++)
         {
-            otherKeys[i] = ReadBytes(content, ref position) ?? [];
+            otherKeys[i] = ReadBytes(file) ?? [];
         }
 
-        return new Snapshot(identity, BinaryPrimitives.ReadInt64BigEndian(content.AsSpan(20)), records, overwritten, otherKeys)
+        return new Snapshot(identity, BinaryPrimitives.ReadInt64BigEndian(header[20..]), records, overwritten, otherKeys)
         {
-            LastEpoch = content.Length - position > sizeof(uint) ? BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(position)) : -1,
+            LastEpoch = file.Length - file.Position > sizeof(uint) ? ReadNumber(file) : -1,
         };
     }
 
-    private static void WriteRecord(MemoryStream content, RegistryRecord record)
-    {
-        Span<byte> number = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64BigEndian(number, record is SchemaRecord { Schema: { } schema } ? schema.TimestampMs : 0);
-        content.Write(number);
-        WriteBytes(content, RecordCodec.EncodeKey(record));
-        WriteBytes(content, RecordCodec.EncodeValue(record));
-    }
-
-    private static void WriteBytes(MemoryStream content, byte[]? bytes)
-    {
-        Span<byte> length = stackalloc byte[sizeof(int)];
-        BinaryPrimitives.WriteInt32BigEndian(length, bytes?.Length ?? -1);
-        content.Write(length);
-        content.Write(bytes);
-    }
-
-    private static List<RegistryRecord> ReadRecords(byte[] content, ref int position, int count)
+    private static List<RegistryRecord> ReadRecords(Stream file, int count)
     {
         var records = new List<RegistryRecord>(count);
+        Span<byte> timestamp = stackalloc byte[sizeof(long)];
         for (var i = 0; i < count; i++)
         {
-            var timestamp = BinaryPrimitives.ReadInt64BigEndian(content.AsSpan(position));
-            position += sizeof(long);
-            var key = ReadBytes(content, ref position) ?? [];
-            var value = ReadBytes(content, ref position);
-            if (RecordCodec.Decode(key, value is null ? default(ReadOnlyMemory<byte>?) : value, timestamp) is { } record)
+            file.ReadExactly(timestamp);
+            var key = ReadBytes(file) ?? [];
+            var value = ReadBytes(file);
+            if (RecordCodec.Decode(key, value is null ? default(ReadOnlyMemory<byte>?) : value, BinaryPrimitives.ReadInt64BigEndian(timestamp)) is { } record)
             {
                 records.Add(record);
             }
@@ -144,17 +126,76 @@ public sealed class SnapshotFile(string path)
         return records;
     }
 
-    private static byte[]? ReadBytes(byte[] content, ref int position)
+    private static byte[]? ReadBytes(Stream file)
     {
-        var length = BinaryPrimitives.ReadInt32BigEndian(content.AsSpan(position));
-        position += sizeof(int);
+        var length = ReadNumber(file);
         if (length < 0)
         {
             return null;
         }
 
-        var bytes = content.AsSpan(position, length).ToArray();
-        position += length;
+        var bytes = new byte[length];
+        file.ReadExactly(bytes);
         return bytes;
+    }
+
+    private static int ReadNumber(Stream file)
+    {
+        Span<byte> number = stackalloc byte[sizeof(int)];
+        file.ReadExactly(number);
+        return BinaryPrimitives.ReadInt32BigEndian(number);
+    }
+
+    /// <summary>Writes one snapshot, and keeps the checksum of what it has written.</summary>
+    private sealed class Writer(Stream file)
+    {
+        private uint _crc = uint.MaxValue;
+
+        public void Write(Snapshot snapshot)
+        {
+            Span<byte> header = stackalloc byte[HeaderBytes];
+            BinaryPrimitives.WriteUInt32BigEndian(header, Magic);
+            snapshot.Identity.TryWriteBytes(header[4..], bigEndian: true, out _);
+            BinaryPrimitives.WriteInt64BigEndian(header[20..], snapshot.Next);
+            BinaryPrimitives.WriteInt32BigEndian(header[28..], snapshot.Records.Count);
+            BinaryPrimitives.WriteInt32BigEndian(header[32..], snapshot.Overwritten.Count);
+            BinaryPrimitives.WriteInt32BigEndian(header[36..], snapshot.OtherKeys.Count);
+            Add(header);
+            Span<byte> timestamp = stackalloc byte[sizeof(long)];
+            foreach (var record in snapshot.Records.Concat(snapshot.Overwritten))
+            {
+                BinaryPrimitives.WriteInt64BigEndian(timestamp, record is SchemaRecord { Schema: { } schema } ? schema.TimestampMs : 0);
+                Add(timestamp);
+                AddBytes(RecordCodec.EncodeKey(record));
+                AddBytes(RecordCodec.EncodeValue(record));
+            }
+
+            foreach (var key in snapshot.OtherKeys)
+            {
+                AddBytes(key);
+            }
+
+            AddNumber(snapshot.LastEpoch);
+            AddNumber((int)~_crc);
+        }
+
+        private void AddBytes(byte[]? bytes)
+        {
+            AddNumber(bytes?.Length ?? -1);
+            Add(bytes);
+        }
+
+        private void AddNumber(int value)
+        {
+            Span<byte> number = stackalloc byte[sizeof(int)];
+            BinaryPrimitives.WriteInt32BigEndian(number, value);
+            Add(number);
+        }
+
+        private void Add(ReadOnlySpan<byte> bytes)
+        {
+            _crc = Crc32C.Update(_crc, bytes);
+            file.Write(bytes);
+        }
     }
 }

@@ -39,7 +39,7 @@ public sealed class TenantRegistry : IAsyncDisposable
     private volatile string? _writeTrouble;
     private Guid _identity;
     private long _inSnapshot;
-    private long _triedSnapshot;
+    private long _nextSnapshotAt;
     private bool _isSnapshotWrong;
     private Task _repair = Task.CompletedTask;
     private Instant _repairAgainAt;
@@ -304,7 +304,8 @@ public sealed class TenantRegistry : IAsyncDisposable
             _state.Restore(saved);
         }
 
-        _inSnapshot = _triedSnapshot = saved?.Next ?? 0;
+        _inSnapshot = saved?.Next ?? 0;
+        PlanSnapshot(saved);
     }
 
     /// <summary>At once: the process may end before the log is opened again. Where that fails, <see cref="Restore"/> does it, or nothing goes on.</summary>
@@ -337,7 +338,7 @@ public sealed class TenantRegistry : IAsyncDisposable
                 RepairInBackground();
             }
 
-            if (Applied - _triedSnapshot >= Limits.SchemaRecordsPerSnapshot)
+            if (Applied >= _nextSnapshotAt)
             {
                 SaveSnapshot();
             }
@@ -345,6 +346,9 @@ public sealed class TenantRegistry : IAsyncDisposable
     }
 
     private async Task ReadOneAsync() => _state.ApplyRead(await _log.ContinueAsync(_state.Position, _stopping.Token));
+
+    /// <summary>Large snapshots are written less often. Otherwise, each record would cost more the more schemas there are.</summary>
+    private void PlanSnapshot(Snapshot? last) => _nextSnapshotAt = (last?.Next ?? 0) + Math.Max(Limits.SchemaRecordsPerSnapshot, (last?.Records.Count ?? 0) / 2);
 
     private void SaveSnapshot()
     {
@@ -359,7 +363,7 @@ public sealed class TenantRegistry : IAsyncDisposable
             return;
         }
 
-        _triedSnapshot = snapshot.Next;
+        PlanSnapshot(snapshot);
         try
         {
             _snapshot.Write(snapshot);

@@ -20,8 +20,7 @@ public static class Tagging
         var metadata = tags.Metadata is null ? schema.Metadata : SchemaMetadata.Merge(new SchemaMetadata(schema.Metadata?.Tags, null, null), tags.Metadata);
         return new RegisterSchema(command.Subject, new SchemaRequest
         {
-            // A string of its own: what is parsed of a request's text is remembered as long as that text lives.
-            Text = new string(schema.Text.AsSpan()),
+            Text = schema.Text,
             Type = schema.Type.Name(),
             References = schema.References,
             Metadata = WithTags(metadata, tags.Add, tags.Remove),

@@ -211,7 +211,7 @@ public static class RecordCodec
         ContractsJson.Write(writer, schema.References);
         ContractsJson.Write(writer, "metadata", schema.Metadata);
         ContractsJson.Write(writer, "ruleSet", schema.Rules);
-        writer.WriteString("schema"u8, schema.Text);
+        writer.WriteString("schema"u8, schema.Utf8Text);
         writer.WriteBoolean("deleted"u8, schema.IsDeleted);
     }
 

@@ -4,6 +4,7 @@ using Confluent.Kafka;
 using Federation.Cli;
 using Grpc.Core;
 using Loadtests.Bench;
+using Loadtests.Costs;
 using Loadtests.Gateway;
 using Loadtests.Protocols;
 using Loadtests.Quotas;
@@ -13,6 +14,10 @@ using Loadtests.Tenants;
 
 const string Usage = """
     Loadtests load SCENARIO [options]   what `fed load` runs: users' scenarios at a fixed rate, compared with what is promised
+
+    Loadtests costs [options]   what gateway, brokers, mirror and registry cost, beside Apache Kafka and with the aims, as one table
+      --rows produce,fetch,tls,connections,brokers,partitions,up,registry (all)  --kafka yes|no  --peers FOLDER (../shared/peers)
+      --rounds N (3)  --seconds S (1.5)  --warmup S (9)  --schemas N (100000)
 
     Loadtests bench [options]   the broker directly, through the gateway and through the mirror, as one table
 
@@ -44,6 +49,8 @@ try
     {
         case ["bench", .. var rest]:
             return await BenchCommand.RunAsync(BenchOptions.Parse(rest)).ConfigureAwait(false);
+        case ["costs", .. var rest]:
+            return await CostsCommand.RunAsync(CostsOptions.Parse(rest)).ConfigureAwait(false);
         case ["gateway", .. var rest]:
             return await GatewayBenchCommand.RunAsync(GatewayBenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["protocols", .. var rest]:

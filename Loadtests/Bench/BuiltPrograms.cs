@@ -32,22 +32,7 @@ internal static class BuiltPrograms
     /// <summary>Runs a program to its end. Throws <see cref="LoadException"/> with what it printed if it fails or takes too long.</summary>
     public static async Task RunAsync(string name, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [Find(name), .. arguments]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var output = process.StandardOutput.ReadToEndAsync();
-        var errors = process.StandardError.ReadToEndAsync();
-        try
-        {
-            await process.WaitForExitAsync().WaitAsync(Limit).ConfigureAwait(false);
-        }
-        catch (TimeoutException)
-        {
-            process.Kill();
-            throw new LoadException($"{name} {string.Join(' ', arguments)} did not end within {Limit.TotalSeconds:0} s");
-        }
-
-        if (process.ExitCode != 0)
-        {
-            throw new LoadException($"{name} {string.Join(' ', arguments)} ended with {process.ExitCode}:\n{await output.ConfigureAwait(false)}{await errors.ConfigureAwait(false)}");
-        }
+        await using var command = new Command($"{name} {string.Join(' ', arguments)}", new ProcessStartInfo("dotnet", [Find(name), .. arguments]));
+        await command.EndAsync(Limit).ConfigureAwait(false);
     }
 }

@@ -10,7 +10,7 @@ internal static class UntilInterrupted
 
     /// <summary>
     /// Returns the exit code of the work when that has ended, or 130 at the first signal. Disposes the servers in both cases, so what is left of interrupted work
-    /// fails. A second signal ends the process at once.
+    /// fails. Another Ctrl+C ends the process at once. Another SIGTERM does not, because `timeout` sends two.
     /// </summary>
     public static async Task<int> RunAsync(IAsyncDisposable servers, Func<Task<int>> work)
     {
@@ -23,6 +23,6 @@ internal static class UntilInterrupted
             return await Task.WhenAny(working, signal.Task).ConfigureAwait(false) == working ? await working.ConfigureAwait(false) : Interrupted;
         }
 
-        void Stop(PosixSignalContext context) => context.Cancel = signal.TrySetResult();
+        void Stop(PosixSignalContext context) => context.Cancel = signal.TrySetResult() || context.Signal == PosixSignal.SIGTERM;
     }
 }

@@ -10,6 +10,16 @@ public sealed class ProcessCost(int pid)
     /// <summary>Resident memory now.</summary>
     public long ResidentBytes => Read().ResidentBytes;
 
+    /// <summary>The CPU time of some processes while work is done, in percent of one processor.</summary>
+    public static async Task<double> PercentAsync(IEnumerable<int> pids, Func<Task> work)
+    {
+        var costs = pids.Select(static pid => new ProcessCost(pid)).ToList();
+        costs.ForEach(static cost => cost.Start());
+        var since = Stopwatch.GetTimestamp();
+        await work().ConfigureAwait(false);
+        return 100 * costs.Sum(static cost => cost.Stop().Cpu.TotalSeconds) / Stopwatch.GetElapsedTime(since).TotalSeconds;
+    }
+
     /// <summary>Begins a measurement.</summary>
     public void Start() => _cpu = Read().Cpu;
 
@@ -22,7 +32,14 @@ public sealed class ProcessCost(int pid)
 
     private (TimeSpan Cpu, long ResidentBytes) Read()
     {
-        using var process = Process.GetProcessById(pid);
-        return (process.TotalProcessorTime, process.WorkingSet64);
+        try
+        {
+            using var process = Process.GetProcessById(pid);
+            return (process.TotalProcessorTime, process.WorkingSet64);
+        }
+        catch (ArgumentException e)
+        {
+            throw new Scenarios.LoadException($"the server with the process id {pid} has ended", e);
+        }
     }
 }

@@ -122,7 +122,7 @@ internal static class RegistryBenchCommand
     }
 
     /// <summary>Registers all schemas, and returns their ids. A connection registers all versions of its subjects, in their order. Throws <see cref="LoadException"/>.</summary>
-    private static List<int> Fill(int port, int schemas, int connections)
+    internal static List<int> Fill(int port, int schemas, int connections)
     {
         var ids = new int[schemas];
         var done = 0;
@@ -157,7 +157,8 @@ internal static class RegistryBenchCommand
         }
     }
 
-    private static int Length(int port, byte[] request)
+    /// <summary>The length of the body with which a request is answered.</summary>
+    internal static int Length(int port, byte[] request)
     {
         using var http = new HttpConnection(port);
         return http.Ask(request).Body.Length;

@@ -24,6 +24,7 @@ public sealed class BenchesTests : IDisposable
     [InlineData("gateway --rounds 1 --seconds 0.5 --connections 20", "| gateway, TLS and SCRAM |", Explicit = true)]
     [InlineData("protocols --rounds 1 --seconds 0.3 --warmup 0.3", "| gRPC, `Produce` |", Explicit = true)]
     [InlineData("tenants --rounds 1 --seconds 0.5 --tenants 3 --topics 2", "| Metadata for all topics of a tenant, p50 / p99 |", Explicit = true)]
+    [InlineData("costs --rows connections,registry --schemas 100 --rounds 1 --seconds 0.3 --warmup 0", "| further lookups |", Explicit = true)]
     [InlineData("registry --schemas 10 --rounds 1 --seconds 0.5 --warmup 0.1 --connections 2", "| 10 | compatibility check |")]
     public async Task A_bench_prints_its_figures(string arguments, string row)
     {
@@ -32,6 +33,15 @@ public sealed class BenchesTests : IDisposable
         var figures = Assert.Single(ended.Output.Split('\n'), line => line.StartsWith(row, StringComparison.Ordinal));
         Assert.DoesNotContain("–", figures, StringComparison.Ordinal);
         Assert.DoesNotContain("NaN", figures, StringComparison.Ordinal);
+        Assert.Empty(Remains);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task A_bench_fails_if_a_row_was_not_measured()
+    {
+        var ended = await Run.AsyncToEnd("dotnet", [Program, "costs", "--rows", "produce", "--peers", _folder], Run.Limit, environment: Variables);
+        Assert.Equal(1, ended.ExitCode);
+        Assert.Contains("| produce | **not measured**", ended.Output, StringComparison.Ordinal);
         Assert.Empty(Remains);
     }
 

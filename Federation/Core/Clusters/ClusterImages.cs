@@ -43,7 +43,8 @@ public sealed class ClusterImages
         }
 
         var images = image.ClustersOf(_region).ToDictionary(static cluster => cluster.Name, cluster => PartOf(image, cluster.Name, _images.GetValueOrDefault(cluster.Name)));
-        var moved = Changes(Whole.PlacementsIn(_region), image.PlacementsIn(_region)).ToHashSet(StringComparer.Ordinal);
+        var moved = (image.PlacementSteps.Since(Whole.PlacementSteps) ?? Changes(Whole.PlacementsIn(_region), image.PlacementsIn(_region)))
+            .Where(tenant => Whole.PlacementOf(_region, tenant) != image.PlacementOf(_region, tenant)).ToHashSet(StringComparer.Ordinal);
         void Put(string key, bool exists, Func<FederationImage, FederationImage> remove, Func<FederationImage, FederationImage> set)
         {
             var (from, to) = (Whole.PlacementOf(_region, TenantOf(key)), image.PlacementOf(_region, TenantOf(key)));
@@ -58,11 +59,15 @@ public sealed class ClusterImages
             }
         }
 
-        void Update<T>(Func<FederationImage, ImmutableSortedDictionary<string, T>> read, Func<FederationImage, ImmutableSortedDictionary<string, T>, FederationImage> write)
+        // If the caller knows which keys may have changed or moved, the dictionary is not searched for them.
+        void Update<T>(
+            Func<FederationImage, ImmutableSortedDictionary<string, T>> read,
+            Func<FederationImage, ImmutableSortedDictionary<string, T>, FederationImage> write,
+            IEnumerable<string>? keys = null)
         {
             var (before, after) = (read(Whole), read(image));
             var ofMoved = moved.Count == 0 ? [] : after.Keys.Where(key => moved.Contains(TenantOf(key)));
-            foreach (var key in Changes(before, after).Concat(ofMoved))
+            foreach (var key in keys ?? Changes(before, after).Concat(ofMoved))
             {
                 Put(key, after.TryGetValue(key, out var value), part => write(part, read(part).Remove(key)), part => write(part, read(part).SetItem(key, value!)));
             }
@@ -78,7 +83,10 @@ public sealed class ClusterImages
         Update(static part => part.Leaving, static (part, topics) => part with { Leaving = topics });
         Update(static part => part.ActiveActive, static (part, topics) => part with { ActiveActive = topics });
         Update(static part => part.Bundles, static (part, bundles) => part with { Bundles = bundles });
-        Update(static part => part.Tenants.Tenants, static (part, tenants) => part with { Tenants = new() { Tenants = tenants } });
+        Update(
+            static part => part.Tenants.Tenants,
+            static (part, tenants) => part with { Tenants = new() { Tenants = tenants } },
+            image.Tenants.Steps.Since(Whole.Tenants.Steps)?.Union(moved));
         if (moved.Count > 0 || Whole.Leftovers != image.Leftovers)
         {
             var leftovers = image.Leftovers.ToLookup(left => image.PlacementOf(_region, TenantOf(left.Name)));

@@ -106,7 +106,7 @@ public static class TenantPlacements
         var count = image.Tenants.Find(tenant) is { State: not TenantState.Deleted } ? 1 : 0;
         var placements = image.PlacementsIn(region);
         var after = With(Count(image, region, tenant, -count), region, placed.Cluster == region.Name ? placements.Remove(tenant) : placements.SetItem(tenant, placed.Cluster));
-        return Count(after, region, tenant, count);
+        return Count(after with { PlacementSteps = image.PlacementSteps.With(tenant, image.Tenants.Tenants.Count) }, region, tenant, count);
     }
 
     /// <summary>Counts a tenant that was created or deleted.</summary>

@@ -27,8 +27,11 @@ public sealed record FederationImage
     public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
 
     /// <summary>The clusters of the tenants that do not live on a region's default cluster: by region, then by tenant. See <see cref="PlacementOf"/>.</summary>
-    public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, string>> Placements { get; init; } =
+    public ImmutableSortedDictionary<string, ImmutableSortedDictionary<string, string>> Placements { get; init => (field, PlacementSteps) = (value, new()); } =
         ImmutableSortedDictionary.Create<string, ImmutableSortedDictionary<string, string>>(StringComparer.Ordinal);
+
+    /// <summary>The tenants of the last changes of <see cref="Placements"/>, in any region.</summary>
+    internal ChangeSteps PlacementSteps { get; init; } = new();
 
     /// <summary>The cluster whose tenants this image has; null if it has all tenants. See <see cref="Core.Clusters.ClusterImages"/>. Only in memory.</summary>
     internal (RegionId Region, string Cluster)? Scope { get; init; }

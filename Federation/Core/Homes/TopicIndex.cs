@@ -7,19 +7,17 @@ internal sealed class TopicIndex
 {
     public static readonly TopicIndex Empty = new(ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal));
 
-    private const int MinRememberedSteps = 1000;
-
-    private readonly Step _last;
+    private readonly ChangeSteps _steps;
     private ImmutableSortedSet<string>? _names;
 
     /// <summary>For topics that did not come from <see cref="With"/>, so that their changes are unknown.</summary>
     public TopicIndex(ImmutableSortedDictionary<string, FederatedTopic> topics)
-        : this(topics, null, new("", null))
+        : this(topics, null, new())
     {
     }
 
-    private TopicIndex(ImmutableSortedDictionary<string, FederatedTopic> topics, ImmutableSortedSet<string>? names, Step last) =>
-        (Topics, _names, _last) = (topics, names, last);
+    private TopicIndex(ImmutableSortedDictionary<string, FederatedTopic> topics, ImmutableSortedSet<string>? names, ChangeSteps steps) =>
+        (Topics, _names, _steps) = (topics, names, steps);
 
     public ImmutableSortedDictionary<string, FederatedTopic> Topics { get; }
 
@@ -29,23 +27,12 @@ internal sealed class TopicIndex
     /// <summary>Adds or replaces a topic, or removes it if it is null.</summary>
     public TopicIndex With(string name, FederatedTopic? topic)
     {
-        // The steps begin again when there are as many as topics. So they take little memory, and the comparison of all topics that follows is rare.
-        var step = new Step(name, _last.Count < Math.Max(MinRememberedSteps, Topics.Count) ? _last : null);
-        return topic is null ? new(Topics.Remove(name), Names.Remove(name), step) : new(Topics.SetItem(name, topic), Names.Add(name), step);
+        var steps = _steps.With(name, Topics.Count);
+        return topic is null ? new(Topics.Remove(name), Names.Remove(name), steps) : new(Topics.SetItem(name, topic), Names.Add(name), steps);
     }
 
     /// <summary>The names of all topics that may differ from those of another index, sorted.</summary>
-    public IEnumerable<string> NamesSince(TopicIndex before)
-    {
-        var (names, step) = (new List<string>(), _last);
-        for (; step.Count > before._last.Count && step.Previous is { } previous; step = previous)
-        {
-            names.Add(step.Name);
-        }
-
-        return ReferenceEquals(step, before._last) ? names.Distinct().Order(StringComparer.Ordinal)
-            : Names.Union(before.Topics.Keys.Where(name => !Topics.ContainsKey(name)));
-    }
+    public IEnumerable<string> NamesSince(TopicIndex before) => _steps.Since(before._steps) ?? Names.Union(before.Topics.Keys.Where(name => !Topics.ContainsKey(name)));
 
     /// <summary>The topics whose names begin with a text, sorted.</summary>
     public IEnumerable<FederatedTopic> WithPrefix(string prefix)
@@ -55,16 +42,5 @@ internal sealed class TopicIndex
         {
             yield return Topics[names[at]];
         }
-    }
-
-    /// <summary>The change of one topic. It does not refer to the topics, so that old images can be collected.</summary>
-    private sealed class Step(string name, Step? previous)
-    {
-        public string Name => name;
-
-        public Step? Previous { get; } = previous;
-
-        /// <summary>How many steps are remembered before this one.</summary>
-        public int Count { get; } = previous is null ? 0 : previous.Count + 1;
     }
 }

@@ -37,6 +37,7 @@ public sealed class ReplicaChecks
     private volatile ImmutableHashSet<Guid> _held = [];
     private volatile ImmutableHashSet<Guid> _uncompared = [];
     private Instant? _firstAnswer;
+    private long _rounds;
 
     /// <summary>Checks the region's topics regularly.</summary>
     public ReplicaChecks(RegionMachine machine, HomeTasks tasks)
@@ -224,7 +225,13 @@ public sealed class ReplicaChecks
     /// <summary>The link stops a mirror whose last batch differs from the home's. It also stops for other reasons, so the logs are compared.</summary>
     private IEnumerable<RegionCall> FindDiverged(Round round)
     {
-        var region = _machine.Region;
+        // The report has the mirrors of the whole region. So its clusters take turns, and the work does not grow with their number.
+        var (region, clusters) = (_machine.Region, _machine.Image.ClustersOf(_machine.Region));
+        if (clusters[(int)(_rounds++ % clusters.Count)].Name != _machine.Image.ViewedCluster(region))
+        {
+            yield break;
+        }
+
         var mirrored = round.Topics.FindAll(topic => topic.Mirrors.Contains(region) && !topic.IsCutDue(region) && topic.Bug != PlantedBug.DivergedMirrorStays);
         if (mirrored.Count == 0)
         {

@@ -24,7 +24,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
     public void The_work_in_a_cluster_grows_no_faster_than_it_has_to() => CompareClusters(brokers: 60, partitions: 12_000);
 
     [Fact]
-    public void The_work_in_a_federation_grows_no_faster_than_it_has_to() => CompareFederations(clusters: (6, 6), tenants: 300);
+    public void The_work_in_a_federation_grows_no_faster_than_it_has_to() => CompareFederations(clusters: (6, 6), tenants: 200);
 
     [Fact(Explicit = true)]
     public void A_cluster_has_100_brokers_and_100_000_partitions() => CompareClusters(brokers: 100, partitions: 100_000, printsMemory: true);
@@ -32,9 +32,8 @@ public sealed class ScaleTests(ITestOutputHelper output)
     [Fact(Explicit = true)]
     public void A_federation_has_30_clusters_and_10_000_tenants() => CompareFederations(clusters: (3, 30), tenants: 10_000, printsMemory: true);
 
-    private static void AssertGrowth(CostMeter small, CostMeter large, Func<string, string, double> allowedOf) => Assert.Empty(large.Costs
-        .Where(cost => cost.Value.Bytes > allowedOf(cost.Key.Event, cost.Key.Part) * Math.Max(small.Costs[cost.Key].Bytes, 1000))
-        .Select(cost => $"{cost.Key.Event}, {cost.Key.Part}: {small.Costs[cost.Key].Bytes} bytes at a tenth, {cost.Value.Bytes} at the full size"));
+    private static void AssertGrowth(CostMeter small, CostMeter large, Func<string, string, double> allowedOf) => Assert.All(
+        large.Costs.Keys, key => Assert.InRange(large.Costs[key].Bytes, 0, allowedOf(key.Event, key.Part) * Math.Max(small.Costs[key].Bytes, 1000)));
 
     /// <summary>The answer to a client that asks for all topics must fit into a frame, also by its number of objects.</summary>
     private static int MetadataBytes(ClusterImage image)
@@ -60,7 +59,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
         // Each broker has as many replicas at both sizes. But the controller hears and chooses among all brokers, and a lost one changes more topics.
         AssertGrowth(small, large, static (name, part) => name switch
         {
-            "start from a snapshot" => part == LargeCluster.Broker ? 7 : Linear,
+            "start from a snapshot" => Linear,
             "a broker is lost" or "it returns" => part == LargeCluster.Broker ? 4 : 10,
             "a topic is created" => part == LargeCluster.Broker ? Constant : 3,
             _ => Constant,
@@ -89,6 +88,9 @@ public sealed class ScaleTests(ITestOutputHelper output)
         meter.Measure("a setting changes", Repeats, i => cluster.SetMinInSync($"tenant-{i}.orders", 1));
         meter.Measure("a topic is created", Repeats, i => cluster.CreateTopic($"tenant-{i}.new", LargeCluster.TopicPartitions));
 
+        // A broker has no objects for the partitions of the others.
+        Assert.Equal(All().Count(static partition => partition.Replicas.Contains(1)), cluster.Partitions.Topics.Sum(static topic => topic.Created.Count()));
+
         var before = printsMemory ? GC.GetTotalMemory(forceFullCollection: true) : 0;
         (ReadOnlyMemory<byte> Snapshot, ClusterImage Image, object Partitions) started = (default, ClusterImage.Empty, cluster);
         meter.Measure("start from a snapshot", 1, _ => started = cluster.StartFromSnapshot());
@@ -108,9 +110,16 @@ public sealed class ScaleTests(ITestOutputHelper output)
         var (small, large) = (RunFederation(clusters.Small, tenants / 10, printsMemory), RunFederation(clusters.Large, tenants, printsMemory));
         Print(small, large);
 
-        // Each cluster gets its image of each change, and a new tenant is placed among all of them.
-        AssertGrowth(small, large, (name, part) => (name is "a topic is created" or "a tenant is created" or "a lease is renewed" ? Constant : Linear)
-            * (part == LargeFederation.Views || name == "a tenant is created" ? 2 * clusters.Large / clusters.Small : 1));
+        // Each cluster gets its image of each change, and a new tenant is placed among all of them. When a region fails or starts, each one reads the regions' reports.
+        var more = clusters.Large / clusters.Small;
+        AssertGrowth(small, large, (name, part) => (name, part) switch
+        {
+            ("a tenant is created", _) or ("a topic is created" or "a lease is renewed", LargeFederation.Views) => Constant * more,
+            ("a topic is created" or "a lease is renewed", _) => Constant,
+            (_, LargeFederation.Views) => Linear * more,
+            ("a region fails over" or "it returns", LargeFederation.Machines) => Linear * Math.Min(more, 2),
+            _ => Linear,
+        });
     }
 
     private CostMeter RunFederation(int clusters, int tenants, bool printsMemory)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Homes;
 using Kernel.Ids;
 
 namespace Federation.Core.Tenancy.Accounts;
@@ -13,9 +14,12 @@ public sealed record TenantDirectory
     public static readonly TenantDirectory Initial = new();
 
     /// <summary>The tenants by name, deleted ones included.</summary>
-    public ImmutableSortedDictionary<string, TenantAccount> Tenants { get; init; } =
+    public ImmutableSortedDictionary<string, TenantAccount> Tenants { get; init => (field, Steps) = (value, new()); } =
         ImmutableSortedDictionary.Create<string, TenantAccount>(StringComparer.Ordinal)
             .Add(TenantId.Development.Name, new TenantAccount(TenantId.Development));
+
+    /// <summary>The last changes of <see cref="Tenants"/>.</summary>
+    internal ChangeSteps Steps { get; private init; } = new();
 
     /// <summary>The tenant with this name, even if it is suspended or deleted; null if there is none.</summary>
     public TenantAccount? Find(string tenant) => Tenants.GetValueOrDefault(tenant);
@@ -28,5 +32,5 @@ public sealed record TenantDirectory
     }
 
     /// <summary>The directory with one tenant added or replaced.</summary>
-    internal TenantDirectory With(TenantAccount account) => new() { Tenants = Tenants.SetItem(account.Id.Name, account) };
+    internal TenantDirectory With(TenantAccount account) => new() { Tenants = Tenants.SetItem(account.Id.Name, account), Steps = Steps.With(account.Id.Name, Tenants.Count) };
 }

@@ -9,7 +9,7 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// One tenant tries to overload a gateway, which may use 512 MB of memory. Another tenant can still write, and no gateway ends. The test prints how long the second
+/// One tenant tries to overload a gateway, which may use 512 MB of memory. Another tenant gets no error, and no process ends. The test prints how long the second
 /// tenant's records take, how much the gateways allowed the first one, and how much memory they used. CONNECTIONS sets how many idle connections the first tenant opens,
 /// and how many members its group has (default 1,000).
 /// </summary>
@@ -48,7 +48,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
 
         // The gateway still closes the connections of those loads. That must not be part of the baseline, or the overload would look harmless beside it.
         await client.MeasureAsync(Task.Delay(Measured / 6));
-        var alone = await client.MeasureAsync(Task.Delay(Measured));
+        var alone = await client.MeasureAsync(Task.Delay(Measured / 3));
         RecordTimes beside;
         await using (var overload = new Overload(bad, region.TlsPort, plan))
         {
@@ -57,8 +57,7 @@ public sealed class MisbehavingTenantTests(MisbehavingTenantTests.SmallGateways 
         }
 
         output.WriteLine($"records of the other tenant, in ms: {alone} before; {beside} during the overload");
-        output.WriteLine($"during the overload, p50 is {beside.P50 / alone.P50:F1} times, p99 {beside.P99 / alone.P99:F1} times, and the longest {beside.Longest / alone.Longest:F1} times as long");
-        Assert.True(region.Gateways.All(static gateway => gateway.IsRunning), region.Output);
+        Assert.True(region.Region.Machines.All(static machine => machine.IsRunning), region.Output);
 
         // Afterwards, the misbehaving tenant is served again.
         using var again = new ProducerBuilder<Null, string>(bad).Build();

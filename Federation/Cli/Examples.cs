@@ -42,6 +42,8 @@ internal static class Examples
         "fed bundle alter billing --topic refunds --mirror ap",
         "fed bundle move billing --to us",
         "fed mirror status --topic flights --partitions",
+        "fed mirror processes --topic flights",
+        "fed mirror limit 50MB/s --from eu --to us",
         "fed mirror verify flights",
         "fed mirror verify --max-mb 1000 --max-seconds 60",
         "fed mirror remove flights --region ap --dry-run",

@@ -42,7 +42,10 @@ internal static class MirrorCommands
             Output.SayIfEmpty(parsed, mirrors.Mirrors, "No region reports a mirror. `fed topic list` shows which topics have mirrors, and `fed status` which regions answer.");
             return code;
         });
-        var mirror = new Command("mirror", "Mirrors of topics in other regions") { status, VerifyCommand.Build(), RemovalCommands.BuildMirror() };
+        var mirror = new Command("mirror", "Mirrors of topics in other regions")
+        {
+            status, VerifyCommand.Build(), RemovalCommands.BuildMirror(), LinkCommands.BuildProcesses(), LinkCommands.BuildLimit(), LinkCommands.BuildLimits(),
+        };
         mirror.Aliases.Add("mirrors");
         return mirror;
     }

@@ -1,7 +1,9 @@
 using System.Net;
+using Federation.Core.Health;
 using Federation.Core.Mirroring;
 using Federation.Mirror.Destination;
 using Federation.Mirror.Groups;
+using Federation.Mirror.Sharing;
 using Federation.Mirror.Source;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -9,37 +11,22 @@ using Microsoft.Extensions.Logging;
 namespace Federation.Mirror;
 
 /// <summary>
-/// A region's mirroring: serves its own topics to other regions over the link, and keeps copies of theirs that stand here. It decides nothing: the
-/// federation's image says what is copied, the machines say how. Between calls it holds one loop for each region that something is copied from.
+/// One link process of a region: serves the region's topics to other regions, and keeps its share of the region's mirrors up to date. It decides nothing: the
+/// federation's image says what is mirrored by which process, and the machines say how.
 /// </summary>
 public sealed class MirrorNode : IAsyncDisposable
 {
-    // A machine that broke is not made anew faster than this, whatever broke it.
-    private static readonly TimeSpan RebuildDelay = TimeSpan.FromSeconds(5);
-
     private readonly MirrorOptions _options;
-    private readonly LinkService _service;
-    private readonly OffsetsService _offsetsService;
-    private readonly LinkServer _server;
+    private readonly MirrorLoops _loops;
     private readonly OffsetsFollowers _offsets;
-    private readonly Lock _gate = new();
-    private readonly Dictionary<RegionId, MirrorLoop> _loops = [];
-    private readonly Dictionary<RegionId, (long Bytes, long Reconnects)> _endedLoops = [];
-    private readonly List<Waiter> _waiters = [];
-    private readonly CancellationTokenSource _end = new();
+    private readonly LinkService _service;
+    private readonly RegionLinks _region;
+    private readonly LinkServer _server;
     private int _changes;
-    private volatile bool _isAwaited;
+    private int _isStopped;
 
-    private MirrorNode(MirrorOptions options, LinkService service, OffsetsService offsetsService, LinkServer server)
-    {
-        _options = options;
-        _service = service;
-        _offsetsService = offsetsService;
-        _server = server;
-        _offsets = new(options);
-    }
-
-    private sealed record Waiter(string Topic, TaskCompletionSource Done);
+    private MirrorNode(MirrorOptions options, MirrorLoops loops, LinkService service, RegionLinks region, LinkServer server) =>
+        (_options, _loops, _offsets, _service, _region, _server) = (options, loops, new(options), service, region, server);
 
     /// <summary>Where other regions reach this one's link.</summary>
     public IPEndPoint LinkEndPoint => _server.EndPoint;
@@ -47,115 +34,67 @@ public sealed class MirrorNode : IAsyncDisposable
     /// <summary>Returns when the link is served; copies are opened and filled from then on. Throws <see cref="IOException"/> when the port is taken.</summary>
     public static async Task<MirrorNode> StartAsync(MirrorOptions options, CancellationToken cancel = default)
     {
-        var service = new LinkService(options);
-        var offsets = new OffsetsService(options);
-        var server = await LinkServer.StartAsync(options, service, offsets, new TunnelService(options), cancel).ConfigureAwait(false);
-        var node = new MirrorNode(options, service, offsets, server);
+        var (loops, others) = (new MirrorLoops(options), new OtherProcesses(options));
+        var service = new LinkService(options, others);
+        var region = new RegionLinks(options, loops, others);
+        var server = await LinkServer.StartAsync(options, service, new ProcessService(options, region, loops, service.Limiter), cancel).ConfigureAwait(false);
+        var node = new MirrorNode(options, loops, service, region, server);
+        region.Start();
         options.View.Changed += node.OnImageChanged;
         node.OnImageChanged();
         return node;
     }
 
-    /// <summary>Ends all streams. What was appended stays; what was on the way is fetched again after a start.</summary>
+    /// <summary>Gives the partitions to the region's other link processes, and ends all streams. What was appended stays; what was on the way is fetched again.</summary>
     public async Task StopAsync()
     {
+        if (Interlocked.Exchange(ref _isStopped, 1) == 1)
+        {
+            return;
+        }
+
+        await _region.DisposeAsync().ConfigureAwait(false);
         _options.View.Changed -= OnImageChanged;
-        List<MirrorLoop> loops;
-        lock (_gate)
-        {
-            if (_end.IsCancellationRequested)
-            {
-                return;
-            }
-
-            _end.Cancel();
-            loops = [.. _loops.Values];
-            _loops.Clear();
-            _waiters.ForEach(w => w.Done.TrySetCanceled());
-            _waiters.Clear();
-        }
-
-        foreach (var loop in loops)
-        {
-            await loop.DisposeAsync().ConfigureAwait(false);
-        }
-
+        await _loops.DisposeAsync().ConfigureAwait(false);
         await _offsets.DisposeAsync().ConfigureAwait(false);
-        await _service.StopAsync().ConfigureAwait(false);
-        _offsetsService.Stop();
         await _server.DisposeAsync().ConfigureAwait(false);
-        _offsetsService.Dispose();
     }
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    /// <summary>The copies that stand here and, behind them, the topics that other regions follow here: <see cref="PartitionMirrorStatus.Region"/> tells them apart.</summary>
-    public IReadOnlyList<PartitionMirrorStatus> Status() => [.. Loops().SelectMany(l => l.Status()), .. _service.Loops.SelectMany(l => l.Status())];
+    /// <summary>The partitions that this process mirrors, and then those that it sends to other regions: <see cref="PartitionMirrorStatus.Region"/> tells them apart.</summary>
+    public IReadOnlyList<PartitionMirrorStatus> Status() => [.. _loops.Status(), .. _service.Status()];
+
+    /// <summary>The mirrors of the whole region. The active control node knows those of the other processes, as of at most a second ago. Does not wait.</summary>
+    public IReadOnlyList<PartitionMirrorStatus> RegionStatus() => _region.Status();
+
+    /// <summary>Asks the region's other link processes for their mirrors now. Returns when they have answered, or after half a second.</summary>
+    public Task RefreshAsync() => _region.RefreshAsync();
+
+    /// <summary>The bytes that the region's processes have stored in mirrors since they started, by source region.</summary>
+    public IReadOnlyDictionary<RegionId, long> RegionBytes() => _region.MirroredBytes();
+
+    /// <summary>The bytes that this process has stored in mirrors since the start, and how often a stream was lost, by source region.</summary>
+    public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored() => _loops.Mirrored();
+
+    /// <summary>The problems of the region's mirrors, if this process is its active control node, and the bandwidth limits that delay what this process sends.</summary>
+    public IReadOnlyList<Finding> Findings() => [.. _options.IsActive() ? MirrorChecks.Of(RegionStatus(), _options.View.Image) : [], .. _service.Limiter.Findings()];
 
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     /// <param name="labels">Put into every metric, as `node="eu"`; empty for none.</param>
-    public void WriteMetrics(TextWriter writer, string labels = "") => MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes(), _service.Lags);
-
-    /// <summary>The bytes that were stored in mirrors since the start, and how often the link was lost, by source region.</summary>
-    public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored()
+    public void WriteMetrics(TextWriter writer, string labels = "")
     {
-        var mirrored = new Dictionary<RegionId, (long Bytes, long Reconnects)>();
-        lock (_gate)
-        {
-            foreach (var (region, ended) in _endedLoops)
-            {
-                mirrored[region] = ended;
-            }
-        }
-
-        foreach (var loop in Loops())
-        {
-            var (bytes, reconnects) = mirrored.GetValueOrDefault(loop.Source);
-            mirrored[loop.Source] = (bytes + loop.MirroredBytes, reconnects + loop.Reconnects);
-        }
-
-        return mirrored;
+        MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes(), _service.Lags);
+        _service.Limiter.WriteMetrics(new(writer, labels));
     }
 
     /// <summary>
-    /// Completed once every partition of the topic has a copy here that is open and follows its source. It also waits for the topic to appear in the
-    /// image. Throws <see cref="MirrorFailedException"/> when that needs a person, <see cref="OperationCanceledException"/> when cancelled or stopped, and
+    /// Completed once every partition of the topic has a mirror in the region that is open and follows its source, in whichever process. It also waits for the topic to
+    /// appear in the image. Throws <see cref="MirrorFailedException"/> when that needs a person, <see cref="OperationCanceledException"/> when cancelled or stopped, and
     /// <see cref="IOException"/> when this node is not the active one.
     /// </summary>
     /// <param name="clusterTopicName">The topic's name on the clusters.</param>
-    public async Task WaitUntilMirroredAsync(string clusterTopicName, CancellationToken cancel = default)
-    {
-        var waiter = new Waiter(clusterTopicName, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        lock (_gate)
-        {
-            _end.Token.ThrowIfCancellationRequested();
-            _waiters.Add(waiter);
-            _isAwaited = true;
-        }
-
-        await using var registration = cancel.UnsafeRegister(_ => waiter.Done.TrySetCanceled(cancel), null).ConfigureAwait(false);
-        LookForWaiters();
-        try
-        {
-            await waiter.Done.Task.ConfigureAwait(false);
-        }
-        finally
-        {
-            lock (_gate)
-            {
-                _waiters.Remove(waiter);
-                _isAwaited = _waiters.Count > 0;
-            }
-        }
-    }
-
-    private List<MirrorLoop> Loops()
-    {
-        lock (_gate)
-        {
-            return [.. _loops.Values];
-        }
-    }
+    public Task WaitUntilMirroredAsync(string clusterTopicName, CancellationToken cancel = default) => _region.WaitUntilMirroredAsync(clusterTopicName, cancel);
 
     // On the thread of whoever swapped the image, which must not be held up.
     private void OnImageChanged()
@@ -174,7 +113,8 @@ public sealed class MirrorNode : IAsyncDisposable
             seen = Volatile.Read(ref _changes);
             try
             {
-                MatchLoops();
+                _region.BeforeLoopsChange();
+                _loops.OnImageChanged();
                 _service.OnImageChanged();
                 _offsets.OnImageChanged();
             }
@@ -184,117 +124,5 @@ public sealed class MirrorNode : IAsyncDisposable
             }
         }
         while (Interlocked.CompareExchange(ref _changes, 0, seen) != seen);
-    }
-
-    private void MatchLoops()
-    {
-        var wanted = _options.View.Image.Topics.Values.Where(t => t.Home != _options.Region && t.Mirrors.Contains(_options.Region)).Select(t => t.Home).ToHashSet();
-        if (!_options.IsActive())
-        {
-            wanted.Clear();
-            LookForWaiters();
-        }
-
-        List<MirrorLoop> ended = [];
-        lock (_gate)
-        {
-            if (_end.IsCancellationRequested)
-            {
-                return;
-            }
-
-            foreach (var (region, loop) in _loops.Where(l => !wanted.Contains(l.Key)).ToList())
-            {
-                Count(loop);
-                _loops.Remove(region);
-                ended.Add(loop);
-            }
-
-            foreach (var region in wanted.Where(r => !_loops.ContainsKey(r)))
-            {
-                _loops.Add(region, new(_options, region, OnStepped, Rebuild));
-            }
-        }
-
-        foreach (var loop in Loops())
-        {
-            loop.OnImageChanged();
-        }
-
-        foreach (var loop in ended)
-        {
-            _ = loop.DisposeAsync().AsTask();
-        }
-    }
-
-    private void Count(MirrorLoop loop)
-    {
-        var (bytes, reconnects) = _endedLoops.GetValueOrDefault(loop.Source);
-        _endedLoops[loop.Source] = (bytes + loop.MirroredBytes, reconnects + loop.Reconnects);
-    }
-
-    private void Rebuild(MirrorLoop loop) => _ = RebuildAsync(loop);
-
-    private async Task RebuildAsync(MirrorLoop loop)
-    {
-        try
-        {
-            await Task.Delay(RebuildDelay, _options.Clock.Provider, _end.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException)
-        {
-            return;
-        }
-
-        lock (_gate)
-        {
-            if (_loops.GetValueOrDefault(loop.Source) == loop)
-            {
-                Count(loop);
-                _loops.Remove(loop.Source);
-            }
-        }
-
-        await loop.DisposeAsync().ConfigureAwait(false);
-        OnImageChanged();
-    }
-
-    private void OnStepped()
-    {
-        if (_isAwaited)
-        {
-            LookForWaiters();
-        }
-    }
-
-    private void LookForWaiters()
-    {
-        List<Waiter> waiters;
-        lock (_gate)
-        {
-            waiters = [.. _waiters];
-        }
-
-        if (!_options.IsActive())
-        {
-            waiters.ForEach(waiter => waiter.Done.TrySetException(new IOException($"another process of {_options.Region} has taken over its mirrors")));
-            return;
-        }
-
-        foreach (var waiter in waiters)
-        {
-            foreach (var loop in Loops())
-            {
-                var (isMirrored, failure) = loop.Look(waiter.Topic);
-                if (isMirrored)
-                {
-                    waiter.Done.TrySetResult();
-                }
-                else if (failure is not null)
-                {
-                    waiter.Done.TrySetException(new MirrorFailedException(failure));
-                }
-            }
-        }
     }
 }

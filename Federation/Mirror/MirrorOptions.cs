@@ -1,6 +1,8 @@
 using System.Net;
 using Federation.Core.Homes;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
+using Grpc.Core;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -34,11 +36,23 @@ public sealed record MirrorOptions
     /// <summary>What the federation's topics are.</summary>
     public required IFederationView View { get; init; }
 
+    /// <summary>Finds one of the region's further clusters by its name; null if there is none. The answer may change only with <see cref="View"/>.</summary>
+    public Func<string, ClusterAddress?> ClusterOf { get; init; } = static _ => null;
+
     /// <summary>
-    /// Whether this node keeps the region's mirrors and committed offsets up to date. If not, another process does, and this node only serves other regions. The answer may
-    /// change only with <see cref="View"/>.
+    /// Whether this process is the region's active control node. That one knows the mirrors of all link processes, and does all their work until they share it. The answer
+    /// may change only with <see cref="View"/>.
     /// </summary>
     public Func<bool> IsActive { get; init; } = static () => true;
+
+    /// <summary>The name under which this process announces its link; null if the region can have no other process.</summary>
+    public string? Node { get; init; }
+
+    /// <summary>Sends a command to the control ledger. A process with a <see cref="Node"/> needs it to share the mirrors.</summary>
+    public Func<FederationCommand, CancellationToken, ValueTask<FederationReply>>? Execute { get; init; }
+
+    /// <summary>Whether this process reaches the region's brokers. If not, it leaves its partitions to the others.</summary>
+    public Func<bool> CanWork { get; init; } = static () => true;
 
     /// <summary>Configures TLS for the link's listener; null for no TLS.</summary>
     public Action<ListenOptions>? SecureListener { get; init; }
@@ -52,4 +66,17 @@ public sealed record MirrorOptions
 
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
+
+    /// <summary>The region that the brokers store as the source of a topic's mirror, if that is not the one that sends it.</summary>
+    internal Func<string, RegionId?>? HomeOf { get; init; }
+
+    /// <summary>The name of this process in routes.</summary>
+    internal string Process => Node ?? Region.Name;
+
+    /// <summary>One of the region's clusters; null if it has none with this name.</summary>
+    internal ClusterAddress? AddressOf(string cluster) => cluster == Region.Name ? Cluster : ClusterOf(cluster);
+
+    /// <summary>The cluster that another region asks for. Throws <see cref="RpcException"/> if this region has none with this name.</summary>
+    internal ClusterAddress AddressOf(LinkEnd asked) =>
+        AddressOf(asked.Cluster) ?? throw new RpcException(new(StatusCode.FailedPrecondition, $"region {Region} knows no cluster {asked.Cluster}"));
 }

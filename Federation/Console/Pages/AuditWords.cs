@@ -15,6 +15,7 @@ internal static class AuditWords
         ("PATCH", "topics/*", "Change a topic"),
         ("DELETE", "topics/*", "Delete a topic"),
         ("DELETE", "topics/*/mirrors/*", "Remove a mirror"),
+        ("POST", "mirrors/limits", "Limit a link"),
         ("POST", "mirrors/verify", "Verify mirrors"),
         ("POST", "bundles", "Create a bundle"),
         ("PATCH", "bundles/*", "Change a bundle"),

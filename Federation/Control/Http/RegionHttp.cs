@@ -83,6 +83,7 @@ public sealed class RegionHttp : IAsyncDisposable
         TopicEndpoints.Map(app, options);
         Bundles.BundleEndpoints.Map(app, options);
         MirrorEndpoints.Map(app, options);
+        LinkEndpoints.Map(app, options.Control.Tenants.Ledger);
         TenantEndpoints.Map(app, options.Control);
         Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);

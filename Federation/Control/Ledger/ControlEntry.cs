@@ -31,6 +31,8 @@ internal static class ControlEntry
         ("nodeAnnounced", typeof(FederationRecord.NodeAnnounced)),
         ("nodeRemoved", typeof(FederationRecord.NodeRemoved)),
         ("rolesClaimed", typeof(FederationRecord.RolesClaimed)),
+        ("linkProcessesChanged", typeof(FederationRecord.LinkProcessesChanged)),
+        ("linkLimitSet", typeof(FederationRecord.LinkLimitSet)),
         ("quotaChanged", typeof(FederationRecord.QuotaChanged)),
         ("settingsChanged", typeof(FederationRecord.SettingsChanged)),
         ("onboardingStarted", typeof(FederationRecord.OnboardingStarted)),
@@ -145,6 +147,8 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.NodeAnnounced))]
 [JsonSerializable(typeof(FederationRecord.NodeRemoved))]
 [JsonSerializable(typeof(FederationRecord.RolesClaimed))]
+[JsonSerializable(typeof(FederationRecord.LinkProcessesChanged))]
+[JsonSerializable(typeof(FederationRecord.LinkLimitSet))]
 [JsonSerializable(typeof(FederationRecord.QuotaChanged))]
 [JsonSerializable(typeof(FederationRecord.SettingsChanged))]
 [JsonSerializable(typeof(FederationRecord.OnboardingStarted))]

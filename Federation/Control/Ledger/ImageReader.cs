@@ -72,6 +72,12 @@ internal static class ImageReader
                 case nameof(FederationImage.Holders):
                     image = image with { Holders = ReadPart(ref reader, image.Holders) };
                     break;
+                case nameof(FederationImage.LinkProcesses):
+                    image = image with { LinkProcesses = ReadPart(ref reader, image.LinkProcesses) };
+                    break;
+                case nameof(FederationImage.LinkLimits):
+                    image = image with { LinkLimits = ReadPart(ref reader, image.LinkLimits) };
+                    break;
                 case nameof(FederationImage.Leaving):
                     image = image with { Leaving = ReadPart(ref reader, image.Leaving) };
                     break;

@@ -32,6 +32,9 @@ public interface IRegionLink
     /// <summary>The region's mirrors of other regions' topics.</summary>
     IReadOnlyList<PartitionMirrorStatus> Mirrors();
 
+    /// <summary>Brings <see cref="Mirrors"/> up to date with the region's other link processes. Takes at most half a second.</summary>
+    Task RefreshMirrorsAsync() => Task.CompletedTask;
+
     /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
     IReadOnlyDictionary<RegionId, long> MirroredBytes() => ImmutableDictionary<RegionId, long>.Empty;
 
@@ -123,7 +126,11 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     /// <summary>This process has stopped its reconciler.</summary>
     public void Deactivate() => _reconciler = null;
 
-    public ValueTask<RegionReport> ReportAsync(CancellationToken cancel) => new(Report());
+    public async ValueTask<RegionReport> ReportAsync(CancellationToken cancel)
+    {
+        await _link.RefreshMirrorsAsync().ConfigureAwait(false);
+        return Report();
+    }
 
     public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
     {

@@ -61,6 +61,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
 
     // Mirrors.
     public static readonly FindingKind LinkDown = new("link-down", Severity.Warning, "Start the other region's link or repair the network to it. The mirrors then catch up by themselves.");
+    public static readonly FindingKind LinkProcessSilent = new(
+        "link-process-silent", Severity.Warning, "Start the process. With a majority of the control nodes, the other link processes take over its partitions within seconds.");
+    public static readonly FindingKind LinkLimited = new("link-limited", Severity.Warning, "Wait if the lag shrinks. Otherwise raise the limit with `fed mirror limit`.");
     public static readonly FindingKind MirrorPaused = new("mirror-paused", Severity.Warning, "Repair the brokers that the finding names. The mirror then continues by itself.");
     public static readonly FindingKind MirrorLagging = new(
         "mirror-lagging", Severity.Warning, "Watch `fed mirror status`. If the lag does not shrink, give the link more bandwidth or the mirror's brokers faster disks, or lower the producers' quota.");

@@ -1,6 +1,7 @@
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.Verification;
+using Kernel.Ids;
 using static Federation.Core.Health.Phrases;
 
 namespace Federation.Core.Health;
@@ -11,10 +12,15 @@ public static class MirrorChecks
     /// <summary>A mirror whose oldest missing record is older than this is lagging.</summary>
     public const long MaxLagMs = 5 * 60 * 1000;
 
+    private const int MaxNamedTenants = 5;
+    private static readonly TimeSpan MinLimitedTime = TimeSpan.FromSeconds(10);
+
     public static IEnumerable<Finding> Of(IReadOnlyList<PartitionMirrorStatus> mirrors, FederationImage image) =>
     [
         .. mirrors.Where(static mirror => mirror.Fault == MirrorFault.Link).GroupBy(static mirror => mirror.SourceRegion).Select(static link => LinkDown([.. link])),
-        .. mirrors.Where(static mirror => mirror.Fault != MirrorFault.Link && (mirror.Error is not null || mirror.LagMs > MaxLagMs))
+        .. mirrors.Where(static mirror => mirror.Fault == MirrorFault.Process).GroupBy(static mirror => mirror.Error).Select(static same => FindingKind.LinkProcessSilent.About(
+            FindingSubject.OwnRegion, $"{Count(same.Count(), "partition")} may not be mirrored: {same.Key}") with { Partitions = same.Count() }),
+        .. mirrors.Where(static mirror => mirror.Fault is not (MirrorFault.Link or MirrorFault.Process) && (mirror.Error is not null || mirror.LagMs > MaxLagMs))
             .GroupBy(static mirror => (mirror.Topic, mirror.Fault))
             .Select(same => OfTopic([.. same], image.Topics.GetValueOrDefault(same.Key.Topic)) with { Partitions = same.Count() }),
     ];
@@ -29,6 +35,15 @@ public static class MirrorChecks
             difference.Kind is DifferenceKind.DamagedInHome
                 ? $"Keep the mirror: it has the intact records. Make it the home with `fed topic move {Arguments(topic)} --to {region}`, then run `fed mirror verify {Arguments(topic)}`."
                 : Rebuild(topic.ClusterName, region, topic)) with { Partitions = partitions };
+
+    /// <summary>The finding for a link whose bandwidth limit has delayed records without a pause; null if that has not lasted long.</summary>
+    /// <param name="tenants">Those whose records wait now.</param>
+    public static Finding? Limited(RegionId source, RegionId destination, long limit, IReadOnlyList<string> tenants, TimeSpan duration) => duration < MinLimitedTime ? null
+        : FindingKind.LinkLimited.About(
+            FindingSubject.Region(destination.Name),
+            $"the link from {source} to {destination} has been at its limit of {Bytes(limit)}/s for {Roughly(duration.TotalSeconds)}, so the mirrors of "
+                + $"{string.Join(", ", tenants.Take(MaxNamedTenants))}{(tenants.Count > MaxNamedTenants ? $" and {Count(tenants.Count - MaxNamedTenants, "other tenant")}" : "")} lag",
+            $"Wait if the lag in `fed mirror status` shrinks. Otherwise raise the limit with `fed mirror limit RATE --from {source} --to {destination}`, or lower the producers' quota.");
 
     private static Finding LinkDown(List<PartitionMirrorStatus> mirrors)
     {

@@ -52,6 +52,13 @@ public sealed record FederationImage
     /// <summary>The active processes for roles that several processes of a region run, by region/role.</summary>
     public ImmutableSortedDictionary<string, RoleHolder> Holders { get; init; } = ImmutableSortedDictionary.Create<string, RoleHolder>(StringComparer.Ordinal);
 
+    /// <summary>The link processes that share a region's mirrors, by region. See <see cref="Core.Links.LinkRules.SharersOf"/>.</summary>
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> LinkProcesses { get; init; } =
+        ImmutableSortedDictionary.Create<string, ImmutableArray<string>>(StringComparer.Ordinal);
+
+    /// <summary>The bandwidth limits of links, in bytes per second, by source/destination.</summary>
+    public ImmutableSortedDictionary<string, long> LinkLimits { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
+
     /// <summary>Topics that were given up and may still stand on some cluster, by the name that they have there. A name is free again when it is in neither list.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Leaving { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
 

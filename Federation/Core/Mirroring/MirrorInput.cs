@@ -12,7 +12,11 @@ public abstract record MirrorInput
     }
 
     /// <summary>The federation's topics changed, or are known for the first time.</summary>
-    public sealed record ImageChanged(FederationImage Image) : MirrorInput;
+    public sealed record ImageChanged(FederationImage Image) : MirrorInput
+    {
+        /// <summary>The partitions that this machine mirrors; null for all. It stays the same object while its answers for unchanged topics do.</summary>
+        public Func<FederatedTopic, Links.PartitionShare>? Shares { get; init; }
+    }
 
     /// <summary>The time of <see cref="MirrorMachine.Deadline"/> has come.</summary>
     public sealed record DeadlineReached : MirrorInput;

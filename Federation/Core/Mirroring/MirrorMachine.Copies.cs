@@ -134,7 +134,7 @@ public sealed partial class MirrorMachine
         var ends = opened.Partitions.ToDictionary(static end => end.Partition);
         var positions = ImmutableArray.CreateBuilder<ResumeAt>();
         var leaderless = new List<MirroredPartition>();
-        foreach (var partition in topic.Partitions.Where(static p => p.Phase != CopyPhase.Following))
+        foreach (var partition in topic.Own.Where(static p => p.Phase != CopyPhase.Following))
         {
             if (partition.RetryAt > now.Monotonic)
             {

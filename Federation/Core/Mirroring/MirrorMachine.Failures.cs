@@ -137,7 +137,7 @@ public sealed partial class MirrorMachine
         foreach (var topic in _topics.Values.Where(t => t.Phase == TopicPhase.Described))
         {
             var isDue = false;
-            foreach (var partition in topic.Partitions.Where(p => p.Phase != CopyPhase.Following))
+            foreach (var partition in topic.Own.Where(p => p.Phase != CopyPhase.Following))
             {
                 isDue |= partition.RetryAt <= now.Monotonic;
                 if (partition.RetryAt > now.Monotonic)

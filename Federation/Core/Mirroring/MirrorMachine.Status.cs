@@ -28,6 +28,11 @@ public sealed partial class MirrorMachine
         {
             for (var i = 0; i < Math.Max(topic.Partitions.Count, topic.Target.Partitions); i++)
             {
+                if (!topic.Share.Has(i))
+                {
+                    continue;
+                }
+
                 var partition = i < topic.Partitions.Count ? topic.Partitions[i] : null;
                 var lagMs = partition?.LagMs(sourceNowMs) ?? -1;
                 if (lagMs >= 0 && !isHeard)

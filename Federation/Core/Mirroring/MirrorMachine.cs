@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Federation.Core.Homes;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -25,7 +24,6 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
     private readonly Dictionary<string, MirroredTopic> _topics = new(StringComparer.Ordinal);
     private readonly Dictionary<uint, MirroredTopic> _byHandle = [];
     private readonly List<MirroredPartition> _ackDue = [];
-    private FederationImage _image = FederationImage.Empty;
     private LinkPhase _link;
     private int _stream;
     private int _linkFailures;
@@ -81,7 +79,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                 OnDeadline(now, outbox);
                 break;
             case MirrorInput.ImageChanged changed:
-                OnImage(changed.Image, now, outbox);
+                OnImage(changed, now, outbox);
                 break;
             case MirrorInput.StreamOpened opened when opened.Stream == _stream && _link == LinkPhase.Opening:
                 OnStreamOpened(now, outbox);
@@ -103,39 +101,9 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
         }
     }
 
-    private void OnImage(FederationImage image, Now now, Outbox<MirrorEffect> outbox)
+    private void OnImage(MirrorInput.ImageChanged changed, Now now, Outbox<MirrorEffect> outbox)
     {
-        var changes = image.TopicsChangedSince(_image);
-        _image = image;
-        foreach (var (name, _, target) in changes)
-        {
-            if (!_topics.TryGetValue(name, out var topic))
-            {
-                if (target is not null && IsOurs(target))
-                {
-                    _topics.Add(name, new(target) { RetryAt = now.Monotonic });
-                }
-            }
-            else if (target is null || !IsOurs(target))
-            {
-                Abandon(topic, now, outbox);
-                _topics.Remove(name);
-            }
-            else if (target != topic.Target)
-            {
-                var isSameFence = target.FencingEpoch == topic.Target.FencingEpoch;
-                topic.Target = target;
-                if (!isSameFence || topic.Error is not null)
-                {
-                    // What was refused under the old record may be granted under the new one.
-                    Abandon(topic, now, outbox);
-                    topic.RetryAt = now.Monotonic;
-                    topic.Partitions.ForEach(p => p.RetryAt = now.Monotonic);
-                    WakeAt(topic.RetryAt);
-                }
-            }
-        }
-
+        var topics = FollowTopics(changed, now, outbox);
         if (_topics.Count == 0)
         {
             if (_link is LinkPhase.Opening or LinkPhase.Open)
@@ -152,11 +120,9 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
         }
         else if (_link == LinkPhase.Open)
         {
-            AskForTopics(changes.Select(change => _topics.GetValueOrDefault(change.Name)).OfType<MirroredTopic>(), now, outbox);
+            AskForTopics(topics, now, outbox);
         }
     }
-
-    private bool IsOurs(FederatedTopic topic) => topic.Home == source && topic.Mirrors.Contains(region) && !topic.IsCutDue(region);
 
     private void OpenStream(Now now, Outbox<MirrorEffect> outbox)
     {

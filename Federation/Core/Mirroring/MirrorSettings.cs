@@ -80,6 +80,9 @@ public sealed record MirrorSettings
     /// <summary>The source looks at its cluster's topics so often for partitions and settings that were changed behind the federation's back.</summary>
     public TimeSpan ResolveInterval { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>Whether the source's brokers learn how far the mirrors are, for rpo.max. A mirror in the same region must not count for that.</summary>
+    public bool NotesCopies { get; init; } = true;
+
     /// <summary>A copy that is younger behind than this counts as following.</summary>
     public TimeSpan FollowingLag { get; init; } = TimeSpan.FromSeconds(1);
 }

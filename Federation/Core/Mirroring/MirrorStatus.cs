@@ -39,6 +39,9 @@ public enum MirrorFault
 
     /// <summary>The mirror's cluster refuses the topic for another reason that does not pass by itself.</summary>
     Refused,
+
+    /// <summary>The link process that has the partition does not answer.</summary>
+    Process,
 }
 
 /// <summary>One mirrored partition as one side of the link sees it.</summary>

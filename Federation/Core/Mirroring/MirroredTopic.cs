@@ -66,6 +66,12 @@ internal sealed class MirroredTopic(FederatedTopic target)
     /// <summary>By index; grows when MirrorOpen answers.</summary>
     public List<MirroredPartition> Partitions { get; } = [];
 
-    /// <summary>Every partition that the federation wants is open and follows.</summary>
-    public bool IsMirrored => Phase == TopicPhase.Described && Partitions.Count >= Target.Partitions && Partitions.TrueForAll(p => p.Phase == CopyPhase.Following);
+    /// <summary>The partitions that this machine mirrors. Other machines mirror the rest.</summary>
+    public Links.PartitionShare Share { get; set; }
+
+    /// <summary>Those of <see cref="Partitions"/> that are in <see cref="Share"/>. The others stay unopened.</summary>
+    public IEnumerable<MirroredPartition> Own => Partitions.Where(partition => Share.Has(partition.Index));
+
+    /// <summary>Every partition that this machine has to mirror is open and follows.</summary>
+    public bool IsMirrored => Phase == TopicPhase.Described && Partitions.Count >= Target.Partitions && Own.All(p => p.Phase == CopyPhase.Following);
 }

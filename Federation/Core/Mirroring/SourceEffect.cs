@@ -59,7 +59,11 @@ public abstract record SourceEffect
 public readonly record struct CopiedEnd(Guid TopicId, int Partition, long End);
 
 /// <summary>From where to fetch a partition.</summary>
-public readonly record struct FetchAt(Guid TopicId, int Partition, long Offset);
+public readonly record struct FetchAt(Guid TopicId, int Partition, long Offset)
+{
+    /// <summary>A limit below <see cref="MirrorSettings.MaxPartitionFetchBytes"/>; 0 for none.</summary>
+    public int MaxBytes { get; init; }
+}
 
 /// <summary>A partition that leaves a fetch session.</summary>
 public readonly record struct ForgetOf(Guid TopicId, int Partition);

@@ -20,6 +20,10 @@ public abstract record SourceInput
     /// <summary>The time of <see cref="SourceMachine.Deadline"/> has come.</summary>
     public sealed record DeadlineReached : SourceInput;
 
+    /// <summary>The stream's part of the link's bandwidth limit has changed.</summary>
+    /// <param name="Rate">Null: the link has no limit.</param>
+    public sealed record RateChanged(Links.LinkRate? Rate) : SourceInput;
+
     /// <summary>The destination wants a topic.</summary>
     public sealed record FollowAsked(uint Handle, string Topic, long FencingEpoch) : SourceInput;
 

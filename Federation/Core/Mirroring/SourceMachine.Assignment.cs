@@ -14,6 +14,7 @@ public sealed partial class SourceMachine
             if ((uint)at.Partition < (uint)topic.Partitions.Count && at.Offset >= 0)
             {
                 var partition = topic.Partitions[at.Partition];
+                _pacer?.Remove(partition);
                 partition.Session = at.Session;
                 partition.Seek(at.Offset);
                 partition.IsWanted = true;
@@ -86,7 +87,7 @@ public sealed partial class SourceMachine
 
         broker.Assigned.Add(partition);
         broker.Forget.Remove(new(partition.Topic.Id, partition.Index));
-        if (partition.SessionOffset != partition.Position)
+        if (partition.SessionOffset != partition.FetchOffset)
         {
             broker.Changed.Add(partition);
             broker.IsJoinDue |= broker.FetchAttempt != 0;
@@ -95,6 +96,7 @@ public sealed partial class SourceMachine
 
     private void TakeOut(SourcePartition partition)
     {
+        _pacer?.Remove(partition);
         if (_brokers.TryGetValue(partition.Leader, out var broker) && broker.Assigned.Remove(partition))
         {
             broker.Changed.Remove(partition);

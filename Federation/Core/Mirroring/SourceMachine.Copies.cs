@@ -10,7 +10,7 @@ public sealed partial class SourceMachine
     // Called when the destination has copied more of a partition, or when the partition has a new leader.
     private void CopyDue(SourcePartition partition)
     {
-        if (partition.Topic.HasRpo)
+        if (partition.Topic.HasRpo && settings.NotesCopies)
         {
             _copiesDue.Add(partition);
         }
@@ -19,7 +19,7 @@ public sealed partial class SourceMachine
     // With each heartbeat, sends the offsets of all partitions again, because a broker may have restarted or missed the last message.
     private void TellCopies(Outbox<SourceEffect> outbox)
     {
-        if (_heartbeatAt <= _now)
+        if (_heartbeatAt <= _now && settings.NotesCopies)
         {
             _copiesDue.UnionWith(_topics.Values.Where(t => t.HasRpo).SelectMany(t => t.Partitions));
         }

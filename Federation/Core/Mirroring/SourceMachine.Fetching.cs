@@ -9,6 +9,7 @@ public sealed partial class SourceMachine
 {
     private void StartFetches(Now now, Outbox<SourceEffect> outbox)
     {
+        GiveTurns();
         foreach (var broker in _brokers.Values)
         {
             if (broker is { FetchAttempt: not 0, IsJoinDue: true, Assigned.Count: > 0 } && JoinAt(broker) <= now.Monotonic)
@@ -28,8 +29,8 @@ public sealed partial class SourceMachine
             var set = ImmutableArray.CreateBuilder<FetchAt>(chosen.Count);
             foreach (var partition in chosen)
             {
-                set.Add(new(partition.Topic.Id, partition.Index, partition.Position));
-                partition.SessionOffset = partition.Position;
+                set.Add(new(partition.Topic.Id, partition.Index, partition.FetchOffset) { MaxBytes = partition.MaxBytes });
+                partition.SessionOffset = partition.FetchOffset;
             }
 
             ImmutableArray<ForgetOf> forget = isNew ? [] : [.. broker.Forget];
@@ -104,7 +105,7 @@ public sealed partial class SourceMachine
     {
         // Session offset and position differ when the destination resumed while the fetch was under way: its answer is for nobody.
         if (!_byId.TryGetValue(found.TopicId, out var topic) || (uint)found.Partition >= (uint)topic.Partitions.Count
-            || topic.Partitions[found.Partition] is not { IsFetchable: true } partition || partition.Leader != broker.Id || partition.SessionOffset != partition.Position)
+            || topic.Partitions[found.Partition] is not { IsFetchable: true } partition || partition.Leader != broker.Id || partition.SessionOffset != partition.FetchOffset)
         {
             Release(found.Payload, outbox);
             return;
@@ -131,6 +132,14 @@ public sealed partial class SourceMachine
             }
 
             partition.EarlierMs = null;
+        }
+
+        if (partition.WatchFrom is { } watched)
+        {
+            partition.WatchFrom = Math.Max(watched, Math.Max(found.HighWatermark, found.ReadTo));
+            broker.Changed.Add(partition);
+            Release(found.Payload, outbox);
+            return;
         }
 
         if (found.Payload is not { } payload)
@@ -168,13 +177,19 @@ public sealed partial class SourceMachine
             return;
         }
 
+        broker.Changed.Add(partition);
+        if (!Pace(partition, payload, readTo))
+        {
+            Release(payload, outbox);
+            return;
+        }
+
         pushes.Add(new SourceEffect.SendBatches(
             topic.Handle, partition.Index, partition.Session, partition.PushedTo, partition.HighWatermark, partition.LogStart, payload));
         partition.IsEndDue = false;
         partition.Advance(readTo, range.NextOffset);
         partition.IsPushed = true;
         partition.PushedEpoch = range.LastEpoch;
-        broker.Changed.Add(partition);
         _credits -= range.WholeBytes;
         PushedBytes += range.WholeBytes;
     }

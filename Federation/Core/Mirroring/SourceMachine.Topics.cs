@@ -49,20 +49,28 @@ public sealed partial class SourceMachine
             return (ErrorCode.FencedLeaderEpoch, $"the fencing epoch of {topic.Name} is {known.FencingEpoch} in region {region}, not {topic.FencingEpoch}");
         }
 
+        if (!Route.Serves(_image, known.Tenant))
+        {
+            return (ErrorCode.NotLeaderOrFollower, $"region {region} has tenant {known.Tenant} on other clusters than {Route.Source.Cluster} and {Route.Destination.Cluster}");
+        }
+
         return known.Mirrors.Contains(destination) ? null : (ErrorCode.TopicAuthorizationFailed, $"{topic.Name} is not mirrored to {destination}");
     }
 
     private void OnImage(FederationImage image, Outbox<SourceEffect> outbox)
     {
-        var changes = image.TopicsChangedSince(_image);
+        var old = _image;
         _image = image;
-        foreach (var topic in changes.Select(change => _byName.GetValueOrDefault(change.Name)).OfType<SourceTopic>())
+        var topics = ReferenceEquals(old.Placements, image.Placements)
+            ? image.TopicsChangedSince(old).Select(changed => _byName.GetValueOrDefault(changed.Name)).OfType<SourceTopic>()
+            : _topics.Values;
+        foreach (var topic in topics.ToList())
         {
             if (Objection(topic) is { } objection)
             {
                 Refuse(topic, objection.Error, objection.Text, outbox);
             }
-            else
+            else if (!ReferenceEquals(old.Topics.GetValueOrDefault(topic.Name), image.Topics[topic.Name]))
             {
                 // Partitions or settings may have changed.
                 _unresolved.Add(topic.Name);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.Links;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -33,6 +34,9 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     private Instant? _refreshAt;
     private Instant? _heartbeatAt;
 
+    /// <summary>The clusters at both ends. Only the topics of their tenants may be followed.</summary>
+    public LinkRoute Route { get; init; } = new(LinkEnd.FirstClusterOf(region), LinkEnd.FirstClusterOf(destination));
+
     /// <summary>Bytes of batches that were pushed.</summary>
     public long PushedBytes { get; private set; }
 
@@ -62,13 +66,14 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
                 due = Earliest(due, broker.FetchAttempt == 0 ? null : broker.FetchedAt + FetchLimitOf(broker));
             }
 
-            return due;
+            return Earliest(due, _pacer?.Deadline);
         }
     }
 
     public void Step(SourceInput input, Now now, Outbox<SourceEffect> outbox)
     {
         _now = now.Monotonic;
+        _pacer?.Advance(_now);
         switch (input)
         {
             case SourceInput.Fetched fetched:
@@ -79,6 +84,9 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
                 break;
             case SourceInput.CreditsGranted granted:
                 _credits += granted.Bytes;
+                break;
+            case SourceInput.RateChanged changed:
+                OnRate(changed.Rate);
                 break;
             case SourceInput.EndsAcked acked:
                 OnAcked(acked);

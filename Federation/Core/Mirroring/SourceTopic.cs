@@ -10,6 +10,9 @@ internal sealed class SourceTopic(uint handle, string name, long fencingEpoch)
     public string Name => name;
     public long FencingEpoch => fencingEpoch;
 
+    /// <summary>Whose topic it is.</summary>
+    public string Tenant { get; } = Kernel.Ids.QualifiedName.Parse(name).Tenant;
+
     /// <summary>Empty before the cluster said it.</summary>
     public Guid Id { get; set; }
 
@@ -94,6 +97,17 @@ internal sealed class SourcePartition(SourceTopic topic, int index)
 
     /// <summary>When the source saw the ends that the copy has not reached.</summary>
     public LagMarks Marks { get; } = new();
+
+    /// <summary>
+    /// While the partition waits for its turn under a bandwidth limit: the end of its log. It is fetched from there, and nothing is pushed, so that its lag stays known.
+    /// </summary>
+    public long? WatchFrom { get; set; }
+
+    /// <summary>See <see cref="FetchAt.MaxBytes"/>.</summary>
+    public int MaxBytes { get; set; }
+
+    /// <summary>The offset that its next fetch has.</summary>
+    public long FetchOffset => WatchFrom ?? Position;
 
     /// <summary>A fetch of it makes sense now.</summary>
     public bool IsFetchable => IsWanted && !IsBoundsAsked && Leader >= 0;

@@ -7,8 +7,14 @@ namespace Federation.Core.Regions;
 /// <summary>Which of a region's processes is active for a role, and the control ledger's rules for changing that. Pure.</summary>
 public static class ActiveRoles
 {
-    /// <summary>The holder mirrors topics, applies the ledger to the cluster, and answers for the region. Other regions use its link.</summary>
+    /// <summary>The holder applies the ledger to the cluster, and answers for the region.</summary>
     public const string Control = "control";
+
+    /// <summary>
+    /// All link processes mirror. The holder decides which of them can, and other regions send forwarded writes to it. The role has no holder before the region's processes
+    /// first share its mirrors, because earlier releases refuse to give it one. Until then, the active control node does all of this.
+    /// </summary>
+    public const string Link = "link";
 
     /// <summary>All registries serve requests. Processes without one of their own use the holder's.</summary>
     public const string Registry = "registry";
@@ -17,7 +23,7 @@ public static class ActiveRoles
     public const string Http = "http";
 
     /// <summary>The roles that have a holder. A process that runs one announces an address under the role's name.</summary>
-    public static readonly ImmutableArray<string> All = [Control, Registry, Http];
+    public static readonly ImmutableArray<string> All = [Control, Link, Registry, Http];
 
     /// <summary>The holder of a role; null if no process has claimed it, because only one has ever run it.</summary>
     public static RoleHolder? HolderOf(FederationImage image, string region, string role) => image.Holders.GetValueOrDefault(KeyOf(region, role));
@@ -35,6 +41,7 @@ public static class ActiveRoles
     /// </summary>
     public static bool IsActive(FederationImage image, string region, string role, string node) =>
         HolderOf(image, region, role) is { } holder ? holder.Node == node
+        : role == Link ? IsActive(image, region, Control, node)
         : CandidatesOf(image, region, role).FirstOrDefault() is not { } first
             || first.Addresses[role] == image.Nodes.GetValueOrDefault(RegionNode.KeyOf(region, node))?.Addresses.GetValueOrDefault(role);
 

@@ -98,5 +98,6 @@ public sealed class RoleElection(string region, string node)
     /// <summary>Whether the process runs a role that another one runs or holds too.</summary>
     private bool IsContested(FederationImage image, string role) =>
         image.Nodes.GetValueOrDefault(RegionNode.KeyOf(region, node))?.Addresses.ContainsKey(role) == true
+        && (role != ActiveRoles.Link || ActiveRoles.HolderOf(image, region, role) is not null)
         && (ActiveRoles.HasOthers(image, region, role, node) || (ActiveRoles.HolderOf(image, region, role) is { } holder && holder.Node != node));
 }

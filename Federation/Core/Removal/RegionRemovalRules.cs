@@ -125,7 +125,7 @@ public static class RegionRemovalRules
 
         var (name, region) = (removed.Region, new RegionId(removed.Region));
         var nodes = image.Nodes.Values.Where(node => node.Region == region).ToList();
-        return image with
+        return Links.LinkRules.Without(image, name) with
         {
             Regions = image.Regions.Remove(name),
             RemovedRegions = image.RemovedRegions.SetItem(name, new(slot, [.. nodes.Select(static node => node.Name)])),

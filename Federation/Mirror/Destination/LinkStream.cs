@@ -1,8 +1,8 @@
 using System.Threading.Channels;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
 using Grpc.Core;
-using Kernel.Ids;
 using Protocol.Channels;
 using Protocol.Contracts.Link;
 using Protocol.Wire;
@@ -45,10 +45,14 @@ internal sealed class LinkStream : IDisposable
     /// </summary>
     /// <param name="address">The address of the source's link.</param>
     public static LinkStream Start(
-        int number, CallInvoker invoker, Uri address, RegionId region, RegionId source, long clockMs, TransactionSupport transactions, Action<MirrorInput> post)
+        int number, CallInvoker invoker, Uri address, LinkRoute route, long clockMs, TransactionSupport transactions, Action<MirrorInput> post)
     {
         var stream = new LinkStream(number, post);
-        var hello = new Hello { SourceRegion = source.Name, DestinationRegion = region.Name, ClockMs = clockMs };
+        var hello = new Hello
+        {
+            SourceRegion = route.Source.Region.Name, SourceCluster = route.Source.Cluster, ClockMs = clockMs,
+            DestinationRegion = route.Destination.Region.Name, DestinationCluster = route.Destination.Cluster, DestinationProcess = route.Destination.Process,
+        };
         _ = Task.Run(() => stream.RunAsync(invoker, address, hello, transactions));
         return stream;
     }

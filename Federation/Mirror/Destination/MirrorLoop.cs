@@ -1,3 +1,5 @@
+using Federation.Core.Homes;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -8,12 +10,13 @@ using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Channels;
 using Protocol.Contracts.Link;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror.Destination;
 
 /// <summary>
-/// The destination side of the link from one source region: owns its <see cref="MirrorMachine"/>, the stream and the connections to the local broker.
-/// It lives while some topic of that region is copied here.
+/// The destination side of one route: owns its <see cref="MirrorMachine"/>, the stream and the connections to the local cluster. It has a stream only while some
+/// partition takes the route.
 /// </summary>
 internal sealed class MirrorLoop : IAsyncDisposable
 {
@@ -22,6 +25,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private const int StreamWindowBytes = 8 * 1024 * 1024;
 
     private readonly MirrorOptions _options;
+    private readonly LinkRoute _route;
     private readonly MirrorMachine _machine;
     private readonly ReactorLoop<MirrorInput, MirrorEffect> _loop;
     private readonly CopyBroker _copies;
@@ -33,11 +37,13 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private Uri? _channelUri;
     private LinkStream? _stream;
     private int _streamNumber;
+    private (LinkLayout Layout, MirrorInput.ImageChanged Input)? _followed;
 
-    public MirrorLoop(MirrorOptions options, RegionId source, Action stepped, Action<MirrorLoop> failed)
+    /// <param name="options">With the cluster at the route's end.</param>
+    public MirrorLoop(MirrorOptions options, LinkRoute route, Action stepped, Action<MirrorLoop> failed)
     {
-        _options = options;
-        Source = source;
+        var source = route.Source.Region;
+        (_options, _route) = (options, route);
         _failed = failed;
         _machine = new(options.Region, source, options.Settings, new Prng((ulong)Random.Shared.NextInt64()));
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
@@ -47,7 +53,13 @@ internal sealed class MirrorLoop : IAsyncDisposable
     }
 
     /// <summary>Whose topics are copied.</summary>
-    public RegionId Source { get; }
+    public RegionId Source => _route.Source.Region;
+
+    /// <summary>The cluster with the mirrors.</summary>
+    public ClusterAddress Cluster => _options.Cluster;
+
+    /// <summary>Its machine has failed, and its owner should replace it now.</summary>
+    public bool IsRestartDue { get; set; }
 
     public long MirroredBytes => _loop.Read(() => _machine.MirroredBytes);
 
@@ -58,10 +70,16 @@ internal sealed class MirrorLoop : IAsyncDisposable
     /// <summary>Whether all of the topic's partitions follow, and if it cannot without a person, why.</summary>
     public (bool IsMirrored, string? Failure) Look(string topic) => _loop.Read(() => (_machine.IsMirrored(topic), _machine.FailureOf(topic)));
 
-    /// <summary>The federation's image has been swapped.</summary>
-    public void OnImageChanged()
+    /// <summary>The federation's image has been swapped. Calls must not overlap.</summary>
+    public void OnImageChanged(FederationImage image, LinkLayout layout)
     {
-        _loop.Post(new MirrorInput.ImageChanged(_options.View.Image));
+        var before = _followed?.Layout == layout ? _followed?.Input : null;
+        if (!ReferenceEquals(before?.Image.Topics, image.Topics))
+        {
+            _followed = (layout, new(image) { Shares = before?.Shares ?? (topic => layout.ShareOf(_route, topic)) });
+            _loop.Post(_followed.Value.Input);
+        }
+
         Uri? used;
         int stream;
         lock (_streamGate)
@@ -70,7 +88,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         }
 
         // The former process may still send heartbeats, although it has lost its role because it cannot reach its cluster.
-        if (used is not null && _options.LinkOf(Source) is { } present && present != used)
+        if (used is not null && SourceAddress() is { } present && present != used)
         {
             _loop.Post(new MirrorInput.StreamLost(stream, $"the link of {Source} is now at {present.Authority}"));
         }
@@ -126,7 +144,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
                 _stream?.Send(new() { Pause = partitions });
                 break;
             case MirrorEffect.OpenCopy open:
-                _ = _copies.OpenAsync(open);
+                _ = _copies.OpenAsync(open with { Source = _options.HomeOf?.Invoke(open.Topic) ?? open.Source });
                 break;
             case MirrorEffect.OpenStream open:
                 // Whoever ends the loop may come between, and would not see a stream that is only being made.
@@ -153,7 +171,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     {
         _stream?.Dispose();
         (_stream, _streamNumber) = (null, number);
-        if (_options.LinkOf(Source) is not { } uri)
+        if (SourceAddress() is not { } uri)
         {
             _loop.Post(new MirrorInput.StreamLost(number, $"where region {Source} has its link is not known"));
             return;
@@ -170,8 +188,11 @@ internal sealed class MirrorLoop : IAsyncDisposable
                 Limits.MaxLinkMessageBytes + MessageOverheadBytes);
         }
 
-        _stream = LinkStream.Start(number, _channel.CreateCallInvoker(), uri, _options.Region, Source, _options.Clock.WallMs, _transactions, _loop.Post);
+        _stream = LinkStream.Start(number, _channel.CreateCallInvoker(), uri, _route, _options.Clock.WallMs, _transactions, _loop.Post);
     }
+
+    private Uri? SourceAddress() =>
+        _route.Source.Process.Length == 0 ? _options.LinkOf(Source) : LinkRules.AddressOf(_options.View.Image, Source.Name, _route.Source.Process);
 
     private static void Drop(MirrorInput input)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Core.Bundles;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Federation.Core.Links;
 using Grpc.Core;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -32,6 +33,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
 
     private readonly MirrorOptions _options;
+    private readonly LinkRoute _route;
     private readonly RegionId _source;
     private readonly CancellationTokenSource _stop = new();
     private readonly PendingCommits _pending = new();
@@ -47,16 +49,18 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private Dictionary<string, ReplicaCut> _cuts = [];
     private ImmutableSortedDictionary<string, FederatedTopic>? _topicsOfCuts;
 
-    public OffsetsFollower(MirrorOptions options, RegionId source)
+    /// <param name="options">With the cluster at the route's end.</param>
+    /// <param name="route">Only the offsets of the tenants that live on both its clusters are imported.</param>
+    public OffsetsFollower(MirrorOptions options, LinkRoute route)
     {
         _options = options;
-        _source = source;
+        (_route, _source) = (route, route.Source.Region);
         _cluster = new ClusterConnector(options.Cluster, ClientId)
         {
             Limit = ClusterConnection.AppendLimit, LookUpLimit = ClusterConnection.QueryLimit, HasFixedVersions = true,
         }.Open();
         _import = new(_cluster, _pending, LinkProof.Of(options.Secret.Span, ApiKey.ImportOffsets));
-        _saved = new(_cluster, source);
+        _saved = new(_cluster, route.Source.Cluster);
         _loop = Task.Run(RunAsync);
     }
 
@@ -127,7 +131,10 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         using var channel = ServiceChannel.Open(address, _options.SecureConnections);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         silence.CancelAfter(Silence);
-        var request = new FollowOffsets { SourceRegion = _source.Name, DestinationRegion = _options.Region.Name };
+        var request = new FollowOffsets
+        {
+            SourceRegion = _source.Name, SourceCluster = _route.Source.Cluster, DestinationRegion = _options.Region.Name, DestinationCluster = _route.Destination.Cluster,
+        };
         request.Positions.AddRange(OffsetsMessages.ToMessages(progress.Positions));
         request.NewTopics.AddRange(newTopics);
         using var call = new GroupOffsets.GroupOffsetsClient(channel).Follow(request, cancellationToken: silence.Token);
@@ -159,7 +166,8 @@ internal sealed class OffsetsFollower : IAsyncDisposable
             {
                 var image = _options.View.Image;
                 LeaveOutRemovedRecords(image);
-                _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image));
+                _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image)
+                    || (image.Topics.TryGetValue(commit.Topic, out var topic) && !_route.Serves(image, topic.Tenant)));
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
                 await AskClusterAsync(() => _import.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
@@ -203,7 +211,8 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     {
         var image = _options.View.Image;
         progress.NoteBundles(image.Topics.Where(topic => image.BundleOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => image.BundleOf(topic.Value)!.ChangedMs));
-        var shared = image.Topics.Where(topic => topic.Value.IsIn(_options.Region) && topic.Value.IsIn(_source)).Select(topic => topic.Key).ToList();
+        var shared = image.Topics.Where(topic => topic.Value.IsIn(_options.Region) && topic.Value.IsIn(_source) && _route.Serves(image, topic.Value.Tenant))
+            .Select(topic => topic.Key).ToList();
         return [.. progress.FindNewTopics(shared).Take(MaxNewTopics)];
     }
 

@@ -1,24 +1,25 @@
+using Federation.Core.Homes;
+using Federation.Core.Links;
 using Kernel.Ids;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror.Groups;
 
-/// <summary>Runs one <see cref="OffsetsFollower"/> for each region that shares topics with this one, according to the control ledger. Thread-safe.</summary>
+/// <summary>Runs one <see cref="OffsetsFollower"/> for each pair of clusters that share topics, as far as the control ledger gives the pair to this process. Thread-safe.</summary>
 internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<RegionId, OffsetsFollower> _followers = [];
+    private readonly Dictionary<(LinkRoute Route, ClusterAddress Cluster), OffsetsFollower> _followers = [];
+    private readonly TopicTally<(TenantId, RegionId)> _sources = new(topic =>
+        topic.IsIn(options.Region) ? topic.Mirrors.Add(topic.Home).Where(region => region != options.Region).Select(region => (topic.Tenant, region)) : []);
+
+    private (object? Topics, LinkLayout Layout, bool IsActive) _seen = (null, LinkLayout.Empty, false);
+    private HashSet<LinkRoute> _routes = [];
     private bool _isStopped;
 
-    /// <summary>Starts followers for regions that now share topics, and stops those for regions that no longer do.</summary>
+    /// <summary>Starts followers for clusters that now share topics, and stops those for clusters that no longer do.</summary>
     public void OnImageChanged()
     {
-        var isActive = options.IsActive();
-        var shared = options.View.Image.Topics.Values
-            .Where(topic => topic.Home == options.Region || topic.Mirrors.Contains(options.Region))
-            .SelectMany(topic => topic.Mirrors.Add(topic.Home))
-            .Where(region => isActive && region != options.Region)
-            .ToHashSet();
-        List<OffsetsFollower> ended = [];
         lock (_gate)
         {
             if (_isStopped)
@@ -26,21 +27,25 @@ internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
                 return;
             }
 
-            foreach (var region in _followers.Keys.Except(shared).ToList())
+            var (image, isActive) = (options.View.Image, options.IsActive());
+            var layout = _seen.Layout.Follow(image);
+            if (!ReferenceEquals(image.Topics, _seen.Topics) || layout != _seen.Layout || isActive != _seen.IsActive)
             {
-                _followers.Remove(region, out var follower);
-                ended.Add(follower!);
+                _seen = (image.Topics, layout, isActive);
+                _routes = layout.OffsetRoutesTo(options.Region, options.Process, isActive, _sources.In(image));
             }
 
-            foreach (var region in shared.Where(region => !_followers.ContainsKey(region)))
+            var wanted = _routes.Select(route => (Route: route, Cluster: options.AddressOf(route.Destination.Cluster)!)).Where(static key => key.Cluster is not null).ToList();
+            foreach (var key in _followers.Keys.Except(wanted).ToList())
             {
-                _followers.Add(region, new OffsetsFollower(options, region));
+                _followers.Remove(key, out var follower);
+                _ = Task.Run(() => follower!.DisposeAsync().AsTask());
             }
-        }
 
-        foreach (var follower in ended)
-        {
-            _ = follower.DisposeAsync().AsTask();
+            foreach (var key in wanted.Where(key => !_followers.ContainsKey(key)))
+            {
+                _followers.Add(key, new(options with { Cluster = key.Cluster }, key.Route));
+            }
         }
     }
 

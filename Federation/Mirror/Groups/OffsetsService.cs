@@ -1,4 +1,5 @@
 using Federation.Core.Groups;
+using Federation.Core.Links;
 using Grpc.Core;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -65,14 +66,17 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         }
     }
 
-    private OffsetsLog NewLog(FollowOffsets request) => new(options.Cluster, $"federation-offsets-{request.DestinationRegion}");
+    private LinkRoute RouteOf(FollowOffsets request) =>
+        new(LinkEnd.Of(options.Region, request.SourceCluster), LinkEnd.Of(new(request.DestinationRegion), request.DestinationCluster));
+
+    private OffsetsLog NewLog(FollowOffsets request) => new(options.AddressOf(RouteOf(request).Source), $"federation-offsets-{request.DestinationRegion}");
 
     private async Task SendAsync(OffsetsLog log, FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
     {
-        var destination = new RegionId(request.DestinationRegion);
+        var route = RouteOf(request);
         var newTopics = request.NewTopics.ToHashSet(StringComparer.Ordinal);
         var nextReport = options.Clock.Monotonic + ReportInterval;
-        await using var shares = new KafkaStartOffsets(options.Cluster, $"federation-offsets-{destination}", options.Clock);
+        await using var shares = new KafkaStartOffsets(options.AddressOf(route.Source), $"federation-offsets-{request.DestinationRegion}", options.Clock);
         var isCurrent = false;
         while (!cancel.IsCancellationRequested)
         {
@@ -84,7 +88,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
             }
 
             // The destination may know earlier than this region that a topic is shared.
-            if (newTopics.Count > 0 && log.HasAllLeaders && newTopics.All(topic => IsShared(topic, destination))
+            if (newTopics.Count > 0 && log.HasAllLeaders && newTopics.All(topic => IsShared(topic, route))
                 && await SendStoredAsync(log, newTopics, request, stream, cancel).ConfigureAwait(false))
             {
                 newTopics.Clear();
@@ -94,7 +98,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
             (var commits, isCurrent) = await log.ReadAsync().ConfigureAwait(false);
             await (commits.Count == 0 ? soonest : Task.CompletedTask).ConfigureAwait(false);
             commits.AddRange(shares.TakeChanged(log.Brokers));
-            var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, destination) && !InternalGroups.Contains(commit.Group));
+            var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, route) && !InternalGroups.Contains(commit.Group));
             await WriteAsync(stream, log, wanted, cancel).ConfigureAwait(false);
 
             // Positions are sent last, after all commits before them.
@@ -201,6 +205,6 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
         return message;
     }
 
-    private bool IsShared(string topic, RegionId region) =>
-        options.View.Image.Topics.TryGetValue(topic, out var shared) && (shared.Home == region || shared.Mirrors.Contains(region));
+    private bool IsShared(string topic, LinkRoute route) =>
+        options.View.Image is var image && image.Topics.TryGetValue(topic, out var shared) && shared.IsIn(route.Destination.Region) && route.Serves(image, shared.Tenant);
 }

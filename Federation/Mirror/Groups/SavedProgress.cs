@@ -1,6 +1,5 @@
 using System.Globalization;
 using Federation.Core.Groups;
-using Kernel.Ids;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -9,13 +8,13 @@ using CommitTopic = Protocol.Wire.Messages.OffsetCommitRequest.OffsetCommitReque
 namespace Federation.Mirror.Groups;
 
 /// <summary>
-/// Stores the <see cref="FollowProgress"/> for one other region in this region's cluster, as committed offsets of an internal group. The position in a partition of
+/// Stores the <see cref="FollowProgress"/> for one cluster of another region in this region's cluster, as committed offsets of an internal group. The position in a partition of
 /// the other region's __consumer_offsets is stored for the same partition of this cluster's __consumer_offsets. If the other region has more partitions than this
 /// one, the further positions are not stored, and a restart reads these partitions from the start. A topic whose stored offsets were copied has an offset for its
 /// partition 0, which the cluster removes together with the topic. The metadata text of each offset is the topic id of the other region's __consumer_offsets, a
 /// space, and <see cref="ReadPosition.ReadUntilMs"/>. Methods throw the same exceptions as <see cref="ClusterConnection.CallAsync"/>.
 /// </summary>
-internal sealed class SavedProgress(ClusterClient cluster, RegionId source)
+internal sealed class SavedProgress(ClusterClient cluster, string source)
 {
     private const string LogName = "__consumer_offsets";
 
@@ -23,7 +22,7 @@ internal sealed class SavedProgress(ClusterClient cluster, RegionId source)
     private const short LastVersionWithNames = 9;
     private const short FirstFetchWithSeveralGroups = 8;
 
-    private readonly string _group = InternalGroups.FollowerOf(source.Name);
+    private readonly string _group = InternalGroups.FollowerOf(source);
     private bool _isCoordinatorKnown;
 
     /// <summary>Returns what was saved last, or no progress if nothing was.</summary>

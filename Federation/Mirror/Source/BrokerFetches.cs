@@ -98,7 +98,13 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
             request.Topics.Add(new()
             {
                 TopicId = topic.Key,
-                Partitions = [.. topic.Select(p => new FetchRequest.FetchTopic.FetchPartition { Partition = p.Partition, FetchOffset = p.Offset, PartitionMaxBytes = maxPartitionBytes })],
+                Partitions =
+                [
+                    .. topic.Select(p => new FetchRequest.FetchTopic.FetchPartition
+                    {
+                        Partition = p.Partition, FetchOffset = p.Offset, PartitionMaxBytes = p.MaxBytes > 0 ? Math.Min(p.MaxBytes, maxPartitionBytes) : maxPartitionBytes,
+                    }),
+                ],
             });
         }
 

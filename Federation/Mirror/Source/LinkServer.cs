@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Mirror.Groups;
+using Federation.Mirror.Sharing;
 using Kernel;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -14,27 +15,28 @@ using Protocol.Transport;
 
 namespace Federation.Mirror.Source;
 
-/// <summary>The listener of the mirror link: Kestrel with only the gRPC services, over HTTP/2.</summary>
+/// <summary>The listener of the mirror link: Kestrel with only the gRPC services, over HTTP/2. Disposing it ends their streams.</summary>
 internal sealed class LinkServer : IAsyncDisposable
 {
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(5);
 
     private readonly WebApplication _app;
+    private readonly LinkService _service;
+    private readonly OffsetsService _offsets;
     private readonly TunnelService _tunnel;
 
-    private LinkServer(WebApplication app, TunnelService tunnel, IPEndPoint endPoint)
-    {
-        _app = app;
-        _tunnel = tunnel;
-        EndPoint = endPoint;
-    }
+    private LinkServer(WebApplication app, LinkService service, OffsetsService offsets, TunnelService tunnel, IPEndPoint endPoint) =>
+        (_app, _service, _offsets, _tunnel, EndPoint) = (app, service, offsets, tunnel, endPoint);
 
     /// <summary>Where it listens.</summary>
     public IPEndPoint EndPoint { get; }
 
     /// <summary>Opens the port. Throws <see cref="IOException"/> when it is taken.</summary>
-    public static async Task<LinkServer> StartAsync(MirrorOptions options, LinkService service, OffsetsService offsets, TunnelService tunnel, CancellationToken cancel)
+    /// <param name="processes">Null if the region's other link processes do not use this listener.</param>
+    public static async Task<LinkServer> StartAsync(MirrorOptions options, LinkService service, ProcessService? processes, CancellationToken cancel)
     {
+        var (offsets, tunnel) = (new OffsetsService(options), new TunnelService(options));
+
         // Empty: the others read settings of the folder that the process happens to run in, and watch everything below it for changes, our
         // own logs included.
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -43,6 +45,10 @@ internal sealed class LinkServer : IAsyncDisposable
         builder.Services.AddSingleton(service);
         builder.Services.AddSingleton(offsets);
         builder.Services.AddSingleton(tunnel);
+        if (processes is not null)
+        {
+            builder.Services.AddSingleton(processes);
+        }
 
         // The process belongs to whoever embeds this; its signals are not Kestrel's.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
@@ -73,6 +79,11 @@ internal sealed class LinkServer : IAsyncDisposable
         app.MapGrpcService<LinkService>();
         app.MapGrpcService<OffsetsService>();
         app.MapGrpcService<TunnelService>();
+        if (processes is not null)
+        {
+            app.MapGrpcService<ProcessService>();
+        }
+
         try
         {
             await app.StartAsync(cancel).ConfigureAwait(false);
@@ -84,11 +95,13 @@ internal sealed class LinkServer : IAsyncDisposable
         }
 
         var address = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First();
-        return new(app, tunnel, new IPEndPoint(options.LinkBind.Address, new Uri(address).Port));
+        return new(app, service, offsets, tunnel, new IPEndPoint(options.LinkBind.Address, new Uri(address).Port));
     }
 
     public async ValueTask DisposeAsync()
     {
+        await _service.StopAsync().ConfigureAwait(false);
+        _offsets.Stop();
         _tunnel.Stop();
         using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(5));
         try
@@ -102,6 +115,7 @@ internal sealed class LinkServer : IAsyncDisposable
 
         await _app.DisposeAsync().ConfigureAwait(false);
         await _tunnel.DisposeAsync().ConfigureAwait(false);
+        _offsets.Dispose();
     }
 
     private sealed class NoLifetime : IHostLifetime

@@ -1,15 +1,20 @@
 using System.Collections.Concurrent;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
+using Federation.Core.Regions;
+using Federation.Mirror.Sharing;
 using Grpc.Core;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Link;
+using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror.Source;
 
 /// <summary>The link's gRPC service: greets destinations and gives each stream a <see cref="SourceLoop"/>. Holds the streams that are open.</summary>
-internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
+/// <param name="others">Null if no other process sends.</param>
+internal sealed class LinkService(MirrorOptions options, OtherProcesses? others) : Link.LinkBase
 {
     /// <summary>The version of the contract that this side speaks. A side must understand all versions from 1 to its own.</summary>
     public const uint Version = 2;
@@ -18,11 +23,15 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
     public const uint VersionWithoutTransactions = 1;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<RegionId, SourceLoop> _loops = [];
+    private readonly Dictionary<LinkRoute, SourceLoop> _loops = [];
     private readonly Dictionary<RegionId, long> _pushedBefore = [];
-    private readonly Dictionary<RegionId, IReadOnlyDictionary<(string Topic, int Partition), SourceProgress>> _progressBefore = [];
+    private readonly Dictionary<LinkRoute, IReadOnlyDictionary<(string Topic, int Partition), SourceProgress>> _progressBefore = [];
     private readonly ConcurrentDictionary<RegionId, DurationHistogram> _lags = new();
+    private LinkLimiter? _limiter;
     private bool _isStopped;
+
+    /// <summary>Keeps the streams within the links' bandwidth limits.</summary>
+    public LinkLimiter Limiter => LazyInitializer.EnsureInitialized(ref _limiter, () => new(options, () => Loops, others));
 
     /// <summary>See <see cref="SourceLoop.Lags"/>, for each destination since the start.</summary>
     public IReadOnlyDictionary<RegionId, DurationHistogram> Lags => _lags;
@@ -45,13 +54,26 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         lock (_gate)
         {
             var all = new Dictionary<RegionId, long>(_pushedBefore);
-            foreach (var (region, loop) in _loops)
+            foreach (var loop in _loops.Values)
             {
-                all[region] = all.GetValueOrDefault(region) + loop.PushedBytes;
+                all[loop.Destination] = all.GetValueOrDefault(loop.Destination) + loop.PushedBytes;
             }
 
             return all;
         }
+    }
+
+    /// <summary>The partitions that this process sends, each once for every destination. A stream knows all partitions of its topics, also those that take other routes.</summary>
+    public IEnumerable<PartitionMirrorStatus> Status()
+    {
+        var image = options.View.Image;
+        var layout = LinkLayout.Empty.Follow(image);
+        return Loops.SelectMany(loop => loop.Status().GroupBy(static status => status.Topic).SelectMany(topic =>
+            {
+                var share = image.Topics.TryGetValue(topic.Key, out var known) ? layout.ShareOf(loop.Route, known) : default;
+                return topic.Where(status => share.Has(status.Partition));
+            }))
+            .GroupBy(static status => (status.Region, status.Topic, status.Partition)).Select(static same => same.MaxBy(static status => status.CopyLogEnd)!);
     }
 
     public override async Task Follow(IAsyncStreamReader<FromDestination> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context)
@@ -59,14 +81,15 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         var cancel = context.CancellationToken;
         try
         {
-            var (destination, version) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            await using var loop = new SourceLoop(options, destination, hasTransactions: version > VersionWithoutTransactions)
+            var (route, cluster, version) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
+            await using var loop = new SourceLoop(options with { Cluster = cluster }, route, hasTransactions: version > VersionWithoutTransactions)
             {
-                Lags = _lags.GetOrAdd(destination, static _ => DurationHistogram.OfLatencies()),
+                Lags = _lags.GetOrAdd(route.Destination.Region, static _ => DurationHistogram.OfLatencies()),
             };
             try
             {
                 await EnterAsync(loop).ConfigureAwait(false);
+                Limiter.Divide();
                 await loop.RunAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
             }
             finally
@@ -87,7 +110,14 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         foreach (var loop in Loops)
         {
             loop.OnImageChanged();
+            if (options.AddressOf(loop.Route.Source.Cluster) != loop.Cluster)
+            {
+                // The next stream has the cluster's new addresses and credentials.
+                _ = loop.StopAsync();
+            }
         }
+
+        Limiter.OnImageChanged();
     }
 
     /// <summary>Ends all streams and takes no more.</summary>
@@ -98,13 +128,14 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
             _isStopped = true;
         }
 
+        Limiter.Dispose();
         foreach (var loop in Loops)
         {
             await loop.StopAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task<(RegionId Destination, uint Version)> GreetAsync(
+    private async Task<(LinkRoute Route, ClusterAddress Cluster, uint Version)> GreetAsync(
         IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         if (!await incoming.MoveNext(cancel).ConfigureAwait(false) || incoming.Current.BodyCase != FromDestination.BodyOneofCase.Hello)
@@ -113,7 +144,8 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         }
 
         var hello = incoming.Current.Hello;
-        if (hello.Version < 1 || !RegionId.IsLegal(hello.DestinationRegion))
+        if (hello.Version < 1 || !RegionId.IsLegal(hello.DestinationRegion)
+            || Math.Max(hello.DestinationProcess.Length, Math.Max(hello.SourceCluster.Length, hello.DestinationCluster.Length)) > RegionLimits.MaxNodeNameChars)
         {
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"version {hello.Version}, region '{hello.DestinationRegion}'"));
         }
@@ -123,12 +155,15 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
             throw new RpcException(new Status(StatusCode.FailedPrecondition, $"this is region {options.Region}, not {hello.SourceRegion}"));
         }
 
+        var route = new LinkRoute(
+            LinkEnd.Of(options.Region, hello.SourceCluster, options.Process), LinkEnd.Of(new(hello.DestinationRegion), hello.DestinationCluster, hello.DestinationProcess));
+        var cluster = options.AddressOf(route.Source);
         var answer = new Hello
         {
             Version = Math.Min(Version, hello.Version), SourceRegion = options.Region.Name, DestinationRegion = hello.DestinationRegion, ClockMs = options.Clock.WallMs,
         };
         await outgoing.WriteAsync(new() { Hello = answer }, cancel).ConfigureAwait(false);
-        return (new(hello.DestinationRegion), answer.Version);
+        return (route, cluster, answer.Version);
     }
 
     // A destination that comes anew has lost its old stream, whether or not this side has noticed.
@@ -142,20 +177,20 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
                 throw new OperationCanceledException();
             }
 
-            if (_loops.Remove(loop.Destination, out old))
+            if (_loops.Remove(loop.Route, out old))
             {
                 Remember(old);
             }
 
-            if (_progressBefore.Remove(loop.Destination, out var progress))
+            if (_progressBefore.Remove(loop.Route, out var progress))
             {
                 loop.GoOnFrom(progress);
             }
 
-            _loops.Add(loop.Destination, loop);
+            _loops.Add(loop.Route, loop);
         }
 
-        options.Logger.LogInformation("region {Destination} follows topics of {Region}", loop.Destination, options.Region);
+        options.Logger.LogInformation("region {Destination} follows topics of {Region}", loop.Route.Destination, loop.Route.Source);
         if (old is not null)
         {
             await old.StopAsync().ConfigureAwait(false);
@@ -166,14 +201,14 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
     {
         lock (_gate)
         {
-            if (_loops.GetValueOrDefault(loop.Destination) == loop)
+            if (_loops.GetValueOrDefault(loop.Route) == loop)
             {
-                _loops.Remove(loop.Destination);
+                _loops.Remove(loop.Route);
                 Remember(loop);
             }
         }
 
-        options.Logger.LogInformation("region {Destination} follows {Region} no more", loop.Destination, options.Region);
+        options.Logger.LogInformation("region {Destination} follows {Region} no more", loop.Route.Destination, loop.Route.Source);
     }
 
     private void Remember(SourceLoop loop)
@@ -181,7 +216,7 @@ internal sealed class LinkService(MirrorOptions options) : Link.LinkBase
         _pushedBefore[loop.Destination] = _pushedBefore.GetValueOrDefault(loop.Destination) + loop.PushedBytes;
         if (loop.Progress() is { Count: > 0 } progress)
         {
-            _progressBefore[loop.Destination] = progress;
+            _progressBefore[loop.Route] = progress;
         }
     }
 }

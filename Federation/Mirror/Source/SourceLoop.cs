@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Threading.Channels;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
 using Grpc.Core;
@@ -8,6 +9,7 @@ using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Link;
+using Protocol.Transport.Clusters;
 using Protocol.Wire;
 
 namespace Federation.Mirror.Source;
@@ -26,13 +28,14 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly CancellationTokenSource _end = new();
 
     /// <param name="hasTransactions">See <see cref="BrokerFetches"/>.</param>
-    public SourceLoop(MirrorOptions options, RegionId destination, bool hasTransactions)
+    /// <param name="options">With the cluster at the route's start.</param>
+    public SourceLoop(MirrorOptions options, LinkRoute route, bool hasTransactions)
     {
+        var destination = route.Destination.Region;
         _options = options;
-        Destination = destination;
         _cluster = new(
             options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
-        _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image);
+        _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image) { Route = route };
         _loop = new(_machine, options.Clock, new SourceInput.DeadlineReached(), Perform, Drop, Fail);
     }
 
@@ -40,7 +43,12 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly record struct Outgoing(FromSource Message, BatchPayload? Payload);
 
     /// <summary>Who follows.</summary>
-    public RegionId Destination { get; }
+    public RegionId Destination => Route.Destination.Region;
+
+    public LinkRoute Route => _machine.Route;
+
+    /// <summary>The cluster that is read.</summary>
+    public ClusterAddress Cluster => _options.Cluster;
 
     /// <summary>Gets the time from a commit here to its acknowledgement by the destination.</summary>
     public required DurationHistogram Lags { get; init; }
@@ -56,6 +64,12 @@ internal sealed class SourceLoop : IAsyncDisposable
 
     /// <summary>How far they were on an earlier stream.</summary>
     public void GoOnFrom(IReadOnlyDictionary<(string Topic, int Partition), SourceProgress> progress) => _loop.Post(new SourceInput.EarlierStream(progress));
+
+    /// <inheritdoc cref="SourceMachine.Demands"/>
+    public IReadOnlyDictionary<string, double> Demands() => _loop.Read(() => _machine.Demands(_options.Clock.Now));
+
+    /// <inheritdoc cref="SourceInput.RateChanged"/>
+    public void SetRate(LinkRate? rate) => _loop.Post(new SourceInput.RateChanged(rate));
 
     /// <summary>The federation's image has been swapped.</summary>
     public void OnImageChanged() => _loop.Post(new SourceInput.ImageChanged(_options.View.Image));

@@ -1,24 +1,20 @@
-using System.Collections.Concurrent;
-using System.Net.Sockets;
+using Federation.Core.Links;
 using Google.Protobuf;
 using Grpc.Core;
 using Protocol.Contracts.Tunnel;
-using Protocol.Transport;
 using Protocol.Transport.Clusters;
 
 namespace Federation.Mirror.Source;
 
 /// <summary>
-/// Connects gateways of other regions to the brokers of this region's cluster. They name a broker by its id, so they can reach nothing else.
+/// Connects gateways of other regions to the brokers of this region's clusters. They name a cluster, and a broker by its id, so they can reach nothing else.
 /// It passes bytes on unchanged: the gateways translate the names of an imported cluster.
 /// </summary>
 internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.BrokerTunnelBase, IAsyncDisposable
 {
     private const int ChunkBytes = 64 * 1024;
-    private readonly ConcurrentDictionary<int, (string Host, int Port)> _brokers = new();
-    private readonly ClusterClient _cluster = new(options.Cluster, "federation-tunnel", limit: ClusterConnection.QueryLimit);
+    private readonly Dictionary<string, TunnelCluster> _clusters = new(StringComparer.Ordinal);
     private readonly CancellationTokenSource _stopping = new();
-    private int _turn = -1;
 
     /// <summary>Ends all connections. Otherwise the server would wait for them when it stops.</summary>
     public void Stop() => _stopping.Cancel();
@@ -32,14 +28,16 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
             return;
         }
 
+        var first = requestStream.Current;
+        var asked = LinkEnd.Of(options.Region, first.Cluster);
         Stream connected;
         try
         {
-            connected = await ConnectAsync(requestStream.Current, cancel).ConfigureAwait(false);
+            connected = await ClusterOf(asked).ConnectAsync(first.HasBroker ? first.Broker : null, cancel).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
-            throw new RpcException(new(StatusCode.Unavailable, $"the cluster of {options.Region}: {e.Message}"));
+            throw new RpcException(new(StatusCode.Unavailable, $"the cluster of {asked}: {e.Message}"));
         }
 
         using var broker = connected;
@@ -66,87 +64,25 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
     public ValueTask DisposeAsync()
     {
         _stopping.Dispose();
-        return _cluster.DisposeAsync();
-    }
-
-    private async Task<Stream> ConnectAsync(TunnelBytes first, CancellationToken cancel)
-    {
-        if (!first.HasBroker)
+        lock (_clusters)
         {
-            return await ConnectToAnyAsync(cancel).ConfigureAwait(false);
-        }
-
-        var (host, port) = await FindAsync(first.Broker).ConfigureAwait(false);
-        try
-        {
-            return await ConnectAsync(host, port, cancel).ConfigureAwait(false);
-        }
-        catch (IOException)
-        {
-            // The broker's address may have changed: the next attempt asks the cluster for it.
-            _brokers.TryRemove(first.Broker, out _);
-            throw;
+            return new(Task.WhenAll([.. _clusters.Values.Select(static cluster => cluster.DisposeAsync().AsTask())]));
         }
     }
 
-    /// <summary>
-    /// Begins with another broker than the last time. That one may hang, or its machine may be gone: the gateway gives up sooner than a connection attempt, and asks again.
-    /// </summary>
-    private async Task<Stream> ConnectToAnyAsync(CancellationToken cancel)
+    private TunnelCluster ClusterOf(LinkEnd asked)
     {
-        var brokers = options.Bootstrap;
-        var first = (uint)Interlocked.Increment(ref _turn);
-        for (var i = 0; ; i++)
+        var address = options.AddressOf(asked);
+        lock (_clusters)
         {
-            var broker = brokers[(int)((first + (uint)i) % (uint)brokers.Count)];
-            try
+            if (!_clusters.TryGetValue(asked.Cluster, out var cluster) || cluster.Address != address)
             {
-                return await ConnectAsync(broker.Host, broker.Port, cancel).ConfigureAwait(false);
-            }
-            catch (IOException) when (i + 1 < brokers.Count && !cancel.IsCancellationRequested)
-            {
-                // Try the next broker.
-            }
-        }
-    }
-
-    private async Task<Stream> ConnectAsync(string host, int port, CancellationToken cancel)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        limit.CancelAfter(options.Settings.ConnectLimit);
-        Stream? stream = null;
-        try
-        {
-            stream = new NetworkStream(await HostNames.ConnectAsync(host, port, limit.Token).ConfigureAwait(false), ownsSocket: true);
-
-            // The gateway does not have this cluster's credentials. So sign in here, before the gateway uses the connection.
-            return options.Cluster.Access is { } access ? await access.OpenAsync(stream, host, "federation-tunnel", limit.Token).ConfigureAwait(false) : stream;
-        }
-        catch (Exception e) when (e is SocketException or OperationCanceledException or IOException)
-        {
-            stream?.Dispose();
-            if (e is IOException)
-            {
-                throw;
+                _ = cluster?.DisposeAsync().AsTask();
+                _clusters[asked.Cluster] = cluster = new(address, options.Settings.ConnectLimit);
             }
 
-            throw new IOException(e is SocketException ? $"{host}:{port}: {e.Message}" : $"no connection to {host}:{port} within {options.Settings.ConnectLimit.TotalSeconds:0} s", e);
+            return cluster;
         }
-    }
-
-    private async Task<(string Host, int Port)> FindAsync(int broker)
-    {
-        if (_brokers.TryGetValue(broker, out var known))
-        {
-            return known;
-        }
-
-        foreach (var found in (await _cluster.MetadataAsync([], CancellationToken.None).ConfigureAwait(false)).Brokers)
-        {
-            _brokers[found.NodeId] = (found.Host, found.Port);
-        }
-
-        return _brokers.TryGetValue(broker, out known) ? known : throw new IOException($"it has no broker {broker}");
     }
 
     private static async Task SendAsync(Stream broker, IAsyncStreamReader<TunnelBytes> from, CancellationToken cancel)

@@ -1,5 +1,4 @@
 using Federation.Core.Health;
-using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Mirror;
 using Federation.Standalone.Regions;
@@ -11,17 +10,11 @@ namespace Federation.Standalone.Parts;
 internal sealed class LinkPart : IRegionPart
 {
     private readonly MirrorNode _mirror;
-    private readonly string _region;
-    private readonly IFederationView _ledger;
 
-    private LinkPart(MirrorNode mirror, string region, IFederationView ledger)
-    {
-        _mirror = mirror;
-        _region = region;
-        _ledger = ledger;
-    }
+    private LinkPart(MirrorNode mirror) => _mirror = mirror;
 
-    public static async Task<LinkPart> StartAsync(RegionContext context, LinkRole role, CancellationToken cancel) => new(
+    /// <param name="reachesCluster">Whether this process can use the region's cluster.</param>
+    public static async Task<LinkPart> StartAsync(RegionContext context, LinkRole role, Func<bool> reachesCluster, CancellationToken cancel) => new(
         await MirrorNode.StartAsync(
             new MirrorOptions
             {
@@ -34,23 +27,27 @@ internal sealed class LinkPart : IRegionPart
                 SecureConnections = context.Federation.SecureConnections,
                 View = context.Ledger,
                 IsActive = () => context.IsActive,
+                Node = context.Federation.Node,
+                Execute = context.Ledger.ExecuteAsync,
+                CanWork = reachesCluster,
                 Logger = context.Logger("link"),
                 Clock = context.Clock,
             },
-            cancel).ConfigureAwait(false),
-        context.Region.Name,
-        context.Ledger);
+            cancel).ConfigureAwait(false));
 
-    /// <summary>The region's mirrors of other regions' topics.</summary>
-    public IReadOnlyList<PartitionMirrorStatus> Mirrors() => [.. _mirror.Status().Where(status => status.Region == _region)];
+    /// <summary>The region's mirrors of other regions' topics, in all its link processes.</summary>
+    public IReadOnlyList<PartitionMirrorStatus> Mirrors() => _mirror.RegionStatus();
+
+    /// <inheritdoc cref="MirrorNode.RefreshAsync"/>
+    public Task RefreshAsync() => _mirror.RefreshAsync();
 
     /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
-    public Dictionary<RegionId, long> MirroredBytes() => _mirror.Mirrored().ToDictionary(static source => source.Key, static source => source.Value.Bytes);
+    public IReadOnlyDictionary<RegionId, long> MirroredBytes() => _mirror.RegionBytes();
 
     /// <summary>Returns when the region has opened its mirror of the topic.</summary>
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) => _mirror.WaitUntilMirroredAsync(clusterName, cancel);
 
-    public IReadOnlyList<Finding> Findings() => [.. MirrorChecks.Of(Mirrors(), _ledger.Image)];
+    public IReadOnlyList<Finding> Findings() => _mirror.Findings();
 
     public void WriteMetrics(TextWriter writer, string labels) => _mirror.WriteMetrics(writer, labels);
 

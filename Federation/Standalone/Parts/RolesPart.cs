@@ -26,8 +26,8 @@ internal sealed class RolesPart : IRegionPart
     {
         (_context, _quotas) = (context, quotas);
 
-        // The registry's start waits for the reconcilers, so these must not wait for the start.
-        bool CanServe(string role) => reachesCluster() && (role == ActiveRoles.Control || context.Federation.IsStarted());
+        // The registry's start waits for the reconcilers and the mirrors, so these must not wait for the start.
+        bool CanServe(string role) => reachesCluster() && (role is ActiveRoles.Control or ActiveRoles.Link || context.Federation.IsStarted());
         _claims = new(
             context.Region, context.NodeName, context.Ledger, CanServe, region is null ? null : clock => new Reconcilers(this, region, clock), context.Clock, context.Logger("control"),
             region is null ? null : () => _monitors = new(context, region, onStopped: () => _monitors = null));

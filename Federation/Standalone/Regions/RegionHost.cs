@@ -79,7 +79,11 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
             if (options.Link is { } link)
             {
-                host.Add(await LinkPart.StartAsync(context, link, cancel).ConfigureAwait(false));
+                host.Add(await LinkPart.StartAsync(context, link, host.ReachesCluster, cancel).ConfigureAwait(false));
+            }
+
+            if (options is { Link: not null, Control: not null })
+            {
                 host.Add(new LeasePart(context));
             }
 
@@ -115,9 +119,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             Add(await ControlPart.StartAsync(_context, control, this, cancel).ConfigureAwait(false));
         }
 
-        if (Options.Control is not null || Options.Registry is not null || Options.Http is not null)
+        if (Options.Control is not null || Options.Link is not null || Options.Registry is not null || Options.Http is not null)
         {
-            bool ReachesCluster() => Find<ClusterPart>()?.HasController != false && Find<GatewayPart>()?.IsReady != false;
             Add(new RolesPart(_context, Find<ControlPart>()?.Region, Find<QuotaPart>(), ReachesCluster));
         }
 
@@ -154,7 +157,9 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => Find<LinkPart>()?.Mirrors() ?? [];
 
-    public IReadOnlyDictionary<RegionId, long> MirroredBytes() => Find<LinkPart>()?.MirroredBytes() ?? [];
+    public IReadOnlyDictionary<RegionId, long> MirroredBytes() => Find<LinkPart>()?.MirroredBytes() ?? ReadOnlyDictionary<RegionId, long>.Empty;
+
+    public Task RefreshMirrorsAsync() => Find<LinkPart>()?.RefreshAsync() ?? Task.CompletedTask;
 
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) =>
         Find<LinkPart>()?.WaitUntilMirroredAsync(clusterName, cancel) ?? Task.Delay(Timeout.Infinite, cancel);
@@ -228,6 +233,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             }
         }
     }
+
+    private bool ReachesCluster() => Find<ClusterPart>()?.HasController != false && Find<GatewayPart>()?.IsReady != false;
 
     private void Add(IRegionPart part)
     {

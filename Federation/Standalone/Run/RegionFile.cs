@@ -106,6 +106,11 @@ internal sealed class RegionFile
 
         // The process with the region's first control node has the region's name.
         var name = _root.Text("node") ?? (broker.Controllers.Count > 0 && (isStandby || !Has("control")) ? $"{_region}-{broker.NodeId}" : _region);
+        if (Has("link") && !Has("control") && name == _region)
+        {
+            _root.Mistake("roles", $"has link without control, so this process needs a name that differs from the region's; add it, as `node: {_region}-link-1`");
+        }
+
         var listed = _root.Section("control-nodes");
         var controlName = Has("control") && (isStandby || listed.Names.Contains(name)) ? name : _region;
         var controlNodes = ControlNodes.Read(_root, listed, controlName, _tls is null ? "http" : "https", region.Control?.Peers ?? witness);
@@ -248,9 +253,9 @@ internal sealed class RegionFile
             _root.Mistake("roles", $"{own} is for regions with brokers of their own, but `cluster` is kafka; remove the role, or the line `cluster`");
         }
 
-        if (roles.Contains("link") != roles.Contains("control"))
+        if (roles.Contains("control") && !roles.Contains("link"))
         {
-            _root.Mistake("roles", "link and control of a region run in one process: name both, or neither");
+            _root.Mistake("roles", "has control, which needs link in the same process; add that role");
         }
 
         return [.. roles];

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -17,7 +18,11 @@ internal sealed class SimulatedLink
     private readonly Prng _prng;
     private SimulatedReactor<MirrorInput, MirrorEffect> _reactor = null!;
     private readonly HashSet<BatchPayload> _atDestination = [];
+    private readonly LinkRoute? _route;
     private Stream? _stream;
+    private LinkLayout _layout = LinkLayout.Empty;
+    private Func<FederatedTopic, PartitionShare>? _shares;
+    private LinkRate? _rate;
 
     public SimulatedLink(ulong seed, MirrorSettings? settings = null)
     {
@@ -25,6 +30,14 @@ internal sealed class SimulatedLink
         Settings = settings ?? new MirrorSettings { WindowBytes = 20_000, MaxAppendBytes = 6000, MaxFetchBytes = 8000, FailedRetry = TimeSpan.FromSeconds(3) };
         Cluster = new(Time, new(_prng.NextBits()));
         Copies = new(Time, new(_prng.NextBits()), (topic, partition) => Cluster.Topics[topic].Logs[partition]);
+        RestartDestination();
+    }
+
+    /// <summary>Another route between the same clusters. It learns of the ledger only by <see cref="Follow"/>.</summary>
+    public SimulatedLink(SimulatedLink first, LinkRoute route, ulong seed)
+    {
+        (_prng, _route) = (new(seed), route);
+        (Time, Settings, Cluster, Copies, OneWay) = (first.Time, first.Settings, first.Cluster, first.Copies, first.OneWay);
         RestartDestination();
     }
 
@@ -62,6 +75,25 @@ internal sealed class SimulatedLink
 
     public void Forget(string topic) => Swap(Image with { Topics = Image.Topics.Remove(topic) });
 
+    /// <summary>Both sides of a route learn of an image.</summary>
+    public void Follow(FederationImage image)
+    {
+        if (_shares is null || !_layout.Describes(image))
+        {
+            var layout = _layout = _layout.Follow(image);
+            _shares = topic => layout.ShareOf(_route!, topic);
+        }
+
+        Swap(image);
+    }
+
+    /// <summary>Sets the rate of this stream and of later ones.</summary>
+    public void SetRate(LinkRate? rate)
+    {
+        _rate = rate;
+        _stream?.Source?.Post(new SourceInput.RateChanged(rate));
+    }
+
     /// <summary>The destination's process is killed and starts anew; its calls to the broker run on.</summary>
     public void RestartDestination()
     {
@@ -80,7 +112,7 @@ internal sealed class SimulatedLink
         Machine = new(Us, Eu, Settings, new(_prng.NextBits()));
         SimulatedReactor<MirrorInput, MirrorEffect> reactor = null!;
         _reactor = reactor = new(Machine, Time, new MirrorInput.DeadlineReached(), e => Perform(e, reactor));
-        _reactor.Post(new MirrorInput.ImageChanged(Image));
+        _reactor.Post(new MirrorInput.ImageChanged(Image) { Shares = _shares });
     }
 
     /// <summary>The stream breaks, and with it the source's side of it. Unnoticed: the destination hears nothing any more, nor that.</summary>
@@ -109,7 +141,7 @@ internal sealed class SimulatedLink
     {
         Image = image with { Version = Image.Version + 1 };
         // The two regions learn of it at different times.
-        Time.After(TimeSpan.FromMilliseconds(_prng.Next(30)), () => _reactor.Post(new MirrorInput.ImageChanged(Image)));
+        Time.After(TimeSpan.FromMilliseconds(_prng.Next(30)), () => _reactor.Post(new MirrorInput.ImageChanged(Image) { Shares = _shares }));
         Time.After(TimeSpan.FromMilliseconds(_prng.Next(30)), () => _stream?.Source?.Post(new SourceInput.ImageChanged(Image)));
     }
 
@@ -177,7 +209,7 @@ internal sealed class SimulatedLink
             stream.Machine = new(Eu, Us, Settings, new(_prng.NextBits()), Image);
             stream.Source = new(stream.Machine, Time, new SourceInput.DeadlineReached(), e => Perform(e, stream));
             ToDestination(stream, () => reactor.Post(new MirrorInput.StreamOpened(number)), lost: null);
-            stream.Source.Post(new SourceInput.DeadlineReached());
+            stream.Source.Post(new SourceInput.RateChanged(_rate));
         });
     }
 

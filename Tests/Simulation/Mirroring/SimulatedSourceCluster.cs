@@ -44,6 +44,7 @@ internal sealed class SimulatedSourceCluster(SimulatedTime time, Prng prng)
 internal sealed class SimulatedFetchSession(SimulatedSourceCluster cluster, SimulatedTime time, Prng prng, int broker, Func<BatchPayload, BatchPayload> track)
 {
     private readonly Dictionary<(Guid, int), (long Offset, long Hw, long Start)> _partitions = [];
+    private readonly Dictionary<(Guid, int), int> _maxBytes = [];
     private readonly List<(Guid, int)> _order = [];
     private int _incarnation = -1;
 
@@ -106,6 +107,7 @@ internal sealed class SimulatedFetchSession(SimulatedSourceCluster cluster, Simu
                 }
 
                 _partitions[(set.TopicId, set.Partition)] = (set.Offset, -1, -1);
+                _maxBytes[(set.TopicId, set.Partition)] = set.MaxBytes > 0 ? Math.Min(set.MaxBytes, 4000) : 4000;
             }
 
             foreach (var forget in fetch.Forget)
@@ -153,7 +155,7 @@ internal sealed class SimulatedFetchSession(SimulatedSourceCluster cluster, Simu
             }
 
             var log = topic.Logs[index];
-            var (error, bytes) = log.Read(offset, Math.Min(budget, 4000), budget == fetch.MaxBytes, prng);
+            var (error, bytes) = log.Read(offset, Math.Min(budget, _maxBytes[(id, index)]), budget == fetch.MaxBytes, prng);
             if (error != ErrorCode.None)
             {
                 found.Add(new(id, index, error, -1, -1, null));

@@ -73,6 +73,14 @@ internal sealed class TestRegion : IAsyncDisposable
         return region;
     }
 
+    /// <summary>A cluster without a mirror node.</summary>
+    public static async Task<TestRegion> StartBrokerAsync(string name)
+    {
+        var region = new TestRegion(name, new(), new(), null, []);
+        await region.StartBrokerAsync();
+        return region;
+    }
+
     public async Task StartBrokerAsync()
     {
         Broker = await BrokerNode.StartAsync(new BrokerOptions
@@ -259,7 +267,7 @@ internal sealed class TestRegion : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await Mirror.StopAsync();
+        await (Mirror?.StopAsync() ?? Task.CompletedTask);
         if (_client is not null)
         {
             await _client.DisposeAsync();

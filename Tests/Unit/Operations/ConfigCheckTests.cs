@@ -75,7 +75,9 @@ public sealed class ConfigCheckTests(ConfigCheckTests.NamedFiles files) : IClass
     [InlineData(
         "region: third\nroles: [witness]\ncontrol-nodes: {eu: a, us: b, ap: c}",
         "region.yaml:3: control-nodes needs at least 3 nodes for the role witness, with this one; name it third, as in `region`")]
-    [InlineData(Region + "roles: [broker, link]\ncontrol-nodes: {eu-west: a}", "region.yaml:2: roles link and control of a region run in one process: name both, or neither")]
+    [InlineData(Region + "roles: [broker, link]\ncontrol-nodes: {eu-west: a}",
+        "region.yaml:2: roles has link without control, so this process needs a name that differs from the region's; add it, as `node: eu-west-link-1`")]
+    [InlineData(Region + "roles: [broker, control]", "region.yaml:2: roles has control, which needs link in the same process; add that role")]
     [InlineData(
         Region + "roles: [gateway]\ncontrol-nodes: {eu-west: a}",
         "region.yaml:1: cluster is missing: without the role broker, name the region's brokers, as `cluster: {bootstrap: [\"broker-1:19092\"]}`")]

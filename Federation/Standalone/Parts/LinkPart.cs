@@ -21,6 +21,7 @@ internal sealed class LinkPart : IRegionPart
                 Region = context.Region,
                 LinkBind = role.Listener.Bind,
                 Cluster = context.Cluster,
+                ClusterOf = name => context.Clusters.Find(name)?.Address,
                 Secret = context.Federation.Secret,
                 LinkOf = region => context.AddressesOf(region)?.Link,
                 SecureListener = context.Federation.Tls is { } server ? server.Listen : null,

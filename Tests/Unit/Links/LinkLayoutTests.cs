@@ -34,7 +34,7 @@ public class LinkLayoutTests
 
     /// <summary>Processes of different releases must agree.</summary>
     [Fact]
-    public void The_owners_never_change() => Assert.Equal("GOLDEN", string.Concat(PartitionOwners.Of("us/demo.t", 12, ["a", "b", "c"])));
+    public void The_owners_never_change() => Assert.Equal("cbabcbcbacaa", string.Concat(PartitionOwners.Of("us/demo.t", 12, ["a", "b", "c"])));
 
     [Fact]
     public void Each_partition_takes_exactly_one_route_between_its_tenants_clusters()

@@ -42,9 +42,9 @@ public sealed class LinkMembership(string region, string node)
 
         _lastCall = now;
         var sharers = LinkRules.SharersOf(image, region);
-        foreach (var gone in _sharers.Except(sharers))
+        foreach (var gone in _sharers.Except(sharers).Where(_working.ContainsKey))
         {
-            _working.Remove(gone);
+            _working[gone] = (now, _working[gone].Last);
         }
 
         _sharers = sharers;
@@ -62,8 +62,14 @@ public sealed class LinkMembership(string region, string node)
             [.. sharers.Where(process => now - _watchedSince > SilenceLimit && (!_working.TryGetValue(process, out var known) || now - known.Last > SilenceLimit))];
 
         // A region's only link process writes nothing.
-        var isEnough = sharers.Length + join.Count - leave.Count >= (sharers.IsEmpty ? 2 : 1);
-        return isEnough && join.Count + leave.Count > 0 ? new(region, node, join, leave) : null;
+        if (join.Count + leave.Count == 0 || sharers.Length + join.Count - leave.Count < (sharers.IsEmpty ? 2 : 1))
+        {
+            return null;
+        }
+
+        // A process may join and leave again before the next call.
+        _sharers = sharers.AddRange(join);
+        return new(region, node, join, leave);
     }
 
     /// <summary>The command with which a process that stops gives its partitions to the others at once; null if it has none, or there are no others.</summary>

@@ -59,7 +59,7 @@ public static class ActiveRoles
         var node = image.Nodes.GetValueOrDefault(RegionNode.KeyOf(claim.Region, claim.Node));
         foreach (var (role, seen) in claim.Seen)
         {
-            if (!All.Contains(role) || node?.Addresses.ContainsKey(role) != true)
+            if (!All.Contains(role) || node?.Addresses.ContainsKey(role) != true || (role == Link && HolderOf(image, claim.Region, role) is null))
             {
                 return Refuse(FederationError.NotFound, $"{claim.Region}/{claim.Node} has not announced the role {role}");
             }

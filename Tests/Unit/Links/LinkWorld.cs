@@ -54,9 +54,9 @@ internal sealed class LinkWorld : IAsyncDisposable
     /// <summary>Waits until all partitions of a topic are reported to have this many records, and compares the bytes.</summary>
     public static async Task UntilEqualAsync(TestRegion home, TestRegion mirror, FederatedTopic topic, long end, Func<IEnumerable<PartitionMirrorStatus>> status)
     {
-        await Wait.UntilClientSeesAsync(
+        await Wait.UntilAsync(
             () => status().Count(s => s.Topic == topic.ClusterName && s is { State: MirrorState.Following } && s.CopyLogEnd == end) == topic.Partitions,
-            () => string.Join('\n', status()));
+            $"the mirror of {topic.ClusterName} does not reach offset {end}");
         for (var partition = 0; partition < topic.Partitions; partition++)
         {
             Assert.Equal(

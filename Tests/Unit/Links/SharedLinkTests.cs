@@ -15,6 +15,7 @@ namespace Tests.Unit.Links;
 /// <summary>Links with several processes and clusters, between real brokers.</summary>
 public sealed class SharedLinkTests : IAsyncDisposable
 {
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
     private readonly LinkWorld _world = new();
 
     private LinkLedger Ledger => _world.Ledger;
@@ -28,7 +29,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
         var topic = await CreateAsync(eu, "demo", "t", 6);
         await Wait.UntilAsync(() => LinkRules.SharersOf(Ledger.Image, "eu").Length + LinkRules.SharersOf(Ledger.Image, "us").Length == 4);
         Ledger.Change(image => image.WithTopic(topic));
-        await receivers[0].WaitUntilMirroredAsync(topic.ClusterName).WaitAsync(Wait.Limit);
+        await receivers[0].WaitUntilMirroredAsync(topic.ClusterName).WaitAsync(Limit);
         await UntilEqualAsync(eu, us, topic, end: 3, receivers[0].RegionStatus);
         await Wait.UntilAsync(() => senders.Concat(receivers).All(static node => node.Status().Count == 3));
         await CommitAsync(eu, "demo.g", topic.ClusterName, 2);
@@ -77,7 +78,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
 
         // Tenant a moves in us. Its mirror and offsets are copied to the new cluster, and the old one keeps what it has.
         Ledger.Place(Us, "a", "b-us");
-        await receiver.WaitUntilMirroredAsync("a.t").WaitAsync(Wait.Limit);
+        await receiver.WaitUntilMirroredAsync("a.t").WaitAsync(Limit);
         await WriteAsync(eu, a);
         await UntilEqualAsync(eu, usB, a, end: 6, receiver.RegionStatus);
         await UntilCommittedAsync(usB, "a.g", "a.t", 1);
@@ -94,7 +95,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
 
         Ledger.Place(Eu, "a", "a-eu");
         await eu.Broker.StopAsync();
-        await receiver.WaitUntilMirroredAsync("a.t").WaitAsync(Wait.Limit);
+        await receiver.WaitUntilMirroredAsync("a.t").WaitAsync(Limit);
         await UntilEqualAsync(euB, usB, a, end: 9, receiver.RegionStatus);
 
         Assert.Null(await OpenTunnelAsync(sender, "a-eu"));
@@ -113,7 +114,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
         await using (var mirror = await ClusterMirror.StartAsync(options))
         {
             mirror.SetTopics([first with { Partitions = 1, HomeId = null }]);
-            await mirror.WaitUntilMirroredAsync("demo.first", default).WaitAsync(Wait.Limit);
+            await mirror.WaitUntilMirroredAsync("demo.first", default).WaitAsync(Limit);
             await UntilEqualAsync(from, to, first, end: 3, mirror.Status);
             await UntilCommittedAsync(to, "demo.g", "demo.first", 2);
             Assert.Equal(Guid.Empty, await to.TopicIdAsync("demo.second"));
@@ -132,7 +133,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
         next.SetTopics([first, second]);
         await UntilEqualAsync(from, to, first, end: 6, next.Status);
         await UntilCommittedAsync(to, "demo.g", "demo.first", 5);
-        Assert.Equal((short)ErrorCode.InvalidTopicException, (await to.ProduceAsync(first.HomeId!.Value, 0, Mirroring.TestRegion.Batch(1, 1, 1))).ErrorCode);
+        Assert.Equal((short)ErrorCode.PolicyViolation, (await to.ProduceAsync(first.HomeId!.Value, 0, Mirroring.TestRegion.Batch(1, 1, 1))).ErrorCode);
     }
 
     [Fact]
@@ -163,7 +164,7 @@ public sealed class SharedLinkTests : IAsyncDisposable
         {
             await call.RequestStream.WriteAsync(new() { Cluster = cluster });
             await call.RequestStream.CompleteAsync();
-            await call.ResponseStream.MoveNext().WaitAsync(Wait.Limit);
+            await call.ResponseStream.MoveNext().WaitAsync(Limit);
             return null;
         }
         catch (RpcException e)

@@ -17,7 +17,7 @@ const string Usage = """
 
     Loadtests costs [options]   what gateway, brokers, mirror and registry cost, beside Apache Kafka and with the aims, as one table
       --rows produce,fetch,tls,connections,brokers,partitions,up,registry (all)  --kafka yes|no  --peers FOLDER (../shared/peers)
-      --rounds N (3)  --seconds S (1.5)  --warmup S (9)  --schemas N (100000)
+      --rounds N (3)  --seconds S (1)  --warmup S (9)  --schemas N (100000)
 
     Loadtests bench [options]   the broker directly, through the gateway and through the mirror, as one table
 

@@ -12,7 +12,7 @@ internal sealed class ClusterRows(CostsOptions options, Started started)
     private const int IdlePartitionsOfTopic = 100;
 
     /// <summary>This load has few requests in a second, and three processes compile at the same time. So they need a longer warm-up.</summary>
-    private const int WarmUpFactor = 5;
+    private const int WarmUpFactor = 4;
 
     private readonly Kload _kload = new(options.Peers, started);
     private Task<BenchRegion>? _region;

@@ -13,7 +13,7 @@ public sealed record CostsOptions
     public int Rounds { get; init; } = 3;
 
     /// <summary>Duration of each measurement of throughput. Those of processor time take twice as long.</summary>
-    public double Seconds { get; init; } = 1.5;
+    public double Seconds { get; init; } = 1;
 
     /// <summary>For how long Apache Kafka gets each kind of load before it is measured, so that its JIT compiler has finished. Federation gets a third of it.</summary>
     public double WarmUpSeconds { get; init; } = 9;

@@ -68,6 +68,11 @@ internal static class CapacityCommand
         Print(["OPTION", "VALUE", "MEANING"], plan.Assumptions.Select(static one => new[] { one.Option, one.IsDefault ? $"{one.Value} (default)" : one.Value, one.Meaning }));
         Print(["STEP", "RESULT", "ARITHMETIC"], plan.Steps.Select(static step => new[] { step.Name, Amount.Of(step.Value, step.Unit).Text, step.Arithmetic }));
         to.WriteLine(Summary(plan));
+        foreach (var warning in plan.Warnings)
+        {
+            Output.Line(to, warning, "yellow");
+        }
+
         return ExitCode.Ok;
     }
 

@@ -27,6 +27,9 @@ internal sealed record CapacityPlan
     /// <summary>Of all links together.</summary>
     public required double BytesPerSecondBetweenRegions { get; init; }
 
+    /// <summary>The limits of one federation that the plan exceeds, each with what helps.</summary>
+    public IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>The options, with the defaults of those that were not given.</summary>
     public IReadOnlyList<CapacityAssumption> Assumptions { get; init; } = [];
 

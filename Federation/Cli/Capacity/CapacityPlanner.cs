@@ -1,3 +1,4 @@
+using Kernel;
 using static Federation.Cli.Capacity.Amount;
 
 namespace Federation.Cli.Capacity;
@@ -7,6 +8,12 @@ internal sealed class CapacityPlanner
 {
     /// <summary>No company has that many brokers in a region, so a larger result comes from a wrong unit.</summary>
     public const long MaxMachines = 1_000_000;
+
+    /// <summary>The setting gateway.number ends at 99.</summary>
+    public const long MaxGatewaysPerRegion = 100;
+
+    /// <summary>The processes that the control ledger takes.</summary>
+    public const long MaxProcesses = 1_000;
 
     private const double MonthSeconds = 30 * 86_400;
 
@@ -20,7 +27,30 @@ internal sealed class CapacityPlanner
 
     /// <summary>Throws <see cref="InvalidDataException"/> if the options contradict each other, or if the result is absurd.</summary>
     /// <param name="input">Each value by itself must be within the range of its option.</param>
-    public static CapacityPlan Plan(CapacityInput input) => WhyImpossible(input) is { } why ? throw new InvalidDataException(why) : new CapacityPlanner(input).Calculate();
+    public static CapacityPlan Plan(CapacityInput input)
+    {
+        var plan = WhyImpossible(input) is { } why ? throw new InvalidDataException(why) : new CapacityPlanner(input).Calculate();
+        return plan with { Warnings = [.. WarningsOf(plan)] };
+    }
+
+    private static IEnumerable<string> WarningsOf(CapacityPlan plan)
+    {
+        if (plan.Gateways > MaxGatewaysPerRegion)
+        {
+            yield return $"A region has at most {MaxGatewaysPerRegion} gateways. Use faster ones (--gateway-speed), compression, more regions, or several federations.";
+        }
+
+        if (plan.Regions * (plan.Brokers + plan.Gateways + plan.LinkProcesses) > MaxProcesses)
+        {
+            yield return $"A federation has at most {Of(MaxProcesses).Text} processes, without brokers of Apache Kafka. "
+                + "Use larger machines, several roles in one process, tiered storage, or several federations.";
+        }
+
+        if (plan.Regions * plan.Clusters > Limits.MaxRegions)
+        {
+            yield return $"A federation has at most {Limits.MaxRegions} clusters. Use larger clusters, or several federations.";
+        }
+    }
 
     private static string? WhyImpossible(CapacityInput input) =>
         input.Mirrors >= input.Regions ? $"--mirrors {input.Mirrors} needs --regions {input.Mirrors + 1} or more: a mirror is in another region than the home"

@@ -53,6 +53,19 @@ public sealed class CapacityTests
     }
 
     [Theory]
+    [InlineData("--rate 1M --retention 1d")]
+    [InlineData("--rate 10M --retention 1d", "100 gateways")]
+    [InlineData("--rate 10M --retention 7d --gateway-speed 1GB/s", "1,000 processes")]
+    [InlineData("--rate 100M --retention 7d", "100 gateways", "1,000 processes", "64 clusters")]
+    public async Task A_plan_names_the_limits_of_a_federation_that_it_exceeds(string options, params string[] limits)
+    {
+        var output = (await Fed.RunAsync(["capacity", .. options.Split(' ')])).Output;
+        Assert.Equal(limits.Length, output.Split(" has at most ").Length - 1);
+        Assert.All(limits, limit => Assert.Contains($" has at most {limit}", output, StringComparison.Ordinal));
+        Assert.Equal(CapacityPlanner.MaxProcesses, Federation.Core.Regions.RegionLimits.MaxNodes);
+    }
+
+    [Theory]
     [InlineData("", "--rate")]
     [InlineData("--rate 0", "--rate takes 1/s to 1000G/s, not 0")]
     [InlineData("--rate 10MB/s", "not a whole number of records per second")]

@@ -19,7 +19,7 @@ internal sealed class AddressBook(FederationOptions options, IFederationView led
         get
         {
             var image = ledger.Image;
-            if (_newest is not { } newest || !ReferenceEquals(newest.Image, image))
+            if (_newest is not { } newest || !newest.Describes(image))
             {
                 _newest = newest = new(image, Of(image));
             }
@@ -35,5 +35,10 @@ internal sealed class AddressBook(FederationOptions options, IFederationView led
     /// <summary>This process uses its own services. But only the active control node answers for the region, and the ledger says which one that is.</summary>
     private static RegionAddresses Join(RegionAddresses here, RegionAddresses announced) => here.Or(announced) with { Peers = announced.Peers ?? here.Peers };
 
-    private sealed record Entry(FederationImage Image, IReadOnlyList<RegionAddresses> Regions);
+    private sealed record Entry(FederationImage Image, IReadOnlyList<RegionAddresses> Regions)
+    {
+        /// <summary>Finding the addresses takes all processes of the federation, and most changes of the ledger are about topics and leases.</summary>
+        public bool Describes(FederationImage image) =>
+            ReferenceEquals(Image.Regions, image.Regions) && ReferenceEquals(Image.Nodes, image.Nodes) && ReferenceEquals(Image.Holders, image.Holders);
+    }
 }

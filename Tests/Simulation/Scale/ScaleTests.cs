@@ -150,7 +150,7 @@ public sealed class ScaleTests(ITestOutputHelper output)
         var memory = printsMemory ? $", the ledger in memory {Megabytes(GC.GetTotalMemory(forceFullCollection: true) - before)}" : "";
         Assert.Equal(topics.Select(static topic => topic.HomeId), read.Topics.Values.Select(static topic => topic.HomeId));
 
-        // A backup has the whole ledger in one entry.
+        // A stored copy has the whole ledger in one entry.
         Assert.InRange(snapshot.Length, 1, Limits.MaxLedgerEntryBytes);
         Assert.InRange(reportBytes, 1, PeerChannel.MaxReplyBytes);
         Assert.InRange(federation.Ledger.LargestEntryBytes, 1, Limits.MaxControlEntryBytes);

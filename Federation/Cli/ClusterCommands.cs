@@ -1,16 +1,31 @@
 using System.CommandLine;
+using Federation.Cli.Clusters;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli;
 
-/// <summary>`fed cluster …`: the brokers of a region.</summary>
+/// <summary>`fed cluster …`: the clusters of regions, and their brokers.</summary>
 internal static class ClusterCommands
 {
+    /// <summary>Names one of the clusters of the region at --url.</summary>
+    public static readonly Option<string?> Cluster = new("--cluster")
+    {
+        Description = "A cluster of the region at --url (default: its default cluster, which has the region's name)",
+        CustomParser = RegionNames.Read,
+    };
+
+    /// <summary>A path of the API, which may have parameters, with the parameter that selects a cluster unless that is null.</summary>
+    public static string OnCluster(string path, string? cluster) =>
+        cluster is null ? path : $"{path}{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}cluster={Uri.EscapeDataString(cluster)}";
+
     public static Command Build()
     {
-        var status = new Command("status", "The region's brokers, partitions that are offline or lack replicas, and replicas that move").Does(async (client, _, format, cancel) =>
+        var status = new Command("status", "A cluster's brokers, partitions that are offline or lack replicas, and replicas that move")
         {
-            var (cluster, code) = await client.GetAsync("/v1/cluster", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
+            Cluster,
+        }.Does(async (client, parsed, format, cancel) =>
+        {
+            var (cluster, code) = await client.GetAsync(OnCluster("/v1/cluster", parsed.GetValue(Cluster)), ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
             Output.Print(cluster, ClusterJson.Default.ClusterResource, format,
                 ["BROKER", "ADDRESS", "RACK", "STATE", "CONTROLLER", "LEADS", "REPLICAS"],
                 cluster.Brokers.Select(b => new[]
@@ -37,7 +52,11 @@ internal static class ClusterCommands
 
             return code;
         });
-        return new Command("cluster", "The broker cluster of a region") { status, TrafficCommands.BuildDisks(), ReplicaCommands.BuildBalance() };
+        return new Command("cluster", "The clusters of the regions, and their brokers")
+        {
+            MembershipCommands.BuildList(), MembershipCommands.BuildAdd(), MembershipCommands.BuildDrain(), MembershipCommands.BuildRemove(),
+            status, TrafficCommands.BuildDisks(), ReplicaCommands.BuildBalance(),
+        };
     }
 
     private static void SayCount(string what, PartitionNames partitions)

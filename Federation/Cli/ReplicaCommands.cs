@@ -32,7 +32,7 @@ internal static class ReplicaCommands
         };
         return new Command("balance", "Moves replicas until all brokers have equally many, and elects the preferred leaders. Use it after adding a broker")
         {
-            without, Replicas, minInSync, DryRun, Cancel,
+            ClusterCommands.Cluster, without, Replicas, minInSync, DryRun, Cancel,
         }.Does(async (client, parsed, format, cancel) =>
         {
             var minimum = parsed.GetValue(minInSync);
@@ -41,10 +41,12 @@ internal static class ReplicaCommands
                 throw new CliException("--min-insync-replicas needs --replicas, takes 1 to that number, and cannot be used with --cancel", ExitCode.Usage);
             }
 
-            var code = await RunAsync(client, parsed, new MoveReplicasBody { Without = parsed.GetValue(without) }, format, cancel).ConfigureAwait(false);
+            var cluster = parsed.GetValue(ClusterCommands.Cluster);
+            var code = await RunAsync(client, parsed, new MoveReplicasBody { Without = parsed.GetValue(without) }, cluster, format, cancel).ConfigureAwait(false);
             if (minimum is not null && !parsed.GetValue(DryRun))
             {
-                await client.PostAsync($"/v1/cluster/min-insync-replicas?value={minimum}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
+                await client.PostAsync(ClusterCommands.OnCluster($"/v1/cluster/min-insync-replicas?value={minimum}", cluster), ClusterJson.Default.ClusterResource, cancel)
+                    .ConfigureAwait(false);
                 Output.Say($"Writes with acks=all wait for {minimum} replicas, unless their topic has a min.insync.replicas of its own.");
             }
 
@@ -68,6 +70,7 @@ internal static class ReplicaCommands
                 Tenant = parsed.GetValue(tenant),
                 Brokers = parsed.GetValue(brokers) is { Length: > 0 } chosen ? chosen : null,
             },
+            cluster: null,
             format,
             cancel));
     }
@@ -77,9 +80,10 @@ internal static class ReplicaCommands
         ? "an unknown number of bytes left"
         : string.Create(CultureInfo.InvariantCulture, $"{(double)moves.Sum(static move => move.LeftBytes!.Value) / BytesPerMegabyte:#,0.#} MB left");
 
-    private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, MoveReplicasBody body, string format, CancellationToken cancel)
+    private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, MoveReplicasBody body, string? cluster, string format, CancellationToken cancel)
     {
         var selection = body.Topic is not { } topic ? "" : $"?topic={Uri.EscapeDataString(topic)}{(body.Tenant is { } tenant ? $"&tenant={Uri.EscapeDataString(tenant)}" : "")}";
+        selection = ClusterCommands.OnCluster(selection, cluster);
         var to = parsed.InvocationConfiguration.Output;
         if (parsed.GetValue(Cancel))
         {
@@ -90,7 +94,7 @@ internal static class ReplicaCommands
         }
 
         body = body with { Replicas = parsed.GetValue(Replicas), DryRun = parsed.GetValue(DryRun) };
-        var planned = await BeginAsync(client, body, cancel).ConfigureAwait(false);
+        var planned = await BeginAsync(client, body, cluster, cancel).ConfigureAwait(false);
         Print(planned, format, to);
         if (body.DryRun)
         {
@@ -106,20 +110,20 @@ internal static class ReplicaCommands
 
         for (var moved = 0; planned.Moves.Length > 0;)
         {
-            await UntilMovedAsync(client, planned, moved, cancel).ConfigureAwait(false);
+            await UntilMovedAsync(client, selection, planned, moved, cancel).ConfigureAwait(false);
             if (planned.Begun is not { } begun)
             {
                 break;
             }
 
-            var left = await BeginAsync(client, body with { DryRun = true }, cancel).ConfigureAwait(false);
+            var left = await BeginAsync(client, body with { DryRun = true }, cluster, cancel).ConfigureAwait(false);
             if (WereCancelled(planned.Moves.Take(begun), left.Moves))
             {
                 throw new CliException("the moves were cancelled, so no others begin; run the command again to continue", ExitCode.Conflict);
             }
 
             moved += begun;
-            planned = await BeginAsync(client, body, cancel).ConfigureAwait(false);
+            planned = await BeginAsync(client, body, cluster, cancel).ConfigureAwait(false);
         }
 
         await client.PostAsync($"/v1/cluster/leaders{selection}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false);
@@ -137,17 +141,19 @@ internal static class ReplicaCommands
     }
 
     /// <summary>Begins the moves, but not so many that the cluster takes too long to accept them.</summary>
-    private static async Task<ReplicaMoveList> BeginAsync(ControlClient client, MoveReplicasBody body, CancellationToken cancel) =>
-        (await client.PostAsync($"/v1/cluster/moves?atMost={MovesAtOnce}", body, ClusterJson.Default.MoveReplicasBody, ClusterJson.Default.ReplicaMoveList, cancel)
+    private static async Task<ReplicaMoveList> BeginAsync(ControlClient client, MoveReplicasBody body, string? cluster, CancellationToken cancel) =>
+        (await client.PostAsync(
+            ClusterCommands.OnCluster($"/v1/cluster/moves?atMost={MovesAtOnce}", cluster), body, ClusterJson.Default.MoveReplicasBody, ClusterJson.Default.ReplicaMoveList, cancel)
             .ConfigureAwait(false)).Value;
 
     /// <summary>Prints the progress until the moves that have begun are done. That takes as long as copying the replicas.</summary>
     /// <param name="before">How many partitions had moved before.</param>
-    private static async Task UntilMovedAsync(ControlClient client, ReplicaMoveList planned, int before, CancellationToken cancel)
+    /// <param name="selection">The parameters that select the cluster.</param>
+    private static async Task UntilMovedAsync(ControlClient client, string selection, ReplicaMoveList planned, int before, CancellationToken cancel)
     {
         var said = "";
         var begun = planned.Begun ?? planned.Moves.Length;
-        while (await MovesAsync(client, cancel).ConfigureAwait(false) is { } moves)
+        while (await MovesAsync(client, selection, cancel).ConfigureAwait(false) is { } moves)
         {
             var progress = $"{before + begun - moves.Length} of {before + planned.Moves.Length} partitions have moved"
                 + (planned.Begun is null ? $", {Left(moves)}" : "");
@@ -162,13 +168,13 @@ internal static class ReplicaCommands
     }
 
     /// <summary>The moves in progress; null if there are none. A cluster that moves many replicas may not always answer in time.</summary>
-    private static async Task<ReplicaMove[]?> MovesAsync(ControlClient client, CancellationToken cancel)
+    private static async Task<ReplicaMove[]?> MovesAsync(ControlClient client, string selection, CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return (await client.GetAsync("/v1/cluster", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false)).Value.Moves;
+                return (await client.GetAsync($"/v1/cluster{selection}", ClusterJson.Default.ClusterResource, cancel).ConfigureAwait(false)).Value.Moves;
             }
             catch (CliException e) when (e.ExitCode == ExitCode.Unreachable && attempt < MaxAttempts)
             {

@@ -16,10 +16,14 @@ internal static class RestoreCommand
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show what would be restored, and what is missing" };
         var takeOver = new Option<bool>("--take-over") { Description = "Make the bucket this cluster's. The cluster that has it now must be lost for good" };
         const string Description = "Rebuilds the topics that the region at --url has lost from its bucket, at their original offsets, and says what is missing";
-        return new Command("restore", Description) { topics, tenant, list, dryRun, takeOver }.Does(async (client, parsed, format, cancel) =>
+        return new Command("restore", Description) { topics, tenant, ClusterCommands.Cluster, list, dryRun, takeOver }.Does(async (client, parsed, format, cancel) =>
         {
             var isList = parsed.GetValue(list);
-            var body = new RestoreBody { Topics = parsed.GetValue(topics), Tenant = parsed.GetValue(tenant), DryRun = isList || parsed.GetValue(dryRun), TakeOver = parsed.GetValue(takeOver) };
+            var body = new RestoreBody
+            {
+                Topics = parsed.GetValue(topics), Tenant = parsed.GetValue(tenant), Cluster = parsed.GetValue(ClusterCommands.Cluster),
+                DryRun = isList || parsed.GetValue(dryRun), TakeOver = parsed.GetValue(takeOver),
+            };
             var (report, code) = await client.PostAsync("/v1/restore", body, RestoreJson.Default.RestoreBody, RestoreJson.Default.RestoreReport, cancel).ConfigureAwait(false);
             var (output, error) = (parsed.InvocationConfiguration.Output, parsed.InvocationConfiguration.Error);
             if (isList)

@@ -35,17 +35,33 @@ internal static class TrafficCommands
         });
     }
 
-    public static Command BuildDisks() => new Command("disks", "The disks of the brokers of all regions, and when they will be full").Does(async (client, parsed, format, cancel) =>
+    public static Command BuildDisks()
     {
-        var (list, _) = await client.GetAsync("/v1/brokers", TrafficJson.Default.BrokerList, cancel).ConfigureAwait(false);
-        Output.Print(
-            list, TrafficJson.Default.BrokerList, format, ["REGION", "BROKER", "STATE", "USED", "FREE", "PARTITIONS", "FULL-IN", "DIRECTORY"],
-            list.Brokers.SelectMany(static broker => broker.Disks.Select(static string[] (disk) =>
-                [$"{100 * (disk.TotalBytes - disk.FreeBytes) / disk.TotalBytes}%", Bytes(disk.FreeBytes), Bytes(disk.LogBytes), GroupCommands.Roughly(disk.FullInSeconds), TerminalText.Of(disk.Directory)])
-                .DefaultIfEmpty(["?", "?", "?", "?", "?"]).Select(string[] (cells) => [broker.Region, $"{broker.Id}", broker.State, .. cells])),
-            parsed.InvocationConfiguration.Output);
-        return SayUnknown(parsed, list.Unknown);
-    });
+        var cluster = new Option<string?>("--cluster") { Description = "Only this cluster (default: all clusters)", CustomParser = RegionNames.Read };
+        return new Command("disks", "The disks of the brokers of all regions, and when they will be full") { cluster }.Does(async (client, parsed, format, cancel) =>
+        {
+            var (list, _) = await client.GetAsync("/v1/brokers", TrafficJson.Default.BrokerList, cancel).ConfigureAwait(false);
+            if (parsed.GetValue(cluster) is { } name)
+            {
+                list = list with { Brokers = Array.FindAll(list.Brokers, broker => (broker.Cluster ?? broker.Region) == name) };
+                if (list is { Brokers: [], Unknown: [] })
+                {
+                    throw new CliException($"there is no cluster '{name}'; `fed cluster list` shows them", ExitCode.NotFound);
+                }
+            }
+
+            // Scripts for regions with one cluster find the same columns as before.
+            var hasClusters = Array.Exists(list.Brokers, static broker => broker.Cluster is not null);
+            string[] Place(string region, string of) => hasClusters ? [region, of] : [region];
+            Output.Print(
+                list, TrafficJson.Default.BrokerList, format, [.. Place("REGION", "CLUSTER"), "BROKER", "STATE", "USED", "FREE", "PARTITIONS", "FULL-IN", "DIRECTORY"],
+                list.Brokers.SelectMany(broker => broker.Disks.Select(static string[] (disk) =>
+                    [$"{100 * (disk.TotalBytes - disk.FreeBytes) / disk.TotalBytes}%", Bytes(disk.FreeBytes), Bytes(disk.LogBytes), GroupCommands.Roughly(disk.FullInSeconds), TerminalText.Of(disk.Directory)])
+                    .DefaultIfEmpty(["?", "?", "?", "?", "?"]).Select(string[] (cells) => [.. Place(broker.Region, broker.Cluster ?? broker.Region), $"{broker.Id}", broker.State, .. cells])),
+                parsed.InvocationConfiguration.Output);
+            return SayUnknown(parsed, list.Unknown);
+        });
+    }
 
     public static Command BuildUsage()
     {

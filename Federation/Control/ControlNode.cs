@@ -74,6 +74,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Removes mirrors and regions.</summary>
     internal Removal.RemovalRequests Removals { get; } = new(ledger, options);
 
+    /// <summary>Adds and removes clusters.</summary>
+    internal Clusters.ClusterMembership Membership { get; } = new(ledger, options);
+
     /// <summary>Compares mirrors with their homes.</summary>
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 

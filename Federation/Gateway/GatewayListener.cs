@@ -118,6 +118,9 @@ internal sealed class GatewayListener
         }
     }
 
+    /// <summary>Closes the connections whose tenant has got another cluster.</summary>
+    public void CloseMoved() => _server.CloseWhere(static handler => (handler as TenantConnection ?? (handler as SignInConnection)?.Inner)?.HasMoved() == true);
+
     public Task StopAsync(TimeSpan drain) => _server.StopAsync(drain);
 
     private static ConnectionRates? RatesOf(int rate) =>

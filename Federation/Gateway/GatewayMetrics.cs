@@ -62,10 +62,16 @@ internal sealed class GatewayMetrics
 
     public void UpstreamConnectFailed() => Interlocked.Increment(ref _upstreamConnectFailures);
 
-    public void Write(TextWriter writer, string labels, int connections, int brokers, bool ready)
+    public void Write(TextWriter writer, string labels, int connections, int brokers, bool ready, IReadOnlyList<(string Cluster, string? Trouble)>? clusters = null)
     {
         var metrics = new MetricWriter(writer, labels);
-        metrics.Write("federation_gateway_ready", "gauge", "1 when the cluster behind the gateway can be reached.", ready ? 1 : 0);
+        metrics.Write("federation_gateway_ready", "gauge", "1 when a cluster behind the gateway can be reached.", ready ? 1 : 0);
+        metrics.Begin("federation_gateway_cluster_reachable", "gauge", "1 when the gateway reaches this cluster of its region.");
+        foreach (var (cluster, trouble) in clusters ?? [])
+        {
+            metrics.Sample(trouble is null ? 1 : 0, ("cluster", cluster));
+        }
+
         metrics.Write("federation_gateway_connections", "gauge", "Client connections that are open.", connections);
         metrics.Write("federation_gateway_upstream_brokers", "gauge", "Brokers known behind the gateway.", brokers);
         metrics.Write("federation_gateway_received_bytes_total", "counter", "Bytes of requests from clients.", Interlocked.Read(ref _receivedBytes));

@@ -10,7 +10,7 @@ using Protocol.Transport;
 namespace Federation.Gateway;
 
 /// <summary>
-/// A region's gateway for Kafka clients. Each client sees the virtual cluster of its tenant; the gateway forwards requests to the region's real cluster. A
+/// A region's gateway for Kafka clients. Each client sees the virtual cluster of its tenant; the gateway forwards requests to the tenant's real cluster. A
 /// process may have several. It has no state that must survive a restart.
 /// </summary>
 public sealed class GatewayNode : IAsyncDisposable
@@ -26,7 +26,7 @@ public sealed class GatewayNode : IAsyncDisposable
     {
         Options = options;
         var metrics = new GatewayMetrics();
-        _services = new GatewayServices(options, metrics, new UpstreamCluster(options, metrics));
+        _services = new GatewayServices(options, metrics, new GatewayClusters(options, metrics));
     }
 
     public GatewayOptions Options { get; }
@@ -47,11 +47,14 @@ public sealed class GatewayNode : IAsyncDisposable
     /// <summary>The same for a listener on which clients sign in with certificates.</summary>
     public MemoryListener? CertificatesInMemory => _listeners.Find(static listener => listener.SignIn is { ByCertificate: true })?.InMemory;
 
-    /// <summary>Whether the cluster can be reached. The gateway accepts clients in any case; they retry.</summary>
-    public bool IsReady => _services.Cluster.Trouble is null;
+    /// <summary>Whether at least one cluster can be reached. The gateway accepts clients in any case; they retry.</summary>
+    public bool IsReady => _services.Clusters.Trouble is null;
 
     /// <summary>The reason why the gateway is not ready, for operators; null when it is ready.</summary>
-    public string? NotReadyReason => _services.Cluster.Trouble;
+    public string? NotReadyReason => _services.Clusters.Trouble;
+
+    /// <summary>The region's clusters, each with the reason why the gateway cannot reach it, or null.</summary>
+    public IReadOnlyList<(string Cluster, string? Trouble)> Clusters => [.. _services.Clusters.All.Select(static one => (one.Cluster.Name, one.Worker.Trouble))];
 
     /// <summary>Client connections that are open.</summary>
     public int ConnectionCount => _listeners.Sum(listener => listener.ConnectionCount);
@@ -102,7 +105,7 @@ public sealed class GatewayNode : IAsyncDisposable
     /// <summary>Writes metrics in Prometheus' text format.</summary>
     /// <param name="labels">Put into every metric, as `region="eu"`; empty for none.</param>
     public void WriteMetrics(TextWriter writer, string labels = "") =>
-        _services.Metrics.Write(writer, labels, ConnectionCount, _services.Cluster.Routes.Brokers.Count, IsReady);
+        _services.Metrics.Write(writer, labels, ConnectionCount, _services.Clusters.All.Sum(static one => one.Worker.Routes.Brokers.Count), IsReady, Clusters);
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
@@ -126,14 +129,29 @@ public sealed class GatewayNode : IAsyncDisposable
             Options.Logger.LogInformation("region {Region}: clients sign in on {EndPoint}", Options.Region, _listeners[^1].EndPoint);
         }
 
-        _services.Cluster.Start();
+        _services.Clusters.Start();
+        _services.Clusters.Members.Changed += OnClustersChanged;
         _services.Peers.Start();
         _services.LastUses.Start();
         _sessions = SessionWatch.Start(_services, _listeners);
     }
 
+    /// <summary>Each request checks its connection's cluster too. This ends those that wait, such as JoinGroup.</summary>
+    private void OnClustersChanged() => ThreadPool.QueueUserWorkItem(_ =>
+    {
+        _services.Homes.CloseOutdated();
+        lock (_gate)
+        {
+            if (_stopped is null)
+            {
+                _listeners.ForEach(static listener => listener.CloseMoved());
+            }
+        }
+    });
+
     private async Task StopOnceAsync()
     {
+        _services.Clusters.Members.Changed -= OnClustersChanged;
         if (_services.Peers.Leave() && Options.Drain > TimeSpan.Zero)
         {
             await Task.Delay(PeerWatch.NoticeTime, Options.Clock.Provider).ConfigureAwait(false);

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Clusters;
 using Federation.Core.Homes;
 using Federation.Gateway.Peers;
 using Federation.Gateway.Quotas;
@@ -14,7 +15,7 @@ using Protocol.Transport.Clusters;
 namespace Federation.Gateway;
 
 /// <summary>
-/// The configuration of a gateway. It serves one cluster, with a listener that is open for one tenant, or listeners on which the clients of all tenants sign
+/// The configuration of a gateway. It serves the clusters of one region, with a listener that is open for one tenant, or listeners on which the clients of all tenants sign
 /// in, or both.
 /// </summary>
 public sealed record GatewayOptions
@@ -69,7 +70,13 @@ public sealed record GatewayOptions
     /// <summary>The advertised port of the open listener; null: the bound port.</summary>
     public int? AdvertisedPort { get; init; }
 
-    /// <summary>The gateway's cluster.</summary>
+    /// <summary>The region's clusters, if the process shares them; null: <see cref="Cluster"/>, and the further ones in <see cref="Directory"/>.</summary>
+    public MemberClusters? Clusters { get; init; }
+
+    /// <summary>The name of <see cref="Cluster"/> if it is not a region's default cluster.</summary>
+    internal string? FurtherCluster { get; init; }
+
+    /// <summary>The region's default cluster.</summary>
     public ClusterAddress Cluster { get; init; } = ClusterAddress.OfProcess([]);
 
     /// <summary>The bootstrap brokers of <see cref="Cluster"/>, at least one.</summary>

@@ -13,7 +13,7 @@ using Protocol.Transport;
 namespace Federation.Gateway;
 
 /// <summary>The state that all listeners and connections of a gateway share. The gateway owns it. Thread-safe.</summary>
-internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics metrics, UpstreamCluster cluster) : IAsyncDisposable
+internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics metrics, GatewayClusters clusters) : IAsyncDisposable
 {
     /// <summary>The memory that this process may use: that of the machine, or the runtime's limit.</summary>
     private static readonly long ProcessBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes is > 0 and var bytes ? bytes : long.MaxValue;
@@ -33,11 +33,11 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     /// <summary>Counts the records of each partition.</summary>
     public TrafficMeter Traffic { get; } = new();
 
-    /// <summary>The cluster behind the gateway, which all tenants share.</summary>
-    public UpstreamCluster Cluster => cluster;
+    /// <summary>The clusters behind the gateway.</summary>
+    public GatewayClusters Clusters => clusters;
 
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
-    public HomeClusters Homes { get; } = new(options, metrics);
+    public HomeClusters Homes { get; } = new(options, metrics, clusters.Members);
 
     /// <summary>The schemas that tenants have registered.</summary>
     public RegisteredSchemas Schemas { get; } = new(options);
@@ -52,7 +52,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
     public LastUses LastUses { get; } = new(options);
 
     /// <summary>Whether other gateways should send clients to this one. If not, it still serves the clients that are connected to it.</summary>
-    public bool IsServing => cluster.Trouble is null && !Peers.Serving.IsLeaving;
+    public bool IsServing => clusters.Trouble is null && !Peers.Serving.IsLeaving;
 
     public ILogger Log => options.Logger;
 
@@ -103,7 +103,7 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
         Schemas.Dispose();
         await LastUses.DisposeAsync().ConfigureAwait(false);
         await Peers.DisposeAsync().ConfigureAwait(false);
-        await cluster.DisposeAsync().ConfigureAwait(false);
+        await clusters.DisposeAsync().ConfigureAwait(false);
         await Homes.DisposeAsync().ConfigureAwait(false);
         if (Tokens is not null)
         {

@@ -1,5 +1,6 @@
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Federation.Standalone.Parts;
 using Federation.Standalone.Regions;
 using Hosting;
@@ -58,7 +59,20 @@ internal sealed partial class Announcement : IAsyncDisposable
     }
 
     private static Dictionary<string, string> AddressesOf(RegionOptions region) =>
-        new(HttpPart.AddressesOf(region).ToDictionary().Concat(GatewayPart.AnnouncementOf(region)), StringComparer.Ordinal);
+        new(HttpPart.AddressesOf(region).ToDictionary().Concat(GatewayPart.AnnouncementOf(region)).Concat(ClusterOf(region)), StringComparer.Ordinal);
+
+    /// <summary>With these entries, `fed cluster add` finds the brokers of a further cluster.</summary>
+    private static IEnumerable<KeyValuePair<string, string>> ClusterOf(RegionOptions region)
+    {
+        if (region.Brokers is [{ Cluster: { } cluster } broker])
+        {
+            yield return new(RegionAddresses.FurtherCluster, cluster.Name);
+            if (broker.Listeners[0].Security == ListenerSecurity.Mtls)
+            {
+                yield return new(RegionAddresses.OnlyForMachines, "true");
+            }
+        }
+    }
 
     /// <summary>Returns null, or the reason why the ledger does not have the addresses.</summary>
     private async Task<string?> TryAsync(FederationCommand command, CancellationToken cancel)

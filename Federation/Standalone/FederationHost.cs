@@ -78,7 +78,7 @@ public sealed class FederationHost : IAsyncDisposable
     /// </summary>
     public async Task<string?> UntilBrokerStopsAsync(CancellationToken cancel)
     {
-        var clusters = _regions.Select(static region => region.Find<ClusterPart>()).OfType<ClusterPart>();
+        var clusters = _regions.SelectMany(static region => region.Clusters);
         Task[] ends = [Task.Delay(Timeout.Infinite, cancel), .. clusters.Select(static cluster => cluster.UntilBrokerStopsAsync())];
         if (_options.Node is not null && _parts.OfType<LedgerAccess>().FirstOrDefault() is { } access)
         {

@@ -43,6 +43,10 @@ internal static class TenantCommands
             Description = "The regions where its clients may connect, repeated or separated by commas (default: all regions)",
             AllowMultipleArgumentsPerToken = true,
         };
+        var clusters = new Option<string[]>("--cluster", "--clusters")
+        {
+            Description = "The cluster on which it lives, at most one for each region, repeated or separated by commas (default: the least loaded one)",
+        };
         var plan = new Option<string?>("--plan") { Description = "Its limits: small, medium or large" };
         var quotas = new Option<string[]>("--quota") { Description = "A limit, such as produce=2MB/s. Overrides the plan's; repeatable", AllowMultipleArgumentsPerToken = true };
         var topics = new Option<string[]>("--topic") { Description = "A topic to create: orders, or orders:6 for 6 partitions; repeatable", AllowMultipleArgumentsPerToken = true };
@@ -54,7 +58,7 @@ internal static class TenantCommands
         config.OneOf([.. ClientConfigs.Names]);
         return new Command("create", "Creates a tenant, tests it in each of its regions, and prints a client configuration. If interrupted, run it again to continue")
         {
-            Name, regions, plan, quotas, topics, acls, config,
+            Name, regions, clusters, plan, quotas, topics, acls, config,
         }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new OnboardTenantBody
@@ -66,6 +70,7 @@ internal static class TenantCommands
                 Topics = [.. (parsed.GetValue(topics) ?? []).Select(TopicOf)],
 
                 // Older control nodes refuse a request with members that they do not know.
+                Clusters = RegionNames.Split(parsed.GetValue(clusters) ?? []) is { Length: > 0 } named ? named : null,
                 Acls = parsed.GetValue(acls) is { Length: > 0 } wanted ? [.. wanted.Select(TenantFile.ParseAcl)] : null,
             };
             var (made, code) = await client.PostAsync(
@@ -181,7 +186,10 @@ internal static class TenantCommands
         return list.Does(async (client, _, format, cancel) =>
         {
             var (tenants, code) = await client.GetAsync("/v1/tenants", TenantJson.Default.TenantList, cancel).ConfigureAwait(false);
-            Output.Print(tenants, TenantJson.Default.TenantList, format, Columns, tenants.Tenants.Select(Row));
+            var hasClusters = Array.Exists(tenants.Tenants, static tenant => tenant.Clusters is not null);
+            Output.Print(
+                tenants, TenantJson.Default.TenantList, format, hasClusters ? [.. Columns, "CLUSTERS"] : Columns,
+                tenants.Tenants.Select(tenant => hasClusters ? [.. Row(tenant), string.Join(',', (tenant.Clusters ?? []).Values)] : Row(tenant)));
             return code;
         });
     }
@@ -247,6 +255,7 @@ internal static class TenantCommands
     internal static IEnumerable<string[]> Fields(TenantResource tenant) =>
     [
         ["name", tenant.Name], ["state", tenant.State], ["regions", Regions(tenant)], ["plan", tenant.Plan ?? "-"], ["topics", $"{tenant.Topics}"],
+        .. (tenant.Clusters ?? []).Select(static cluster => new[] { $"cluster in {cluster.Key}", cluster.Value }),
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),
         .. tenant.Credentials.Select(c => new[] { "credential", $"{c.Name}: user name {c.Username}, principal User:{c.Principal}" }),
         .. tenant.Uses is { } uses ? Fields(uses, tenant.Credentials) : [],

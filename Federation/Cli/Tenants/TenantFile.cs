@@ -157,7 +157,7 @@ internal sealed class TenantFile
         _lines = new(StringComparer.Ordinal) { [""] = (int)node.Start.Line };
         var before = _mistakes.Count;
         string? tenant = null, plan = null;
-        string[]? regions = null, credentials = null;
+        string[]? regions = null, clusters = null, credentials = null;
         Dictionary<string, string>? quotas = null, policies = null;
         TopicWish[]? topics = null;
         BundleWish[]? bundles = null;
@@ -174,6 +174,7 @@ internal sealed class TenantFile
             },
             ["plan"] = value => plan = Text(value, "a plan's name"),
             ["regions"] = value => regions = List(value, "regions", RegionNames.Of),
+            ["clusters"] = value => clusters = List(value, "clusters", RegionNames.Of),
             ["credentials"] = value => credentials = Credentials(value, principals),
             ["quotas"] = value => quotas = Texts(value, "quotas", "an amount, as 10 MB/s"),
             ["application-quotas"] = value => applications = [.. Items(value, "application-quotas", "{application: app, produce: 1MB/s}").Select(Application)],
@@ -192,7 +193,7 @@ internal sealed class TenantFile
         {
             var wish = new TenantWish
             {
-                Name = tenant, Plan = plan, Regions = regions, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
+                Name = tenant, Plan = plan, Regions = regions, Clusters = clusters, Quotas = quotas, ApplicationQuotas = applications, Topics = topics, Credentials = credentials,
                 Principals = principals.Count > 0 ? principals : null, Acls = acls, Policies = policies, TopicPolicies = topicPolicies, Bundles = bundles,
             };
             _tenants.Add(new(_file, wish, _lines));

@@ -22,6 +22,7 @@ internal static partial class TenantYaml
             ("tenant", Text(tenant.Name)),
             ("plan", Text(tenant.Plan)),
             ("regions", Line(tenant.Regions?.Select(Text))),
+            ("clusters", Line(tenant.Clusters?.Select(Text))),
             ("quotas", Texts(tenant.Quotas)),
             ("application-quotas", Lines(tenant.ApplicationQuotas?.Select(Application))),
             ("bundles", tenant.Bundles is { Length: > 0 } bundles ? Map(MappingStyle.Block, bundles.Select(static bundle => (bundle.Name!, Bundle(bundle)))) : null),

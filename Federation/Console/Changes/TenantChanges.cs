@@ -17,6 +17,7 @@ internal static class TenantChanges
         var name = form.Required("name", "Name", "1 to 32 of a-z, 0-9 and '-', beginning with a letter.", "acme");
         var plan = form.Choice("plan", "Plan", [("", "None"), ("small", "Small"), ("medium", "Medium"), ("large", "Large")], "A plan sets the usual limits.");
         var regions = form.Checks("region", "Regions", all, "Where its clients may connect. If you choose none, they may use all.");
+        var clusters = Choice.Split(form.Text("clusters", "Clusters", "At most one of each region. Without one, it gets the region's least loaded cluster.", "eu-2"));
         var words = Choice.Split(form.Text("topics", "Topics", "Each as NAME or NAME:PARTITIONS. They get mirrors in the tenant's other regions.", "orders:6, refunds"));
         var quotas = form.Settings("quotas", "Limits", LimitsHint, "produce=2MB/s");
         OnboardTopicBody[] topics = [.. words.Select(TopicOf).OfType<OnboardTopicBody>()];
@@ -28,12 +29,12 @@ internal static class TenantChanges
         return new("Onboard a tenant", "This creates the tenant with a credential, tests it in each of its regions, and gives you a client configuration.", "Onboard tenant", "/console/tenants")
         {
             Command = new FedCommand("tenant create", name).With("--plan", plan).With("--regions", string.Join(',', regions)).WithEach("--topic", words)
-                .WithEach("--quota", TopicChanges.WordsOf(quotas)),
+                .WithEach("--quota", TopicChanges.WordsOf(quotas)).WithEach("--cluster", clusters),
             IsOfFederation = true,
             Progress = "/console/part/onboarding",
             Run = async () =>
             {
-                var body = new OnboardTenantBody { Name = name, Plan = plan, Regions = regions, Topics = topics, Quotas = quotas };
+                var body = new OnboardTenantBody { Name = name, Plan = plan, Regions = regions, Clusters = clusters.Length > 0 ? clusters : null, Topics = topics, Quotas = quotas };
                 var result = (await visit.Api.PostAsync<OnboardingResource>($"/v1/onboardings?steps=true&registries=true&records=true", body)).Value;
                 return new(result.IsComplete ? $"Tenant {name} works in {string.Join(", ", result.Verified)}, after {Show.Duration(result.Milliseconds)}" : $"Tenant {name} is not ready yet")
                 {

@@ -48,6 +48,10 @@ internal static class AuditWords
         ("POST", "cluster/moves", "Move replicas"),
         ("DELETE", "cluster/moves", "Cancel moves of replicas"),
         ("POST", "cluster/leaders", "Elect leaders"),
+        ("POST", "clusters", "Add a cluster"),
+        ("POST", "clusters/*/drain", "Drain a cluster"),
+        ("DELETE", "clusters/*/drain", "Stop draining a cluster"),
+        ("DELETE", "clusters/*", "Remove a cluster"),
         ("DELETE", "nodes/*/*", "Remove a process"),
         ("DELETE", "regions/*", "Remove a region"),
     ];

@@ -19,10 +19,11 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
         "tenant", "name", "topic", "home", "mirrors", "partitions", "from", "to", "region", "regions", "failover", "acceptLoss", "brokers", "without", "replicas",
         "application", "limits", "rules", "resourceType", "principal", "operation", "permission", "activeActive", "adopt", "bundle",
         "partition", "offset", "positions", "topics", "value", "deadLetterTopic", "earlier", "dryRun", "records", "seconds",
+        "cluster", "clusters", "bootstrap", "securityProtocol", "username", "drain", "update",
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.
-    private static readonly string[] LoggedParameters = ["tenant", "topic", "topics"];
+    private static readonly string[] LoggedParameters = ["tenant", "topic", "topics", "cluster", "acceptLoss"];
 
     private readonly ILogger _log = options.Loggers.CreateLogger("audit");
 

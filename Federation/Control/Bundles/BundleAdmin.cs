@@ -24,7 +24,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         var image = ledger.Image;
         var bundles = image.Bundles.Values.SelectMany(static all => all).Where(bundle => bundle.Tenant.Name == (tenant ?? bundle.Tenant.Name) && bundle.Name == (name ?? bundle.Name)).ToList();
         var regions = bundles.Select(image.LogOf).SelectMany(static log => log.Mirrors.Add(log.Home)).Distinct().ToList();
-        var lists = Task.WhenAll(regions.Select(region => control.BundleTopics.TryListAsync(region, cancel)));
+        var lists = Task.WhenAll(regions.Select(region => control.BundleTopics.TryListAsync(region, bundles, cancel)));
         var topics = await control.DescribeAsync([.. bundles.SelectMany(image.MembersOf)], cancel).ConfigureAwait(false);
         var clusters = regions.Zip(await lists.ConfigureAwait(false)).Where(static answer => answer.Second is not null).ToDictionary(static answer => answer.First, static answer => answer.Second!);
         var byName = topics.ToDictionary(static topic => QualifiedName.Of(topic.Tenant, topic.Name));
@@ -129,7 +129,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             return new(FederationError.Invalid, $"{log.Home} cannot be the home of a bundle: that needs Federation's own brokers, not Apache Kafka");
         }
 
-        var present = await home.ListTopicsAsync(cancel).ConfigureAwait(false);
+        var present = await home.ListTopicsAsync(ledger.Image.PlacementOf(log.Home, bundle.Tenant.Name), cancel).ConfigureAwait(false);
         return unknown.Find(topic => !present.ContainsKey(QualifiedName.Of(bundle.Tenant, topic))) is { } missing
             ? new(FederationError.NotFound, $"tenant {bundle.Tenant} has no topic {missing} in {log.Home}: create it first, with a Kafka client or with `fed topic create`")
             : null;
@@ -146,7 +146,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
         }
 
         var asked = old is null || bundle.Topics.Except(old.Topics).Any() ? log.Mirrors : added;
-        foreach (var (region, present) in asked.Zip(await Task.WhenAll(asked.Select(region => control.BundleTopics.TryListAsync(region, cancel))).ConfigureAwait(false)))
+        foreach (var (region, present) in asked.Zip(await Task.WhenAll(asked.Select(region => control.BundleTopics.TryListAsync(region, [bundle], cancel))).ConfigureAwait(false)))
         {
             var prefix = QualifiedName.PrefixOf(bundle.Tenant);
             var own = present?.Keys.Where(topic => topic.StartsWith(prefix, StringComparison.Ordinal) && before.Topics.GetValueOrDefault(topic)?.Replicas().Contains(region) != true)

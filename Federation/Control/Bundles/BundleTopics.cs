@@ -16,7 +16,7 @@ internal sealed class BundleTopics(IControlLedger ledger, Func<RegionId, IRegion
 
     /// <summary>The topics that would be missing if a region were lost, because their bundles have not adopted them. Empty if the region does not answer.</summary>
     public async Task<IReadOnlyList<(FederatedBundle Bundle, string Topic)>> AtRiskAsync(RegionId region, IReadOnlyList<FederatedBundle> bundles, CancellationToken cancel) =>
-        bundles.Count > 0 && await TryListAsync(region, cancel).ConfigureAwait(false) is { } present
+        bundles.Count > 0 && await TryListAsync(region, bundles, cancel).ConfigureAwait(false) is { } present
             ? [.. bundles.SelectMany(bundle => ledger.Image.Unadopted(bundle, present).Select(topic => (bundle, topic.Name)))]
             : [];
 
@@ -24,7 +24,7 @@ internal sealed class BundleTopics(IControlLedger ledger, Func<RegionId, IRegion
     public async Task AdoptAsync(FederatedBundle bundle, CancellationToken cancel)
     {
         var before = ledger.Image;
-        if (before.FindBundle(bundle.Tenant.Name, bundle.Name) is not { } present || await TryListAsync(before.LogOf(present).Home, cancel).ConfigureAwait(false) is not { } topics)
+        if (before.FindBundle(bundle.Tenant.Name, bundle.Name) is not { } present || await TryListAsync(before.LogOf(present).Home, [present], cancel).ConfigureAwait(false) is not { } topics)
         {
             return;
         }
@@ -45,14 +45,21 @@ internal sealed class BundleTopics(IControlLedger ledger, Func<RegionId, IRegion
         }
     }
 
-    /// <summary>A cluster's topics with their numbers of partitions; null if the region does not answer in time.</summary>
-    public async Task<IReadOnlyDictionary<string, int>?> TryListAsync(RegionId region, CancellationToken cancel)
+    /// <summary>The topics of a region's clusters that have some bundles, with their numbers of partitions; null if none of these clusters answers in time.</summary>
+    public async Task<IReadOnlyDictionary<string, int>?> TryListAsync(RegionId region, IEnumerable<FederatedBundle> bundles, CancellationToken cancel)
+    {
+        var clusters = bundles.Select(bundle => ledger.Image.PlacementOf(region, bundle.Tenant.Name)).Distinct();
+        var answers = (await Task.WhenAll(clusters.Select(cluster => TryListAsync(region, cluster, cancel))).ConfigureAwait(false)).OfType<IReadOnlyDictionary<string, int>>().ToList();
+        return answers.Count == 0 ? null : answers.SelectMany(static topics => topics).DistinctBy(static topic => topic.Key).ToDictionary();
+    }
+
+    private async Task<IReadOnlyDictionary<string, int>?> TryListAsync(RegionId region, string cluster, CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(AnswerLimit, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            return peerOf(region) is { } peer ? await peer.ListTopicsAsync(both.Token).ConfigureAwait(false) : null;
+            return peerOf(region) is { } peer ? await peer.ListTopicsAsync(cluster, both.Token).ConfigureAwait(false) : null;
         }
         catch (Exception e) when (e is IOException or SocketException || (e is OperationCanceledException && !cancel.IsCancellationRequested))
         {

@@ -1,4 +1,5 @@
 using Federation.Control.Groups;
+using Federation.Control.Regions;
 using Federation.Core.Consumers;
 using Kernel;
 using Kernel.Ids;
@@ -16,7 +17,8 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
     /// <param name="tenant">Null: of all tenants.</param>
     public async Task<DeadLetterTopicList> ListTopicsAsync(string? tenant, CancellationToken cancel)
     {
-        var answers = await Task.WhenAll(regions.All.Select(region => ListTopicsAsync(region, tenant, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(
+            regions.All.SelectMany(region => regions.Image.ClustersFor(region, tenant).Select(cluster => ListTopicsAsync(region, cluster, tenant, cancel)))).ConfigureAwait(false);
         return new(
             [.. answers.SelectMany(static answer => answer.Topics).OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal)],
             [.. answers.SelectMany(static answer => answer.Troubles)]);
@@ -126,12 +128,12 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
     private async Task<RecordPage> ReadAsync(FoundTopic topic, int partition, long from, long to, int most, CancellationToken cancel) =>
         (await regions.AskAsync(topic.Region, new GroupCall.ReadRecords(topic.Logs[partition].Partition, from, to, most), cancel).ConfigureAwait(false)).Page!;
 
-    private async Task<DeadLetterTopicList> ListTopicsAsync(RegionId region, string? tenant, CancellationToken cancel)
+    private async Task<DeadLetterTopicList> ListTopicsAsync(RegionId region, string cluster, string? tenant, CancellationToken cancel)
     {
         try
         {
             var image = regions.Image;
-            var names = (await regions.ListTopicsAsync(region, cancel).ConfigureAwait(false)).Where(topic => QualifiedName.Parse(topic) is var (owner, name)
+            var names = (await regions.ListTopicsAsync(region, cluster, cancel).ConfigureAwait(false)).Where(topic => QualifiedName.Parse(topic) is var (owner, name)
                 && owner == (tenant ?? owner) && image.Tenants.Find(owner) is not null && IsDeadLetterName(name) && (image.Topics.GetValueOrDefault(topic)?.Home ?? region) == region).ToList();
             var logs = names.Count == 0 ? [] : (await regions.AskAsync(region, new GroupCall.ReadLogs(names), cancel).ConfigureAwait(false)).Logs;
             return new(

@@ -1,4 +1,3 @@
-using Federation.Control.Regions;
 using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Homes;
@@ -9,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Federation.Control.Groups;
 
-/// <summary>Samples all groups of a region in the background, for metrics and findings. Only the region's active control node runs it. Thread-safe.</summary>
+/// <summary>Samples all groups of a cluster in the background, for metrics and findings. Only the region's active control node runs it. Thread-safe.</summary>
 public sealed class GroupMonitor : IAsyncDisposable
 {
     /// <summary>The pause after a sample is longer by this many times its duration, so that large clusters are sampled less often.</summary>
@@ -18,7 +17,8 @@ public sealed class GroupMonitor : IAsyncDisposable
     private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(30);
 
-    private readonly LocalRegion _region;
+    private readonly RegionId _region;
+    private readonly Func<GroupSampler> _sampler;
     private readonly IFederationView _ledger;
     private readonly Clock _clock;
     private readonly BackgroundLoop _loop;
@@ -26,9 +26,10 @@ public sealed class GroupMonitor : IAsyncDisposable
     private bool _hasWaited;
 
     /// <summary>Starts to sample. Disposing it stops that.</summary>
-    public GroupMonitor(LocalRegion region, IFederationView ledger, Clock clock, ILogger logger)
+    /// <param name="sampler">Returns the cluster's sampler, or throws <see cref="IOException"/>.</param>
+    internal GroupMonitor(RegionId region, Func<GroupSampler> sampler, IFederationView ledger, Clock clock, ILogger logger)
     {
-        (_region, _ledger, _clock, _last) = (region, ledger, clock, new(clock.Monotonic, [], 0, []));
+        (_region, _sampler, _ledger, _clock, _last) = (region, sampler, ledger, clock, new(clock.Monotonic, [], 0, []));
         _loop = new("measuring the lag of groups", MaxPause, clock, logger);
         _loop.Start(RunAsync);
     }
@@ -87,10 +88,10 @@ public sealed class GroupMonitor : IAsyncDisposable
         var began = _clock.Monotonic;
         try
         {
-            var (all, unreadable) = await _region.Groups.SampleAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
+            var (all, unreadable) = await _sampler().SampleAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
             var image = _ledger.Image;
             var groups = all.FindAll(group => QualifiedName.Parse(group.Name) is var (tenant, name)
-                && image.Tenants.Find(tenant) is not null && MeasuredGroups.IsCurrentIn(image, _region.Region, tenant, name));
+                && image.Tenants.Find(tenant) is not null && MeasuredGroups.IsCurrentIn(image, _region, tenant, name));
             var measured = MeasuredGroups.Choose(groups, image);
             var findings = FindingSummary.WithEachTenant(groups.Select(GroupChecks.Of).OfType<Finding>());
             _last = new(_clock.Monotonic, measured, groups.Count - measured.Count + unreadable.Count, findings) { All = groups };

@@ -161,7 +161,7 @@ internal sealed class GroupRegions(IControlLedger ledger, ControlOptions options
         return answer.Refusal is { } refusal ? throw new RefusedException(refusal) : answer;
     }
 
-    /// <summary>The names of all topics on a region's cluster. Throws <see cref="IOException"/> when it does not answer.</summary>
-    public async Task<IEnumerable<string>> ListTopicsAsync(RegionId region, CancellationToken cancel) =>
-        (await (options.PeerOf(region) ?? throw new IOException("no process of the region is known")).ListTopicsAsync(cancel).ConfigureAwait(false)).Keys;
+    /// <summary>The names of all topics on one of a region's clusters. Throws <see cref="IOException"/> when it does not answer.</summary>
+    public async Task<IEnumerable<string>> ListTopicsAsync(RegionId region, string cluster, CancellationToken cancel) =>
+        (await (options.PeerOf(region) ?? throw new IOException("no process of the region is known")).ListTopicsAsync(cluster, cancel).ConfigureAwait(false)).Keys;
 }

@@ -36,10 +36,11 @@ internal sealed class GroupSampler(ClusterAddress address, IFederationView ledge
     /// <returns>The groups, and the errors of those that cannot be read.</returns>
     public async Task<(List<GroupLag> Groups, Dictionary<string, ErrorCode> Unreadable)> SampleAsync(string? tenant, string? name, CancellationToken cancel)
     {
+        var placed = ledger.Image;
         bool IsWanted(string group) =>
             name is not null ? group == QualifiedName.Of(tenant!, name)
             : tenant is not null ? QualifiedName.IsOf(group, tenant)
-            : group.Contains('.', StringComparison.Ordinal);
+            : group.Contains('.', StringComparison.Ordinal) && placed.Holds(QualifiedName.Parse(group).Tenant);
         await _one.WaitAsync(cancel).ConfigureAwait(false);
         try
         {

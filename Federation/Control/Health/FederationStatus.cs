@@ -38,7 +38,7 @@ internal static class FederationStatus
         Func<string, bool>? isShown = null)
     {
         var all = Find(regions, control, silentNode, image, nowMs);
-        var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown));
+        var findings = FindingSummary.Of(isShown is null ? all : TenantFindings.For(all, isShown, image));
         return new(
             seenFrom,
             [.. regions.Select(region => Describe(region.Addresses, region.Report.SilentSinceMs, [.. findings.Where(finding => finding.Region == region.Addresses.Region.Name)]))],

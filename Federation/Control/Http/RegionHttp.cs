@@ -92,9 +92,10 @@ public sealed class RegionHttp : IAsyncDisposable
         Quotas.QuotaEndpoints.Map(app, options);
         Measurements.MeasurementEndpoints.Map(app, options);
         Onboarding.OnboardingEndpoints.Map(app, options);
-        Restoring.RestoreEndpoint.Map(app, options.Restore);
+        Restoring.RestoreEndpoint.Map(app, options);
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);
+        Clusters.MembershipEndpoints.Map(app, options);
         try
         {
             await app.StartAsync(cancel).ConfigureAwait(false);

@@ -1,4 +1,6 @@
 using System.Net;
+using Federation.Clusters;
+using Federation.Control.Clusters;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -40,14 +42,17 @@ public sealed record RegionHttpOptions
     /// <summary>The tenants' quotas; null: this process has none.</summary>
     public Quotas.QuotaControl? Quotas { get; init; }
 
-    /// <summary>Rebuilds the region's topics from its bucket; null if this process has no cluster.</summary>
-    public Restoring.RegionRestore? Restore { get; init; }
+    /// <summary>Returns what rebuilds a cluster's topics from its bucket; null if this process has no cluster.</summary>
+    public Func<MemberCluster, Restoring.RegionRestore>? Restore { get; init; }
 
     /// <summary>This node's replica of the control ledger; null if a single node keeps the ledger.</summary>
     public Quorum.QuorumLedger? Quorum { get; init; }
 
-    /// <summary>Describes the region's broker cluster; null if this process has no cluster.</summary>
-    public Clusters.ClusterInspector? Cluster { get; init; }
+    /// <summary>Describes the region's default cluster; null if this process has no cluster.</summary>
+    public ClusterInspector? Cluster { get; init; }
+
+    /// <summary>The region's clusters; null if it has only <see cref="Cluster"/>.</summary>
+    public MemberClusters? Clusters { get; init; }
 
     /// <summary>The operators who may use the API; null: everyone who can connect.</summary>
     public Operators? Operators { get; init; }

@@ -1,5 +1,7 @@
 using System.Text.Json.Serialization;
+using Federation.Control.Clusters;
 using Federation.Core.Health;
+using Federation.Core.Homes;
 using Federation.Core.Measurements;
 using Federation.Core.Usage;
 using Protocol.Contracts.Control;
@@ -22,6 +24,8 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(ListSheets), "listSheets")]
 [JsonDerivedType(typeof(ReadSheets), "readSheets")]
 [JsonDerivedType(typeof(WriteSheets), "writeSheets")]
+[JsonDerivedType(typeof(ReadClusters), "readClusters")]
+[JsonDerivedType(typeof(CheckCluster), "checkCluster")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -60,6 +64,16 @@ public abstract record MeasureCall
 
     /// <summary>Stores the sheets that are newer than the node's own.</summary>
     public sealed record WriteSheets(IReadOnlyList<UsageSheet> Sheets) : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Clusters"/>. The brokers are asked now.</summary>
+    public abstract record OfClusters : MeasureCall;
+
+    /// <summary>Asks the region's clusters.</summary>
+    /// <param name="Name">Null for all of them.</param>
+    public sealed record ReadClusters(string? Name) : OfClusters;
+
+    /// <summary>Checks a cluster that is to be added. Its credentials are encrypted, as in the ledger.</summary>
+    public sealed record CheckCluster(FederatedCluster Cluster) : OfClusters;
 }
 
 /// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>
@@ -80,6 +94,8 @@ public sealed record MeasureAnswer
     public TopicInRegion? Topic { get; init; }
 
     public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
+
+    public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 

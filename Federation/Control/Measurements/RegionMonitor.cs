@@ -1,139 +1,140 @@
-using Federation.Control.Groups;
+using Federation.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Measurements;
-using Federation.Core.Usage;
 using Hosting;
-using Kernel.Machines;
+using Kernel.Ids;
 using Microsoft.Extensions.Logging;
+using Protocol.Contracts.Control;
 
 namespace Federation.Control.Measurements;
 
 /// <summary>
-/// Keeps a region's measurements: it samples the cluster and the links, and gets the reports of the gateways. Requests are answered from memory. Only the region's active control
-/// node runs it, so the samples begin again when another one takes over. Thread-safe.
+/// Keeps a region's measurements: it samples the links, and has a <see cref="ClusterMonitor"/> for each cluster. Requests are answered from memory. Only the region's active
+/// control node runs it, so the samples begin again when another one takes over. Thread-safe.
 /// </summary>
 public sealed class RegionMonitor : IAsyncDisposable
 {
-    /// <summary>Each read of keys fetches up to a megabyte. The other hot partitions have their turn in the next periods.</summary>
-    private const int MaxKeyReads = 10;
-
-    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MinPause = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(1);
-
-    /// <summary>Large clusters are sampled less often, so that it takes about the same share of a processor.</summary>
-    private static readonly TimeSpan PausePerPartition = TimeSpan.FromMilliseconds(1);
-
-    /// <summary>An older sample is not shown, because it would hide that a disk fills.</summary>
-    private static readonly TimeSpan MaxAge = 3 * MaxPause;
-
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMinutes(1);
     private readonly LocalRegion _region;
     private readonly IFederationView _ledger;
-    private readonly GroupMonitor _groups;
     private readonly Clock _clock;
-    private readonly ClusterSampler _sampler;
-    private readonly BackgroundLoop _clusterLoop;
+    private readonly ClusterWorkers<ClusterMonitor> _clusters;
     private readonly BackgroundLoop _linkLoop;
-    private readonly TaskCompletionSource _firstSample = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-    // Only the cluster's loop uses these.
-    private readonly DiskWatch _disks = new();
-    private readonly SkewWatch _skew = new();
-    private readonly UsageCounter _stored;
-    private bool _hasWaited;
-
-    // For the fields below.
-    private readonly Lock _gate = new();
-    private readonly TrafficWatch _traffic;
     private readonly LinkWatch _links = new();
-    private DoctorFacts _sampled;
-    private string? _problem = "it has not sampled its cluster yet";
+    private readonly Lock _gate = new();
 
     /// <summary>Starts to measure, and to answer the region's requests. Disposing it stops that.</summary>
-    public RegionMonitor(LocalRegion region, IFederationView ledger, GroupMonitor groups, Clock clock, ILogger logger)
+    /// <param name="loggerOf">Returns the logger for a part of the work on a cluster.</param>
+    public RegionMonitor(LocalRegion region, IFederationView ledger, Clock clock, Func<MemberCluster, string, ILogger> loggerOf)
     {
-        (_region, _ledger, _groups, _clock) = (region, ledger, groups, clock);
-        (_sampler, _stored, _traffic) = (new(region.Groups.Open, clock), new(region.Region, Guid.NewGuid()), new(clock.WallMs));
-        _sampled = NoFacts(clock.Monotonic);
-        (_clusterLoop, _linkLoop) = (new("measuring the cluster", MaxPause, clock, logger), new("measuring the links", MaxPause, clock, logger));
-        _clusterLoop.Start(SampleClusterAsync);
+        (_region, _ledger, _clock) = (region, ledger, clock);
+        _clusters = new(region.Clusters.Members, cluster => new(region, cluster, clock, loggerOf(cluster, "groups"), loggerOf(cluster, "measurements")));
+        _linkLoop = new("measuring the links", RetryAfter, clock, loggerOf(region.Clusters.Members.Default, "measurements"));
         _linkLoop.Start(_ => Task.FromResult(SampleLinks()));
         region.Monitor = this;
     }
 
-    /// <summary>The brokers' disks at the last sample.</summary>
-    internal IReadOnlyList<DiskForecast> Disks => Volatile.Read(ref _sampled).Disks;
+    /// <summary>The disks of the default cluster's brokers at the last sample.</summary>
+    internal IReadOnlyList<DiskForecast> Disks => _clusters.All[0].Worker.Disks;
 
-    private bool IsRecent => _clock.Monotonic - _sampled.Cluster.At <= MaxAge;
+    /// <summary>The groups that are in crash loops.</summary>
+    public IReadOnlyList<Finding> Findings() => [.. _clusters.All.SelectMany(static one => one.Worker.Groups.Findings())];
 
-    /// <summary>Writes metrics in Prometheus' text format.</summary>
+    /// <summary>Writes metrics in Prometheus' text format. Those of further clusters have the label `cluster`.</summary>
     public void WriteMetrics(TextWriter writer, string labels)
     {
-        var metrics = new MetricWriter(writer, labels);
-        lock (_gate)
+        foreach (var (cluster, monitor) in _clusters.All)
         {
-            metrics.Write(
-                "federation_cluster_sample_age_seconds", "gauge", "Time since the sizes and disks of the region's cluster were measured.",
-                Math.Round((_clock.Monotonic - _sampled.Cluster.At).TotalSeconds, 1));
-            TrafficMetrics.Write(metrics, Facts(), _traffic);
+            monitor.WriteMetrics(writer, cluster.IsDefault ? labels : $"{labels},cluster=\"{cluster.Name}\"");
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         _region.Monitor = null;
-        await _clusterLoop.DisposeAsync().ConfigureAwait(false);
         await _linkLoop.DisposeAsync().ConfigureAwait(false);
-        await _sampler.DisposeAsync().ConfigureAwait(false);
+        await _clusters.DisposeAsync().ConfigureAwait(false);
     }
 
     internal async Task<MeasureAnswer> AnswerAsync(MeasureCall call, CancellationToken cancel)
     {
-        if (call is MeasureCall.NoteTraffic note)
+        var (image, clusters) = (_ledger.Image, _clusters.All);
+        var answer = clusters is [var only] ? await only.Worker.AnswerAsync(call, cancel).ConfigureAwait(false)
+            : Join(await Task.WhenAll(clusters
+                .Select(one => (one.Cluster, one.Worker, Call: PartOf(call, tenant => image.PlacementOf(_region.Region, tenant) == one.Cluster.Name))).Where(static one => one.Call is not null)
+                .Select(async one => Named(image, one.Cluster.Name, await one.Worker.AnswerAsync(one.Call!, cancel).ConfigureAwait(false)))).ConfigureAwait(false));
+        if (call is not MeasureCall.ReadRegion read)
         {
-            lock (_gate)
-            {
-                _traffic.Add(note.Report, _clock.WallMs);
-            }
-
-            return new();
+            return answer;
         }
 
-        await _firstSample.Task.WaitAsync(MinPause, _clock.Provider, cancel).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var mirrors = call is MeasureCall.ReadRegion ? _region.Link.Mirrors() : [];
+        var mirrors = _region.Link.Mirrors();
         lock (_gate)
         {
-            var view = new TrafficResources(Facts(), _traffic, _clock.WallMs);
-            var answer = call switch
-            {
-                MeasureCall.ReadRegion read => new() { Region = view.Region(read.Audience, read.WithSamples), Links = view.Links(mirrors, _links, read.Audience, read.WithSamples) },
-                MeasureCall.ReadTenants read => new() { Tenants = view.Tenants(read.Audience) },
-                MeasureCall.ReadBusiest read => new() { Topics = view.Busiest(read.Audience, read.Limit) },
-                MeasureCall.ReadTopics read => new() { Topics = view.Topics(read.ClusterNames) },
-                MeasureCall.ReadTopic read => new() { Topic = view.Topic(read.Tenant, read.Name) },
-                MeasureCall.ReadBrokers => new() { Brokers = view.Brokers() },
-                MeasureCall.Examine examine => Examine(examine.Audience),
-                _ => throw new IOException($"{call.GetType().Name} is no request about measurements"),
-            };
-            return answer with { Problem = _problem ?? (IsRecent ? answer.Problem : "its cluster has not been sampled lately; its log has the reason") };
+            return answer with { Links = TrafficResources.Links(_region.Region, mirrors, _links, read.Audience, read.WithSamples) };
         }
     }
 
-    private MeasureAnswer Examine(Audience audience)
+    /// <summary>What a call asks of one cluster; null for nothing.</summary>
+    /// <param name="holds">Whether a tenant lives on the cluster.</param>
+    private static MeasureCall? PartOf(MeasureCall call, Func<string, bool> holds)
     {
-        var groups = _groups.All;
-        return new()
+        MeasureCall? For(Audience audience) => audience.Tenants?.Any(holds) != false ? call : null;
+        return call switch
         {
-            Findings = Doctor.Examine(Facts() with { Producers = _traffic.Producers(_clock.WallMs), Groups = groups ?? [] }, audience),
-            Problem = groups is null ? "the lag of its groups has not been measured lately" : null,
+            MeasureCall.NoteTraffic { Report: var report } => new MeasureCall.NoteTraffic(report with
+            {
+                Partitions = [.. report.Partitions.Where(counted => holds(counted.Topic.Tenant))],
+                Producers = [.. report.Producers.Where(counted => holds(counted.Topic.Tenant))],
+            }),
+            MeasureCall.ReadTopics read => read.ClusterNames.Where(name => holds(QualifiedName.Parse(name).Tenant)).ToList() is { Count: > 0 } names ? new MeasureCall.ReadTopics(names) : null,
+            MeasureCall.ReadTopic read => holds(read.Tenant) ? call : null,
+            MeasureCall.ReadRegion read => For(read.Audience),
+            MeasureCall.ReadTenants read => For(read.Audience),
+            MeasureCall.ReadBusiest read => For(read.Audience),
+            MeasureCall.Examine examine => For(examine.Audience),
+            _ => call,
         };
     }
 
-    private DoctorFacts Facts() => IsRecent ? _sampled with { Image = _ledger.Image } : NoFacts(_sampled.Cluster.At);
+    private static MeasureAnswer Join(MeasureAnswer[] answers) => new()
+    {
+        Problem = string.Join("; ", answers.Select(static answer => answer.Problem).OfType<string>()) is { Length: > 0 } problems ? problems : null,
+        Region = answers.Select(static answer => answer.Region).OfType<RegionTraffic>().ToList() is [var first, ..] parts
+            ? new(
+                first.Region, TrafficRate.Sum(parts.Select(static part => part.Rate)), parts.Exists(static part => part.StoredBytes is not null) ? parts.Sum(static part => part.StoredBytes) : null,
+                parts.Sum(static part => part.RemoteBytes), Sum([.. parts.Select(static part => part.Samples).OfType<TrafficSamples>()]))
+            : null,
+        Tenants = [.. answers.SelectMany(static answer => answer.Tenants)],
+        Topics = [.. answers.SelectMany(static answer => answer.Topics)],
+        Topic = answers.Select(static answer => answer.Topic).OfType<TopicInRegion>().FirstOrDefault(),
+        Brokers = [.. answers.SelectMany(static answer => answer.Brokers)],
+        Findings = [.. answers.SelectMany(static answer => answer.Findings)],
+    };
 
-    private DoctorFacts NoFacts(Instant at) => new(_region.Region, _ledger.Image, new(at, Controller: -1, [], new Dictionary<string, TopicSample>()));
+    /// <summary>The samples of a cluster begin when it was added.</summary>
+    private static TrafficSamples? Sum(List<TrafficSamples> parts)
+    {
+        if (parts.MinBy(static part => part.StartMs) is not { } oldest)
+        {
+            return null;
+        }
+
+        double[] Add(Func<TrafficSamples, double[]> of) =>
+        [
+            .. of(oldest).Select((_, step) => Math.Round(parts.Sum(part => of(part).ElementAtOrDefault(step - (int)((part.StartMs - oldest.StartMs) / 1000 / oldest.StepSeconds))), 2)),
+        ];
+        return oldest with { BytesIn = Add(static part => part.BytesIn), RecordsIn = Add(static part => part.RecordsIn), BytesOut = Add(static part => part.BytesOut) };
+    }
+
+    private MeasureAnswer Named(FederationImage image, string cluster, MeasureAnswer answer) => answer with
+    {
+        Problem = answer.Problem is { } problem ? image.About(_region.Region, cluster, problem) : null,
+        Brokers = [.. answer.Brokers.Select(broker => broker with { Cluster = cluster, State = answer.Problem is null ? broker.State : "unknown" })],
+        Findings = [.. ClusterFindings.On(image, _region.Region, cluster, answer.Findings)],
+    };
 
     private TimeSpan SampleLinks()
     {
@@ -144,73 +145,5 @@ public sealed class RegionMonitor : IAsyncDisposable
         }
 
         return LinkWatch.Interval;
-    }
-
-    private async Task<TimeSpan> SampleClusterAsync(CancellationToken cancel)
-    {
-        // The first sample must not delay the start of the process.
-        if (!_hasWaited)
-        {
-            _hasWaited = true;
-            return FirstPause;
-        }
-
-        try
-        {
-            var beganMs = _clock.WallMs;
-            var cluster = await _sampler.SampleAsync(cancel).ConfigureAwait(false);
-            var facts = new DoctorFacts(_region.Region, _ledger.Image, cluster) { Disks = _disks.Observe(cluster) };
-            if (_skew.Observe(cluster, name => facts.IsHomeOf(name) && Doctor.IsApplications(name, facts.Image)))
-            {
-                await SampleKeysAsync(cluster, cancel).ConfigureAwait(false);
-            }
-
-            lock (_gate)
-            {
-                _traffic.Observe(cluster, facts.Image, beganMs);
-                (_sampled, _problem) = (facts with { Hot = _skew.Hot }, cluster.Problem);
-            }
-
-            CountStored(cluster, facts.Image);
-            var pause = MinPause + (PausePerPartition * cluster.Topics.Values.Sum(static topic => topic.Partitions.Count));
-            return pause < MaxPause ? pause : MaxPause;
-        }
-        catch (IOException e)
-        {
-            // The health checks report a cluster that does not answer.
-            lock (_gate)
-            {
-                _problem = $"its cluster cannot be sampled: {e.Message}";
-            }
-
-            return FirstPause;
-        }
-        finally
-        {
-            _firstSample.TrySetResult();
-        }
-    }
-
-    private async Task SampleKeysAsync(ClusterSample cluster, CancellationToken cancel)
-    {
-        foreach (var partition in _skew.Hot.OrderBy(static hot => (hot.Keys is not null, Random.Shared.Next())).Take(MaxKeyReads).Select(static hot => hot.Partition))
-        {
-            if (cluster.Topics[partition.Topic].Partitions.First(one => one.Index == partition.Partition).Log is { } log
-                && await _sampler.KeysAsync(partition, log, cancel).ConfigureAwait(false) is { } keys)
-            {
-                _skew.NoteKeys(partition, keys);
-            }
-        }
-    }
-
-    /// <summary>On Apache Kafka, topics that are no tenant's may have a dot in their names too.</summary>
-    private void CountStored(ClusterSample cluster, FederationImage image)
-    {
-        var used = cluster.Stored.Where(tenant => image.Tenants.Find(tenant.Key) is not null)
-            .Select(static tenant => (tenant.Key, new TenantUsage(0, 0, 0, tenant.Value.Bytes ?? 0, tenant.Value.RemoteBytes)));
-        if (_stored.Add(used, _clock.WallMs) is { } sheet)
-        {
-            _region.Usage?.Put(sheet);
-        }
     }
 }

@@ -29,11 +29,11 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
     }
 
     /// <summary>The bytes and the history of a link are those of all tenants, so only operators of the whole federation get them.</summary>
-    public List<LinkTraffic> Links(IEnumerable<PartitionMirrorStatus> mirrors, LinkWatch links, Audience audience, bool withSamples) =>
+    public static List<LinkTraffic> Links(RegionId region, IEnumerable<PartitionMirrorStatus> mirrors, LinkWatch links, Audience audience, bool withSamples) =>
     [
         .. LinkState.Of(audience.Tenants is null ? mirrors : mirrors.Where(mirror => audience.Sees(QualifiedName.Parse(mirror.Topic).Tenant)))
             .OrderBy(static link => link.Source, StringComparer.Ordinal).Select(link => new LinkTraffic(
-                link.Source, facts.Region.Name, link.State == MirrorState.CatchingUp ? "catching-up" : link.State.ToString().ToLowerInvariant(), link.Partitions,
+                link.Source, region.Name, link.State == MirrorState.CatchingUp ? "catching-up" : link.State.ToString().ToLowerInvariant(), link.Partitions,
                 audience.Tenants is null ? Round(links.BytesPerSecondOf(link.Source)) : null, link.LagMs, link.LagRecords,
                 audience.Tenants is null && withSamples
                     ? [.. links.PointsOf(link.Source).Select(static point => new LinkSample(point.TimeMs, Round(point.BytesPerSecond), point.LagMs, point.LagRecords))]

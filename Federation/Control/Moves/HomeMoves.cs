@@ -116,7 +116,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     internal async Task<MirrorReports> ReadMirrorsAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
         MirrorReports reports = null!;
-        await RegionDriver.RunAsync(_ => MirrorReports.Read(topics, read => reports = read), Effects, clock, cancel).ConfigureAwait(false);
+        await RegionDriver.RunAsync(_ => MirrorReports.Read(ledger.Image, topics, read => reports = read), Effects, clock, cancel).ConfigureAwait(false);
         return reports;
     }
 

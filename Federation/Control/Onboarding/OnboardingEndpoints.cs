@@ -104,6 +104,7 @@ internal static class OnboardingEndpoints
             acls.AddRange(read);
         }
 
-        return (new FederationCommand.StartOnboarding(body.Name, regions, body.Plan, [.. limits.Values.Where(l => l.Rate is not null)], topics, "") { Acls = acls }, null);
+        var start = new FederationCommand.StartOnboarding(body.Name, regions, body.Plan, [.. limits.Values.Where(l => l.Rate is not null)], topics, "");
+        return (start with { Acls = acls, Clusters = body.Clusters ?? [] }, null);
     }
 }

@@ -192,7 +192,8 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
     {
         try
         {
-            foreach (var part in (await RegionOf(request.Region).ListTopicsAsync(context.CancellationToken).ConfigureAwait(false)).Chunk(TopicsPerPart))
+            var (region, cancel) = (RegionOf(request.Region), context.CancellationToken);
+            foreach (var part in (await (request.Cluster.Length == 0 ? region.ListTopicsAsync(cancel) : region.ListTopicsAsync(request.Cluster, cancel)).ConfigureAwait(false)).Chunk(TopicsPerPart))
             {
                 await responseStream.WriteAsync(new() { Partitions = { part.ToDictionary() } }, context.CancellationToken).ConfigureAwait(false);
             }

@@ -190,14 +190,16 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         }
     }
 
-    public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel)
+    public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => ListTopicsAsync(cluster: "", cancel);
+
+    public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(string cluster, CancellationToken cancel)
     {
         await ThrowIfSilentAsync(cancel).ConfigureAwait(false);
 
         var topics = new List<KeyValuePair<string, int>>();
         try
         {
-            using var call = channel.Client.ListTopics(new() { Region = region.Name }, deadline: Deadline(AdminLimit), cancellationToken: cancel);
+            using var call = channel.Client.ListTopics(new() { Region = region.Name, Cluster = cluster }, deadline: Deadline(AdminLimit), cancellationToken: cancel);
             while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
             {
                 topics.AddRange(call.ResponseStream.Current.Partitions);

@@ -14,7 +14,7 @@ using QuotaService.Core.Quotas;
 namespace Federation.Control.Quotas;
 
 /// <summary>
-/// Measures how many bytes, partitions and topics the tenants with a quota for them have in a region. While no tenant has such a quota, it makes no calls. Thread-safe.
+/// Measures how many bytes, partitions and topics the tenants with a quota for them have on a cluster. While no tenant has such a quota, it makes no calls. Thread-safe.
 /// </summary>
 public sealed class StorageMeter : IAsyncDisposable
 {
@@ -182,7 +182,7 @@ public sealed class StorageMeter : IAsyncDisposable
 
     /// <summary>The tenants that have a quota of this kind.</summary>
     private HashSet<string> TenantsWith(QuotaDimension dimension) =>
-        _limits.Table.Rules.Select(static rule => rule.Key).Where(key => key.Dimension == dimension && key.Entity.IsTenant)
+        _limits.Table.Rules.Select(static rule => rule.Key).Where(key => key.Dimension == dimension && key.Entity.IsTenant && _view.Image.Holds(key.Entity.Tenant))
             .Select(static key => key.Entity.Tenant).ToHashSet(StringComparer.Ordinal);
 
     /// <summary>Asks each broker which partitions it has, and how large they are.</summary>

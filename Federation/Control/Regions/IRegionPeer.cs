@@ -117,10 +117,13 @@ public interface IRegionPeer
         Task.FromException<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>>(new IOException("it does not read settings"));
 
     /// <summary>
-    /// The numbers of partitions of all topics of the region's cluster, by their names there. Throws <see cref="IOException"/> when the region or its cluster does not answer.
+    /// The numbers of partitions of all topics of the region's clusters, by their names there. Throws <see cref="IOException"/> when the region or a cluster does not answer.
     /// </summary>
     Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) =>
         Task.FromException<IReadOnlyDictionary<string, int>>(new IOException("it does not list its topics"));
+
+    /// <summary>The same for one cluster of the region. It has only the topics of the tenants that live there.</summary>
+    Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(string cluster, CancellationToken cancel) => ListTopicsAsync(cancel);
 
     /// <summary>
     /// Passes another region's request for its shares of the quotas to the allocator in this region. Throws <see cref="IOException"/> when there is none.
@@ -145,7 +148,7 @@ public interface IRegionPeer
 
     /// <summary>
     /// The states of those of some topics that the region's cluster has; null if it cannot tell, because it is Apache Kafka or has an older version. Throws
-    /// <see cref="IOException"/> when the region or its cluster does not answer.
+    /// <see cref="IOException"/> when the region or its cluster does not answer. If the topics are on several clusters, each of them can cause that.
     /// </summary>
     Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
 

@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Federation.Clusters;
+using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Measurements;
@@ -63,39 +65,42 @@ public interface IRegionLink
     IReadOnlyList<string> Troubles();
 }
 
-/// <summary>A region as its control node in this process knows it: from its cluster, its link and its reconciler. Owns the cluster's admin client.</summary>
+/// <summary>A region as its control node in this process knows it: from its clusters, its link and its reconcilers. Owns the clusters' admin clients.</summary>
 public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 {
     private readonly IControlLedger _ledger;
     private readonly ReportedVersions _versions;
-    private readonly ClusterAdmin _cluster;
     private readonly IRegionLink _link;
-    private readonly GroupSteps _groupSteps;
     private readonly ReportedClients _reported = new(Clock.System);
     private readonly ReportedEnds _ends = new(Clock.System);
     private readonly IAsyncDisposable[] _owned = [];
-    private volatile TopicReconciler? _reconciler;
+    private volatile Func<string, TopicReconciler?>? _reconcilerOf;
     private ProcessReports _processes = new(Clock.System.Monotonic);
 
     /// <param name="cluster">The region's cluster; disposed with this.</param>
     public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link)
+        : this(new MemberClusters(region, ledger, cluster.Cluster), ledger, cluster, link)
     {
-        Region = region;
-        _ledger = ledger;
-        _versions = new(region, link.Node, ledger, Clock.System);
-        _cluster = cluster;
-        _link = link;
-        Groups = new(cluster.Cluster, ledger, cluster.Clock);
-        _groupSteps = new(Groups.Open, _versions, new(ledger, link.Stored, cluster.Clock), cluster.Clock);
     }
 
-    /// <summary>A region with only one control node, which is always active and so runs the reconcilers itself.</summary>
+    /// <param name="cluster">The region's default cluster; disposed with this.</param>
+    public LocalRegion(MemberClusters clusters, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link)
+    {
+        Region = clusters.Region;
+        _ledger = ledger;
+        _versions = new(Region, link.Node, ledger, Clock.System);
+        _link = link;
+        Clusters = new(clusters, cluster, ledger, _versions, link);
+    }
+
+    /// <summary>A region with one cluster and only one control node, which is always active and so runs the reconcilers itself.</summary>
     /// <param name="cluster">The region's cluster; disposed with this.</param>
     public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link, ILogger logger)
         : this(region, ledger, cluster, link)
     {
-        _reconciler = new TopicReconciler(region, ledger, cluster, logger);
-        _owned = [_reconciler, new HomeSettings(region, ledger, cluster, logger), new Bundles.BundleAdopter(region, ledger, cluster, logger)];
+        var reconciler = new TopicReconciler(region, ledger, cluster, logger);
+        _reconcilerOf = _ => reconciler;
+        _owned = [reconciler, new HomeSettings(region, ledger, cluster, logger), new Bundles.BundleAdopter(region, ledger, cluster, logger)];
     }
 
     public RegionId Region { get; }
@@ -103,8 +108,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     /// <summary>Sets up TLS for connections to the region's quota service; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 
-    /// <summary>Measures the groups of the region's cluster.</summary>
-    internal GroupSampler Groups { get; }
+    internal LocalClusters Clusters { get; }
 
     /// <summary>The usage sheets of this process; null if it keeps none.</summary>
     public UsageFolder? Usage { get; init; }
@@ -116,15 +120,16 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public RegionReport Latest => Report();
 
-    /// <summary>This process has begun to apply the ledger to the cluster. The region's other processes have reported to another one until now, so they are not silent yet.</summary>
-    public void Activate(TopicReconciler reconciler)
+    /// <summary>This process has begun to apply the ledger to the clusters. The region's other processes have reported to another one until now, so they are not silent yet.</summary>
+    /// <param name="reconcilerOf">Returns the reconciler of a cluster, by its name.</param>
+    public void Activate(Func<string, TopicReconciler?> reconcilerOf)
     {
-        _reconciler = reconciler;
+        _reconcilerOf = reconcilerOf;
         Volatile.Write(ref _processes, new(Clock.System.Monotonic));
     }
 
-    /// <summary>This process has stopped its reconciler.</summary>
-    public void Deactivate() => _reconciler = null;
+    /// <summary>This process has stopped its reconcilers.</summary>
+    public void Deactivate() => _reconcilerOf = null;
 
     public async ValueTask<RegionReport> ReportAsync(CancellationToken cancel)
     {
@@ -134,20 +139,18 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public async Task<IReadOnlyList<Finding>> ExamineAsync(CancellationToken cancel)
     {
-        var (before, mirrors) = (_ledger.Image, _link.Mirrors());
-        var (findings, topics) = await _cluster.Inspector.ExamineAsync(cancel, name => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true).ConfigureAwait(false);
+        var mirrors = _link.Mirrors();
+        var clusters = await Task.WhenAll(Clusters.All.Select(cluster => cluster.ExamineAsync(mirrors, cancel))).ConfigureAwait(false);
         return FindingSummary.WithEachTenant(
         [
-            .. findings,
-            .. topics is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, topics, _ledger.Image),
-            .. topics is null ? [] : RemovalChecks.OfStranded(Region, before, topics, _ledger.Image),
+            .. clusters.SelectMany(static findings => findings),
             .. Volatile.Read(ref _processes).Judge(_ledger.Image, Region, _link.Node, Clock.System.Monotonic).Select(WithForecast),
         ]);
     }
 
     public Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) =>
         request.IsValid && _ledger.Image.Topics.GetValueOrDefault(request.Topic)?.IsIn(Region) == true
-            ? _cluster.Digester.ReadAsync(request, cancel)
+            ? Clusters.OfName(request.Topic).Admin.Digester.ReadAsync(request, cancel)
             : Task.FromException<LogDigest>(new IOException($"it has no federated topic {request.Topic}, or the range is invalid"));
 
     public Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel)
@@ -158,35 +161,39 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public async Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
     {
+        var cluster = Clusters.Of(topic.Tenant).Admin;
         if (topic.Home != Region)
         {
-            return await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false) ? new(ErrorCode.None, null, 0) : new(ErrorCode.UnsupportedVersion, MirrorSupport.Missing, 0);
+            return await cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false) ? new(ErrorCode.None, null, 0) : new(ErrorCode.UnsupportedVersion, MirrorSupport.Missing, 0);
         }
 
-        if (topic.Failover == FailoverMode.Auto && !await _cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
+        if (topic.Failover == FailoverMode.Auto && !await cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
         {
             return new(ErrorCode.UnsupportedVersion, "automatic failover needs Federation's own brokers, of this version or a newer one, not Apache Kafka", 0);
         }
 
-        var (error, message, _) = await _cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);
+        var (error, message, _) = await cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);
         if (error != ErrorCode.TopicAlreadyExists)
         {
             return new(error, message, 0);
         }
 
-        var (_, present) = await _cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);
+        var (_, present) = await cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);
         return new(error, message, present?.Partitions ?? 0);
     }
 
     public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
         validateOnly || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
-            ? _cluster.AlterSettingsAsync(clusterName, changes, validateOnly, cancel)
+            ? Clusters.OfName(clusterName).Admin.AlterSettingsAsync(clusterName, changes, validateOnly, cancel)
             : Task.FromException<SettingsAnswer>(new IOException("it is not the topic's home at the moment"));
 
     public Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
-        _cluster.ReadSettingsAsync(clusterNames, cancel);
+        Clusters.ReadSettingsAsync(clusterNames, cancel);
 
-    public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => _cluster.ListAsync(cancel);
+    public Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) => Clusters.ListTopicsAsync(cancel);
+
+    public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(string cluster, CancellationToken cancel) =>
+        await Clusters.Named(cluster).ListTopicsAsync(cancel).ConfigureAwait(false);
 
     public Task<byte[]> ShareQuotasAsync(byte[] request, CancellationToken cancel) => Task.FromResult(_link.ShareQuotas(request));
 
@@ -210,7 +217,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             throw new IOException($"{Region} has neither a fork {fork}, nor a federated topic {fork}");
         }
 
-        var calls = _cluster.Open();
+        var calls = Clusters.OfName(fork).Admin.Open();
         await using (calls.ConfigureAwait(false))
         {
             var log = new TopicReader(calls, fork);
@@ -218,20 +225,15 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         }
     }
 
-    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => _cluster.Homes.ReadReplicasAsync(topics, cancel);
+    public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Clusters.ReadReplicasAsync(topics, cancel);
 
-    public async Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel)
-    {
-        var (groups, unreadable) = await Groups.SampleAsync(tenant, name, cancel).ConfigureAwait(false);
-        return new(
-            [.. groups.Select(group => GroupResources.Describe(group, Region, _ledger.Image))],
-            [.. unreadable.Select(group => $"{GroupIndex.AboutGroup}{group.Key} cannot be read in {Region}: {group.Value}")]);
-    }
+    public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) => Clusters.ReadGroupsAsync(tenant, name, cancel);
 
-    public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => _groupSteps.RunAsync(call, cancel);
+    public Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel) => Clusters.CallGroupsAsync(call, cancel);
 
     public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
-        Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })
+        call is MeasureCall.OfClusters question ? ClusterQuestions.AnswerAsync(Clusters, question, cancel)
+        : Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })
         : Monitor?.AnswerAsync(call, cancel) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
@@ -269,8 +271,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             await part.DisposeAsync().ConfigureAwait(false);
         }
 
-        await Groups.DisposeAsync().ConfigureAwait(false);
-        await _cluster.DisposeAsync().ConfigureAwait(false);
+        await Clusters.DisposeAsync().ConfigureAwait(false);
     }
 
     private string? WhyUsageIsIncomplete() => Volatile.Read(ref _processes).UnheardGateways(_ledger.Image, Region, _link.Node, Clock.System.Monotonic).ToList() is [_, ..] nodes
@@ -290,19 +291,20 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private RegionReport Report()
     {
         const string NoLease = "no control node of the region has the lease to change its cluster";
-        var reconciler = _reconciler;
+        var (reconcilerOf, image) = (_reconcilerOf, _ledger.Image);
+        TopicReconciler? ReconcilerOf(FederatedTopic topic) => reconcilerOf?.Invoke(image.PlacementOf(Region, topic.Tenant.Name));
         var unready = new Dictionary<string, string?>(StringComparer.Ordinal);
-        foreach (var topic in _ledger.Image.Topics.Values.Where(topic => topic.Home == Region))
+        foreach (var topic in image.Topics.Values.Where(topic => topic.Home == Region))
         {
-            if ((reconciler?.HomeOf(topic) ?? (IsThere: topic.HomeId is not null, Reason: NoLease)) is { IsThere: false } home)
+            if ((ReconcilerOf(topic)?.HomeOf(topic) ?? (IsThere: topic.HomeId is not null, Reason: NoLease)) is { IsThere: false } home)
             {
                 unready.Add(topic.ClusterName, home.Reason);
             }
         }
 
-        foreach (var topic in _ledger.Image.Leaving.Values.Where(topic => topic.IsIn(Region) && !topic.RemovedFrom.Contains(Region)))
+        foreach (var topic in image.Leaving.Values.Where(topic => topic.IsIn(Region) && !topic.RemovedFrom.Contains(Region)))
         {
-            unready.Add(topic.ClusterName, reconciler is null ? NoLease : reconciler.RemovalOf(topic));
+            unready.Add(topic.ClusterName, ReconcilerOf(topic) is { } reconciler ? reconciler.RemovalOf(topic) : NoLease);
         }
 
         return new(_link.Mirrors(), unready, [.. _link.Findings().Select(WithForecast)])

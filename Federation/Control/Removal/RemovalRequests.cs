@@ -119,7 +119,8 @@ internal sealed class RemovalRequests(IControlLedger ledger, ControlOptions opti
 
             // A replica that is deleted during the request belongs to the ledger's state before it.
             var image = ledger.Image;
-            return RegionRemovalRules.LocalTopics(image, region, tenant, (await peer.ListTopicsAsync(cancel).ConfigureAwait(false)).Keys);
+            var present = tenant is null ? peer.ListTopicsAsync(cancel) : peer.ListTopicsAsync(image.PlacementOf(region, tenant), cancel);
+            return RegionRemovalRules.LocalTopics(image, region, tenant, (await present.ConfigureAwait(false)).Keys);
         }
         catch (Exception e) when (e is IOException or SocketException)
         {

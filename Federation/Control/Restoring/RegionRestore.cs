@@ -41,11 +41,15 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
         using var late = new CancellationTokenSource(WaitLimit, clock.Provider);
         var bucket = await cluster.WithBucketAsync(calls => calls.ReadAsync(null, cancel)).ConfigureAwait(false)
             ?? throw RefusedException.Invalid($"the brokers of {region} have no tiered storage; give them the section `broker.tiering` of the lost cluster");
-        if (bucket.OtherOwner is { } other && other != region.Name && ledger.Image.Regions.ContainsKey(other) && !ledger.Image.RemovedRegions.ContainsKey(other))
+        var image = ledger.Image;
+        if (bucket.OtherOwner is { } id && id != image.ViewedCluster(region) && image.FindCluster(id) is { } other)
         {
-            throw RefusedException.Conflict($"the bucket belongs to the region {other}. Give {region} a bucket or a prefix of its own. Nothing was changed");
+            throw RefusedException.Conflict(
+                $"the bucket belongs to the {(other.IsDefault ? "region" : "cluster")} {other.Name}. Give {image.ViewedCluster(region)} a bucket or a prefix of its own. Nothing was changed");
         }
 
+        // The bucket may still have objects of a tenant that lives on another cluster now.
+        bucket.Topics.RemoveAll(topic => QualifiedName.Parse(topic.Name).Tenant is { Length: > 0 } tenant && !image.Holds(tenant));
         var steps = Choose(await PlanAsync(bucket, names, cancel).ConfigureAwait(false), names, body.Tenant);
         if (!body.DryRun)
         {
@@ -97,7 +101,7 @@ public sealed class RegionRestore(RegionId region, IControlLedger ledger, KafkaH
         var plan = new RestorePlan(region, ledger.Image, bucket, isTenant);
         var others = plan.Questions.Select(ids => (Region: ids.Key, Answer: AskAsync(ids.Key, [.. ids], cancel))).ToList();
         var own = await cluster.ReadReplicasAsync(plan.Ids, cancel).ConfigureAwait(false) ?? throw new IOException($"a broker of {region} has an older version");
-        var names = await (peerOf(region) ?? throw new IOException($"{region} is starting")).ListTopicsAsync(cancel).ConfigureAwait(false);
+        var names = await (peerOf(region) ?? throw new IOException($"{region} is starting")).ListTopicsAsync(ledger.Image.ViewedCluster(region), cancel).ConfigureAwait(false);
         var replicas = new Dictionary<RegionId, Dictionary<Guid, ReplicaState>> { [region] = own.ToDictionary(static replica => replica.TopicId) };
         foreach (var (other, answer) in others)
         {

@@ -1,4 +1,5 @@
 using Federation.Control.Ledger;
+using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
@@ -118,6 +119,8 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
         State = tenant.State == TenantState.ReadOnly ? "read-only" : tenant.State.ToString().ToLowerInvariant(),
         Regions = [.. tenant.Regions],
         Plan = tenant.Plan,
+        Clusters = TenantPlacements.Of(ledger.Image, tenant.Id) is { Count: > 0 } clusters
+            ? clusters.ToDictionary(static cluster => cluster.Region.Name, static cluster => cluster.Name) : null,
         Topics = topics,
         Credentials = [.. tenant.Credentials.Values.Select(credential => new CredentialResource
         {

@@ -30,7 +30,8 @@ internal static class TenantEndpoints
             : NoTenant(tenant)).Produces<TenantClientList>().For(Scope.Tenant);
         app.MapPost("/v1/tenants", async (Caller caller, CreateTenantBody body, CancellationToken cancel) => caller.Choose(body.Name) is not { } name
             ? Problems.Result(StatusCodes.Status400BadRequest, "a tenant needs a name")
-            : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(name, body.Regions ?? [], body.Plan), cancel).ConfigureAwait(false), StatusCodes.Status201Created))
+            : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(name, body.Regions ?? [], body.Plan) { Clusters = body.Clusters ?? [] }, cancel).ConfigureAwait(false),
+                StatusCodes.Status201Created))
             .Produces<TenantResource>(StatusCodes.Status201Created).For(Scope.Federation);
         Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant)).AddEndpointFilter(control.Access);
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));

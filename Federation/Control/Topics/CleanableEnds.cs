@@ -72,13 +72,15 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
 
         using var late = new CancellationTokenSource(Timeout, clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _stop.Token);
-        var questions = topics.SelectMany(static topic => CleaningRules.RegionsOf(topic).Select(other => (Region: other, Id: topic.HomeId!.Value)))
-            .GroupBy(static replica => replica.Region, static replica => replica.Id)
-            .Select(ids => (Region: ids.Key, Answer: ReadAsync(ids.Key, [.. ids], both.Token))).ToList();
-        var answers = new Dictionary<RegionId, IReadOnlyDictionary<Guid, ReplicaState>?>();
+        var image = ledger.Image;
+        (RegionId Region, string Cluster) PlaceOf(FederatedTopic topic, RegionId other) => (other, image.PlacementOf(other, topic.Tenant.Name));
+        var questions = topics.SelectMany(topic => CleaningRules.RegionsOf(topic).Select(other => (Place: PlaceOf(topic, other), Id: topic.HomeId!.Value)))
+            .GroupBy(static replica => replica.Place, static replica => replica.Id)
+            .Select(ids => (Place: ids.Key, Answer: ReadAsync(ids.Key.Region, [.. ids], both.Token))).ToList();
+        var answers = new Dictionary<(RegionId Region, string Cluster), IReadOnlyDictionary<Guid, ReplicaState>?>();
         foreach (var (other, answer) in questions)
         {
-            // A region that does not answer is left out, so its topics wait. Its problem is reported elsewhere.
+            // A cluster that does not answer is left out, so its topics wait. Its problem is reported elsewhere.
             await ((Task)answer).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (answer.IsCompletedSuccessfully)
             {
@@ -94,7 +96,8 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
                 _known.Remove(deleted);
             }
 
-            topics.ForEach(topic => _known[topic.ClusterName] = (topic, CleaningRules.CommonEnds(topic, answers)));
+            topics.ForEach(topic => _known[topic.ClusterName] = (topic, CleaningRules.CommonEnds(
+                topic, answers.Where(answer => answer.Key == PlaceOf(topic, answer.Key.Region)).ToDictionary(static answer => answer.Key.Region, static answer => answer.Value))));
         }
     }
 

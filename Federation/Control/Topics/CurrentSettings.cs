@@ -19,8 +19,8 @@ internal sealed class CurrentSettings(IControlLedger ledger, ControlOptions opti
     public async Task<(FederationImage Image, string[] Warnings)> ReadAsync(Func<FederatedTopic, bool> isChosen, CancellationToken cancel)
     {
         var image = ledger.Image;
-        var homes = image.Topics.Values.Where(topic => topic.HomeId is not null && isChosen(topic)).GroupBy(static topic => topic.Home);
-        var answers = await Task.WhenAll(homes.Select(topics => ReadAsync(topics.Key, topics, cancel))).ConfigureAwait(false);
+        var homes = image.Topics.Values.Where(topic => topic.HomeId is not null && isChosen(topic)).GroupBy(topic => (topic.Home, image.PlacementOf(topic.Home, topic.Tenant.Name)));
+        var answers = await Task.WhenAll(homes.Select(topics => ReadAsync(topics.Key.Home, topics, cancel))).ConfigureAwait(false);
         var read = answers.SelectMany(static answer => answer.Topics).Select(static topic => KeyValuePair.Create(topic.ClusterName, topic));
         return (image with { Topics = image.Topics.SetItems(read) }, [.. answers.Select(static answer => answer.Warning).OfType<string>()]);
     }

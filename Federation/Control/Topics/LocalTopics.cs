@@ -1,4 +1,5 @@
 using Federation.Control.Ledger;
+using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -16,19 +17,20 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
     /// <param name="tenant">The tenant whose topics to list; null for all tenants.</param>
     public async Task<TopicList> ListAsync(string? tenant, CancellationToken cancel)
     {
-        var answers = await Task.WhenAll(options.Regions().Select(region => ReadAsync(region.Region, cancel))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(
+            options.Regions().SelectMany(region => ledger.Image.ClustersFor(region.Region, tenant).Select(cluster => ReadAsync(region.Region, cluster, cancel)))).ConfigureAwait(false);
         var topics = answers.SelectMany(static answer => answer.Topics).Where(topic => tenant is null || topic.Tenant == tenant)
             .OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
         return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>()] };
     }
 
-    private async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(RegionId region, CancellationToken cancel)
+    private async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(RegionId region, string cluster, CancellationToken cancel)
     {
         try
         {
             // A federated topic may be created or removed while the cluster answers.
             var before = ledger.Image;
-            var present = await (options.PeerOf(region) ?? throw new IOException("no process of the region is known")).ListTopicsAsync(cancel).ConfigureAwait(false);
+            var present = await (options.PeerOf(region) ?? throw new IOException("no process of the region is known")).ListTopicsAsync(cluster, cancel).ConfigureAwait(false);
             var image = ledger.Image;
             var federated = NamesIn(region, before).Concat(NamesIn(region, image)).ToHashSet(StringComparer.Ordinal);
             var topics = new List<LocalTopicResource>();
@@ -45,7 +47,7 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
         }
         catch (IOException e)
         {
-            return ([], new(region.Name, e.Message));
+            return ([], new(region.Name, ledger.Image.About(region, cluster, e.Message)));
         }
     }
 

@@ -157,7 +157,7 @@ public static class ClusterRules
         {
             return Refuse(
                 FederationError.Conflict,
-                $"the producer ids of these brokers may collide with those of another cluster. Run them with `fed run` and `cluster.name: {add.Cluster}`, or with --region-slot {slot}");
+                $"the producer ids of these brokers may collide with those of another cluster. Run them with `fed run` and `broker.cluster: {add.Cluster}`, or with --region-slot {slot}");
         }
 
         var added = new FederationRecord.ClusterAdded(add.Cluster, add.Region, slot, add.Kind, add.ClusterId, [.. add.Addresses.Distinct()], add.Credentials);

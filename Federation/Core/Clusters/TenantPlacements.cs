@@ -27,6 +27,15 @@ public static class TenantPlacements
             && (account.State != TenantState.Deleted || account.IsSweepDue(region) || leaving.Contains(account.Id)));
     }
 
+    /// <summary>A tenant's clusters in the regions that have several.</summary>
+    public static IReadOnlyList<FederatedCluster> Of(FederationImage image, TenantId tenant) =>
+        [.. image.Regions.Keys.Select(static name => new RegionId(name)).Where(image.HasSeveralClusters).Select(region => image.ClusterOf(region, tenant))];
+
+    /// <summary>Why an existing tenant is not on a cluster; null if it is.</summary>
+    public static string? WhyNotOn(FederationImage image, TenantId tenant, string? name) => image.FindCluster(name ?? "") is not { } cluster ? Unknown(image, name)
+        : image.PlacementOf(cluster.Region, tenant.Name) is var present && present != name ? $"tenant {tenant} is on cluster {present}, and this does not move it to {name}"
+        : null;
+
     /// <summary>The cluster that the next new tenant gets, among those of one region: the one with the fewest partitions per broker. One that does not answer is the last choice.</summary>
     public static FederatedCluster? LeastLoaded(IEnumerable<FederatedCluster> clusters) => clusters.Where(static cluster => cluster.TakesTenants)
         .MinBy(static cluster => (!cluster.Load.IsReachable, (cluster.Load.Partitions + ((cluster.Tenants + 1.0) * PartitionsPerTenant)) / Math.Max(1, cluster.Load.Brokers)));

@@ -61,6 +61,18 @@ public sealed class ApiVersionTable
         return table;
     }
 
+    /// <summary>The part of this table that another one has too.</summary>
+    public ApiVersionTable Intersect(ApiVersionTable other)
+    {
+        var table = new ApiVersionTable { TransactionVersion = Math.Min(TransactionVersion, other.TransactionVersion) };
+        for (var key = 0; key < _served.Length; key++)
+        {
+            table._served[key] = _served[key].Intersect(other._served[key]);
+        }
+
+        return table;
+    }
+
     /// <summary>Whether requests of this key and version are served.</summary>
     public bool Serves(short key, short version) => (uint)key < (uint)_served.Length && _served[key].Contains(version);
 

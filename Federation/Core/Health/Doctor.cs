@@ -47,7 +47,7 @@ public static class Doctor
     /// that its topic has a problem.
     /// </summary>
     public static IEnumerable<Finding> OfHealth(IEnumerable<Finding> findings, Audience audience, FederationImage image) => audience.Tenants is null ? findings
-        : TenantFindings.For(findings.Where(static finding => finding.Code != FindingKind.GroupCrashLoop.Code), audience.Sees)
+        : TenantFindings.For(findings.Where(static finding => finding.Code != FindingKind.GroupCrashLoop.Code), audience.Sees, image)
             .Select(finding => audience.Principal is null || finding.Subject.Split().Tenant is null ? finding
                 : !audience.Sees(finding.Subject, image) ? null
                 : finding with

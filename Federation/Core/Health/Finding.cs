@@ -16,7 +16,7 @@ public enum Severity
 }
 
 /// <summary>What a finding is about.</summary>
-/// <param name="Kind">region, tenant, topic, group, broker, process, control or certificate.</param>
+/// <param name="Kind">region, cluster, tenant, topic, group, broker, process, control or certificate.</param>
 public sealed record FindingSubject(string Kind, string Name)
 {
     /// <summary>The region that reports the finding. <see cref="Finding.In"/> fills in its name.</summary>
@@ -32,6 +32,9 @@ public sealed record FindingSubject(string Kind, string Name)
 
     /// <param name="clusterName">The group's name on the clusters, which begins with its tenant.</param>
     public static FindingSubject Group(string clusterName) => new("group", clusterName);
+
+    /// <summary>One of several clusters of a region.</summary>
+    public static FindingSubject Cluster(string name) => new("cluster", name);
 
     public static FindingSubject Tenant(string name) => new("tenant", name);
 

@@ -39,6 +39,10 @@ public sealed record ClusterLoad(int Brokers, int Partitions, bool IsReachable)
 {
     /// <summary>Before the first note.</summary>
     public static readonly ClusterLoad Unknown = new(0, 0, IsReachable: true);
+
+    /// <summary>Whether this load is worth a record after an earlier one. Small changes of the number of partitions are not.</summary>
+    public bool DiffersFrom(ClusterLoad noted) =>
+        (Brokers, IsReachable) != (noted.Brokers, noted.IsReachable) || Math.Abs(Partitions - noted.Partitions) > Math.Max(Clusters.TenantPlacements.PartitionsPerTenant, noted.Partitions / 20);
 }
 
 /// <summary>

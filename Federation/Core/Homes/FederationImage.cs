@@ -113,7 +113,7 @@ public sealed record FederationImage
         [ClusterOf(region), .. Clusters.Values.Where(cluster => cluster.Region == region && cluster is { IsMember: true, IsDefault: false })];
 
     /// <summary>Whether a region has a further cluster.</summary>
-    public bool HasSeveralClusters(RegionId region) => !Clusters.IsEmpty && ClustersOf(region).Count > 1;
+    public bool HasSeveralClusters(RegionId region) => Clusters.Values.Any(cluster => cluster.Region == region && cluster is { IsMember: true, IsDefault: false });
 
     /// <summary>The member with this name; null if there is none. A removed region keeps its further clusters, because it may join again.</summary>
     public FederatedCluster? FindCluster(string name) => Regions.ContainsKey(name) ? ClusterOf(new(name))

@@ -34,7 +34,7 @@ public sealed class LostRegions
         var leading = TopicOutcome.Leading(image, [.. lost]).FindAll(image.FailsOverByItself);
         var topics = leading.SelectMany(image.LedBy).ToList();
         MirrorReports reports = null!;
-        yield return All.One(MirrorReports.Read(topics, read => reports = read));
+        yield return All.One(MirrorReports.Read(image, topics, read => reports = read));
         var attempts = leading.ConvertAll(topic => new TopicOutcome(topic, reports.MostComplete(image.LedBy(topic))?.Name ?? ""));
         yield return new All(attempts.Select(attempt => FailOver(image, attempt, ended, reports)));
         outcomes.AddRange(attempts.SelectMany(attempt => attempt.WithMembers(image)));

@@ -29,25 +29,26 @@ public sealed class MirrorReports
     /// The procedure that asks the regions with mirrors of some topics. A link knows where a mirror ends only after it has reached the home. So if a region has started again
     /// since the home was lost, its cluster is asked.
     /// </summary>
-    public static IEnumerable<RegionCall> Read(IReadOnlyList<FederatedTopic> topics, Action<MirrorReports> result)
+    /// <param name="image">Has the tenants' clusters. Each is asked by itself, so that one that is down does not hide the others.</param>
+    public static IEnumerable<RegionCall> Read(FederationImage image, IReadOnlyList<FederatedTopic> topics, Action<MirrorReports> result)
     {
         var read = new ReadReports([.. topics.SelectMany(static topic => topic.Mirrors).Distinct()]);
         yield return read;
         var unknown = topics.Where(static topic => topic.HomeId is not null && topic.Bug != PlantedBug.MirrorsNotGathered)
             .SelectMany(static topic => topic.Mirrors.Where(region => topic.CutOf(region) is null).Select(region => (Region: region, Topic: topic)))
             .Where(replica => read.Result.Of(replica.Topic, replica.Region) is var mirrors && (mirrors.Count == 0 || mirrors.Any(static mirror => mirror.CopyLogEnd < 0)))
-            .GroupBy(static replica => replica.Region, static replica => replica.Topic)
-            .Select(static some => (Topics: some, Ask: new ReadReplicas(some.Key, [.. some.Select(static topic => topic.HomeId!.Value)]) { MayFail = true })).ToList();
+            .GroupBy(replica => (replica.Region, image.PlacementOf(replica.Region, replica.Topic.Tenant.Name)), static replica => replica.Topic)
+            .Select(static some => (Topics: some, Ask: new ReadReplicas(some.Key.Region, [.. some.Select(static topic => topic.HomeId!.Value)]) { MayFail = true })).ToList();
         yield return All.Calls(unknown.Select(static region => region.Ask));
         var all = new Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>>(read.Result._mirrors);
         foreach (var (some, ask) in unknown.Where(static region => region.Ask is { Failure: null, Result: not null }))
         {
             foreach (var (topic, replica) in some.Join(ask.Result!, static topic => topic.HomeId!.Value, static replica => replica.TopicId, static (topic, replica) => (topic, replica)))
             {
-                var known = read.Result.Of(topic, some.Key).ToDictionary(static mirror => mirror.Partition);
+                var known = read.Result.Of(topic, some.Key.Region).ToDictionary(static mirror => mirror.Partition);
                 foreach (var (partition, end) in replica.Ends.Index())
                 {
-                    var mirror = known.GetValueOrDefault(partition) ?? new(topic.ClusterName, partition, topic.Home.Name, some.Key.Name, MirrorState.Connecting, -1, -1, -1, null);
+                    var mirror = known.GetValueOrDefault(partition) ?? new(topic.ClusterName, partition, topic.Home.Name, some.Key.Region.Name, MirrorState.Connecting, -1, -1, -1, null);
                     known[partition] = mirror with { CopyLogEnd = Math.Max(mirror.CopyLogEnd, end) };
                 }
 

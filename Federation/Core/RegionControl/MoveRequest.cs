@@ -102,7 +102,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
     private string NameOf(FederatedTopic topic) => topic.IsCommitLog && _before.BundleOf(topic) is { } bundle ? $"bundle {bundle.Name}" : $"topic {topic.Name}";
 
-    private All ReadMirrors() => All.One(MirrorReports.Read([.. TopicOutcome.Leading(_machine.Image, topics).SelectMany(_machine.Image.LedBy)], read => _reports = read));
+    private All ReadMirrors() =>
+        All.One(MirrorReports.Read(_machine.Image, [.. TopicOutcome.Leading(_machine.Image, topics).SelectMany(_machine.Image.LedBy)], read => _reports = read));
 
     private List<TopicOutcome> Begun() => _moves.FindAll(static move => move.Refusal is null);
 

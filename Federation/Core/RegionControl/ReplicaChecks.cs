@@ -129,8 +129,9 @@ public sealed class ReplicaChecks
     {
         // Ask the mirrors first. Otherwise they could have records that were written after this cluster has answered.
         var region = _machine.Region;
-        var asked = round.Topics.Where(topic => topic.Home == region).SelectMany(static topic => topic.Replicas().Select(mirror => (Mirror: mirror, Id: topic.HomeId!.Value)))
-            .GroupBy(static replica => replica.Mirror, static replica => replica.Id).Select(static ids => new ReadReplicas(ids.Key, [.. ids]) { MayFail = true }).ToList();
+        var asked = round.Topics.Where(topic => topic.Home == region).SelectMany(static topic => topic.Replicas().Select(mirror => (Mirror: mirror, Topic: topic)))
+            .GroupBy(replica => (replica.Mirror, _machine.Image.PlacementOf(replica.Mirror, replica.Topic.Tenant.Name)), static replica => replica.Topic.HomeId!.Value)
+            .Select(static ids => new ReadReplicas(ids.Key.Mirror, [.. ids]) { MayFail = true }).ToList();
         yield return All.Calls(asked);
         yield return round.Own = new ReadReplicas(null, [.. round.Topics.Select(static topic => topic.HomeId!.Value)]) { MayFail = true };
         if (round.Own is not { Failure: null, Result: { } replicas })
@@ -139,7 +140,8 @@ public sealed class ReplicaChecks
         }
 
         var isWaiting = _machine.Now - (_firstAnswer ??= _machine.Now) < MirrorLimit;
-        var silent = asked.Where(static ask => ask.Failure is not null).Select(static ask => ask.Region!.Value).ToList();
+        var unanswered = asked.Where(static ask => ask.Failure is not null).SelectMany(static ask => ask.Topics.Select(id => (Id: id, Region: ask.Region!.Value)))
+            .ToLookup(static replica => replica.Id, static replica => replica.Region);
         var mirrors = asked.Where(static ask => ask.Failure is null).SelectMany(static ask => (ask.Result ?? []).Select(replica => (Region: ask.Region!.Value, Replica: replica)))
             .ToLookup(static mirror => mirror.Replica.TopicId);
         round.Replicas = replicas.ToDictionary(static replica => replica.TopicId);
@@ -180,6 +182,7 @@ public sealed class ReplicaChecks
             }
 
             // Regions that have not returned since a failover are not waited for.
+            var silent = unanswered[id].ToList();
             var isAnswered = own is { IsComplete: true } && mirrors[id].All(static mirror => mirror.Replica.IsComplete)
                 && !silent.Exists(mirror => topic.Replicas().Contains(mirror) && topic.CutOf(mirror) is null);
 

@@ -33,13 +33,19 @@ public sealed record SignInAddress(string Address, string SecurityProtocol, stri
 /// <summary>The addresses of a region's services for other machines. A service that no process of the region runs is null. Immutable.</summary>
 public sealed record RegionAddresses(RegionId Region)
 {
+    /// <summary>The entry with which a node of a further cluster announces the cluster's name.</summary>
+    public const string FurtherCluster = "cluster";
+
+    /// <summary>The entry with which such a node announces that it accepts only machines of the federation.</summary>
+    public const string OnlyForMachines = "cluster-mtls";
+
     /// <summary>The Kafka listener without authentication, host:port.</summary>
     public string? Kafka { get; init; }
 
     /// <summary>The Kafka listener with SASL authentication, for clients of all tenants.</summary>
     public SignInAddress? SignIn { get; init; }
 
-    /// <summary>A broker of the region's cluster, host:port.</summary>
+    /// <summary>A broker of the region's default cluster, host:port.</summary>
     public string? Broker { get; init; }
 
     /// <summary>A controller of the region's cluster, host:port. It may be a broker too.</summary>
@@ -120,7 +126,8 @@ public sealed record RegionAddresses(RegionId Region)
     private static RegionAddresses Of(FederationImage image, RegionId region)
     {
         bool Holds(RegionNode node, string role) => ActiveRoles.HolderOf(image, region.Name, role)?.Node == node.Name;
-        var nodes = image.Nodes.Values.Where(node => node.Region == region).OrderByDescending(node => Holds(node, ActiveRoles.Control)).ToList();
+        var nodes = image.Nodes.Values.Where(node => node.Region == region && !node.Addresses.ContainsKey(FurtherCluster))
+            .OrderByDescending(node => Holds(node, ActiveRoles.Control)).ToList();
         string? Text(string name) =>
             nodes.OrderByDescending(node => Holds(node, name)).Select(node => node.Addresses.GetValueOrDefault(name)).FirstOrDefault(static value => value is not null);
         Uri? Url(string name) => Uri.TryCreate(Text(name), UriKind.Absolute, out var url) ? url : null;

@@ -10,7 +10,7 @@ namespace Federation.Core.Tenancy;
 /// <summary>
 /// Marks the producer ids that a gateway gives to a tenant, and finds record batches with another tenant's id. The checksum of a batch covers the id, so the
 /// brokers store the marked ids. All gateways of all regions agree without a table: they share the secret from which the mark is derived. An id has, from the highest
-/// bit: its format (3 bits), the region's slot (6), the tenant's mark, and the cluster's counter. In the short format, 010, the mark has 20 bits, and a bit that is 1 for
+/// bit: its format (3 bits), the cluster's slot (6), the tenant's mark, and the cluster's counter. In the short format, 010, the mark has 20 bits, and a bit that is 1 for
 /// Federation's brokers precedes a counter of 34. In the long format, 001, the mark has its first 14 bits, and the counter 41. Immutable.
 /// </summary>
 public sealed class TenantProducerIds
@@ -37,29 +37,33 @@ public sealed class TenantProducerIds
     private const long FromFederation = 1L << ShortCounterBits;
 
     private readonly TenantId _tenant;
-    private readonly long _region;
+    private readonly int _regionSlot;
     private readonly long _mark;
 
     /// <param name="secret">The federation's secret, the same on all gateways.</param>
-    /// <param name="regionSlot">The slot of the region whose cluster gives the ids.</param>
+    /// <param name="regionSlot">The slot of the region's default cluster.</param>
     public TenantProducerIds(ReadOnlySpan<byte> secret, TenantId tenant, int regionSlot)
     {
-        Ensure.That(regionSlot is >= 0 and <= MaxRegionSlot, "a producer id has six bits for the region");
+        Ensure.That(regionSlot is >= 0 and <= MaxRegionSlot, "a producer id has six bits for the cluster");
         Span<byte> mark = stackalloc byte[sizeof(uint)];
         HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, mark, salt: [], info: Encoding.UTF8.GetBytes("producer-id/" + tenant.Name));
         _tenant = tenant;
-        _region = (long)regionSlot << RegionAt;
+        _regionSlot = regionSlot;
         _mark = (long)(BinaryPrimitives.ReadUInt32BigEndian(mark) >> (32 - MarkBits)) << MarkAt;
     }
 
     /// <summary>The id that an idempotent producer of the tenant gets for an id of the cluster. Ids with larger counters, and -1 for none, stay as they are.</summary>
-    public long ToTenant(long clusterId)
+    public long ToTenant(long clusterId) => ToTenant(clusterId, _regionSlot);
+
+    /// <summary>The same for an id of the cluster with this slot.</summary>
+    public long ToTenant(long clusterId, int slot)
     {
+        var origin = (long)(slot & MaxRegionSlot) << RegionAt;
         var counter = clusterId & ((1L << ClusterCounterBits) - 1);
         var isFromKafka = clusterId == counter;
         return clusterId < 0 ? clusterId
-            : counter < 1L << ShortCounterBits ? ShortFormat | _region | _mark | (isFromKafka ? 0 : FromFederation) | counter
-            : counter < 1L << LongCounterBits && !isFromKafka ? LongFormat | _region | (_mark & LongMarkMask) | counter
+            : counter < 1L << ShortCounterBits ? ShortFormat | origin | _mark | (isFromKafka ? 0 : FromFederation) | counter
+            : counter < 1L << LongCounterBits && !isFromKafka ? LongFormat | origin | (_mark & LongMarkMask) | counter
             : clusterId;
     }
 

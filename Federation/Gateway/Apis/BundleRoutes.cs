@@ -21,7 +21,7 @@ internal static class BundleRoutes
         bundle is null || r.Connection.Image?.Topics.GetValueOrDefault(bundle.LogClusterName) is not { } log ? r.Cluster
         : log.Move is { IsCancelled: false } ? null
         : log.Home == r.Tenant.View.Region ? r.Cluster
-        : r.Connection.Homes.Find(log.Home);
+        : r.Connection.Homes.Find(log.Home, r.Connection.TenantName);
 
     /// <summary>A broker of a cluster for requests that any broker answers; null if none is known.</summary>
     public static UpstreamBroker? AnyBroker(GatewayRequest r, UpstreamCluster? cluster) => cluster == r.Cluster ? r.Connection.AnyBroker() : cluster?.AnyBroker(null);

@@ -21,7 +21,7 @@ internal sealed class InitProducerIdApi : CoordinatorApi<InitProducerIdRequest, 
     {
         if (CoordinatorKey(request) is null)
         {
-            response.ProducerId = r.Tenant.ProducerIds.ToTenant(response.ProducerId);
+            response.ProducerId = r.Tenant.ProducerIds.ToTenant(response.ProducerId, r.Cluster.Slot);
         }
     }
 }

@@ -86,7 +86,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
             Topics(request).RemoveAll(Topics(part).Contains);
             parts ??= [];
             r.ForwardedTo = remote;
-            parts.AddRange(SplitForHome(homes.Find(topics.Key!.Value), part, r.Version));
+            parts.AddRange(SplitForHome(homes.Find(topics.Key!.Value, r.Connection.TenantName), part, r.Version));
         }
 
         return parts;
@@ -103,7 +103,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     {
         foreach (var topics in remote.GroupBy(static topic => topic.Home, static topic => topic.ClusterName).ToList())
         {
-            if (r.Connection.Homes.Find(topics.Key) is { } home)
+            if (r.Connection.Homes.Find(topics.Key, r.Connection.TenantName) is { } home)
             {
                 await r.LookUpLeadersAsync(home, topics.Distinct()).ConfigureAwait(false);
             }

@@ -163,7 +163,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
 
                 if (partition.ErrorCode == (short)ErrorCode.NotLeaderOrFollower && r.Connection.Homes.Topics.HomeOf(topic.Name, topic.TopicId) is { } home)
                 {
-                    r.Connection.Homes.Find(home)?.Refresh();
+                    r.Connection.Homes.Find(home, r.Connection.TenantName)?.Refresh();
                 }
             }
         }
@@ -227,7 +227,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         foreach (var topic in request.TopicData)
         {
             var name = topic.TopicId == Guid.Empty ? r.Connection.View.Names.TopicToCluster(topic.Name) : "";
-            if (homes.NextStep(name, r.Tenant.TopicIds.ToCluster(topic.TopicId)) is { } step)
+            if (homes.NextStep(r.Connection.TenantName, name, r.Tenant.TopicIds.ToCluster(topic.TopicId)) is { } step)
             {
                 return step;
             }
@@ -249,7 +249,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         foreach (var topic in request.TopicData)
         {
             var (name, id) = topic.TopicId == Guid.Empty ? (r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty) : ("", r.Tenant.TopicIds.ToCluster(topic.TopicId));
-            if (remote.HomeOf(name, id) is { } home && homes.Find(home)?.Follow(name, id) is { } lookUp)
+            if (remote.HomeOf(name, id) is { } home && homes.Find(home, r.Connection.TenantName)?.Follow(name, id) is { } lookUp)
             {
                 (lookUps ??= []).Add(lookUp);
             }

@@ -183,7 +183,7 @@ internal sealed class SignInConnection(AcceptedConnection accepted, GatewayListe
             switch ((ApiKey)header.ApiKey)
             {
                 case ApiKey.ApiVersions:
-                    return VersionsAnswer.WriteAsync(services, view: null, signsIn: true, header, frame, body, closed, Refuse, software => _software = software);
+                    return VersionsAnswer.WriteAsync(services, cluster: null, view: null, signsIn: true, header, frame, body, closed, Refuse, software => _software = software);
                 case ApiKey.SaslHandshake when SaslHandshakeRequest.Versions.Contains(header.ApiVersion):
                     using (frame)
                     {

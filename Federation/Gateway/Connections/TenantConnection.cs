@@ -41,6 +41,9 @@ internal sealed class TenantConnection(
 
     // For each kind of use: the last one that was noted, with its day.
     private readonly (int Day, string? Name)[] _uses = new (int, string?)[(int)UseKind.Commit + 1];
+
+    // The placements for which the connection was last checked. They are read before the cluster, so that no change is missed.
+    private volatile FederationImage _placements = services.Clusters.Placements;
     private UpstreamBroker? _anyBroker;
     private AccessLog? _access;
     private bool _isClosed;
@@ -77,7 +80,8 @@ internal sealed class TenantConnection(
     /// <summary>The names by which the client writes to active-active topics.</summary>
     public WrittenNames WrittenNames => LazyInitializer.EnsureInitialized(ref field, static () => new());
 
-    public UpstreamCluster Cluster => services.Cluster;
+    /// <summary>The tenant's cluster when the client connected. If that changes, the connection is closed: all its state is about this cluster's brokers.</summary>
+    public UpstreamCluster Cluster { get; } = services.Clusters.Of(tenant.Names.Tenant.Name);
 
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
     public HomeClusters Homes => services.Homes;
@@ -157,13 +161,24 @@ internal sealed class TenantConnection(
             return new(Refuse($"a request without a legible header: {e.Message}"));
         }
 
+        if (HasMoved())
+        {
+            frame.Dispose();
+            return new(Answer.Close);
+        }
+
         if (header.ApiKey == (short)ApiKey.ApiVersions)
         {
             Metrics.Request(ApiKey.ApiVersions, frame.Bytes.Length);
-            return VersionsAnswer.WriteAsync(services, tenant.View, signsIn, header, frame, body, closed, Refuse, software => Software = software);
+            return VersionsAnswer.WriteAsync(services, Cluster, tenant.View, signsIn, header, frame, body, closed, Refuse, software => Software = software);
         }
 
-        if (services.Cluster.Apis?.Serves(header.ApiKey, header.ApiVersion) != true || GatewayApis.Find(header.ApiKey) is not { } api)
+        if (Cluster.Apis is not { } apis)
+        {
+            return HandleWhenReachedAsync(frame, header.ApiKey == (short)ApiKey.Produce, closed);
+        }
+
+        if (!apis.Serves(header.ApiKey, header.ApiVersion) || GatewayApis.Find(header.ApiKey) is not { } api)
         {
             frame.Dispose();
             return new(Refuse($"API {header.ApiKey} version {header.ApiVersion} is not served here"));
@@ -172,6 +187,28 @@ internal sealed class TenantConnection(
         Metrics.Request((ApiKey)header.ApiKey, frame.Bytes.Length);
         TenantMetrics.Request(frame.Bytes.Length);
         return ServeAsync(api, header, frame, body, closed);
+    }
+
+    /// <summary>Whether the tenant has got another cluster, in this region or in one to which this connection forwards requests. Thread-safe.</summary>
+    public bool HasMoved()
+    {
+        var (before, now) = (_placements, services.Clusters.Placements);
+        if (ReferenceEquals(before, now))
+        {
+            return false;
+        }
+
+        lock (_gate)
+        {
+            if (_links.Keys.Any(link => before.PlacementOf(link.Region, TenantName) != now.PlacementOf(link.Region, TenantName)))
+            {
+                return true;
+            }
+        }
+
+        var hasMoved = services.Clusters.Of(TenantName) != Cluster;
+        _placements = hasMoved ? before : now;
+        return hasMoved;
     }
 
     public void OnRefused() => Metrics.BadRequest();
@@ -230,7 +267,7 @@ internal sealed class TenantConnection(
     /// The broker for requests that any broker can answer. It stays the same while it is reachable, so that the client never sees older metadata after newer.
     /// Null: no broker is known.
     /// </summary>
-    public UpstreamBroker? AnyBroker() => _anyBroker = services.Cluster.AnyBroker(_anyBroker);
+    public UpstreamBroker? AnyBroker() => _anyBroker = Cluster.AnyBroker(_anyBroker);
 
     /// <summary>Logs an answer if the client changes something with the request, or if something was refused.</summary>
     /// <param name="answer">The answer; null if the client gets none, or if it only asked whether a change is possible.</param>
@@ -255,6 +292,23 @@ internal sealed class TenantConnection(
             last = (today, name);
             services.LastUses.Note(new(tenant.Names.Tenant.Name, kind, name));
         }
+    }
+
+    /// <summary>The client has signed in while only other clusters had answered. Writes do not wait here, because they could then overtake each other.</summary>
+    private async ValueTask<Answer> HandleWhenReachedAsync(ReceivedFrame frame, bool isWrite, CancellationToken closed)
+    {
+        if (!isWrite)
+        {
+            await Cluster.ReachAsync(closed).ConfigureAwait(false);
+        }
+
+        if (isWrite || Cluster.Apis is null || closed.IsCancellationRequested)
+        {
+            frame.Dispose();
+            return Answer.Close;
+        }
+
+        return await HandleAsync(frame, closed).ConfigureAwait(false);
     }
 
     private ProduceOrder.Request ReceiveWrite()

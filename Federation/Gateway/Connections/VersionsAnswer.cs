@@ -1,6 +1,7 @@
 using Federation.Core.Connections;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Peers;
+using Federation.Gateway.Upstream;
 using Protocol.Transport;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -16,13 +17,14 @@ internal static class VersionsAnswer
     private const int MaxSoftwareChars = 100;
 
     /// <summary>Answers the request and disposes its frame.</summary>
+    /// <param name="cluster">The cluster of the client's tenant; null before it has signed in.</param>
     /// <param name="view">The client's virtual cluster; null before it has signed in.</param>
     /// <param name="signsIn">Whether the clients of the listener sign in.</param>
     /// <param name="refuse">Closes the connection, for a given reason.</param>
     /// <param name="note">Receives the client's software, if the client names it.</param>
     public static async ValueTask<Answer> WriteAsync(
-        GatewayServices services, TenantView? view, bool signsIn, RequestHeader header, ReceivedFrame frame, ReadOnlyMemory<byte> body, CancellationToken closed,
-        Func<string, Answer> refuse, Action<ClientSoftware> note)
+        GatewayServices services, UpstreamCluster? cluster, TenantView? view, bool signsIn, RequestHeader header, ReceivedFrame frame, ReadOnlyMemory<byte> body,
+        CancellationToken closed, Func<string, Answer> refuse, Action<ClientSoftware> note)
     {
         using (frame)
         {
@@ -35,17 +37,19 @@ internal static class VersionsAnswer
                 }
 
                 note(new(PeerWatch.ClientId, ""));
+                cluster = null;
             }
 
             // At start, the port is open shortly before the cluster is reached. So wait: if the connection were closed, clients would think that the port
             // speaks another protocol.
-            if (services.Cluster.Apis is null)
+            ApiVersionTable? Known() => cluster is null ? services.Clusters.Apis : cluster.Apis;
+            if (Known() is null)
             {
-                await services.Cluster.ReachAsync(closed).ConfigureAwait(false);
+                await (cluster?.ReachAsync(closed).AsTask() ?? services.Clusters.ReachAsync(closed)).ConfigureAwait(false);
             }
 
             // The versions are unknown until the cluster was reached once. The client connects again.
-            if (services.Cluster.Apis is not { } apis)
+            if (Known() is not { } apis)
             {
                 return Answer.Close;
             }

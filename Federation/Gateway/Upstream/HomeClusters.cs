@@ -1,9 +1,6 @@
-using System.Collections;
-using System.Collections.Concurrent;
-using System.Net;
+using Federation.Clusters;
 using Federation.Core.Homes;
 using Kernel.Ids;
-using Microsoft.Extensions.Logging;
 
 namespace Federation.Gateway.Upstream;
 
@@ -11,12 +8,10 @@ namespace Federation.Gateway.Upstream;
 /// The clusters of other regions. The gateway forwards writes to topics whose home is there. It connects to a cluster when a client first writes to such a
 /// topic. The gateway owns this. Thread-safe.
 /// </summary>
-internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metrics) : IAsyncDisposable
+internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metrics, MemberClusters members) : IAsyncDisposable
 {
     private readonly MovingHomes _moving = new(options);
-    private readonly ConcurrentDictionary<RegionId, Lazy<UpstreamCluster>> _clusters = new();
-    private readonly ConcurrentDictionary<RegionId, bool> _unknown = new();
-    private readonly ConcurrentBag<HomeLink> _links = [];
+    private readonly HomeConnections _connections = new(options, metrics, members);
     private readonly Lock _gate = new();
     private readonly AcknowledgedEnds _acknowledged = new();
     private volatile Snapshot _snapshot = new(FederationImage.Empty.Topics, RemoteHomes.None);
@@ -36,26 +31,11 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
         }
     }
 
-    /// <summary>The cluster of a region; null while its address is not known.</summary>
-    public UpstreamCluster? Find(RegionId region)
-    {
-        if (_clusters.TryGetValue(region, out var known))
-        {
-            return known.Value;
-        }
+    /// <inheritdoc cref="HomeConnections.Find"/>
+    public UpstreamCluster? Find(RegionId region, string tenant) => _connections.Find(region, tenant);
 
-        if (options.ClusterOf(region).Count > 0)
-        {
-            return _clusters.GetOrAdd(region, static (r, self) => new(() => self.Connect(r)), this).Value;
-        }
-
-        if (_unknown.TryAdd(region, true))
-        {
-            options.Logger.LogWarning("writes for topics of region {Home} cannot be forwarded until the address of its cluster is known", region);
-        }
-
-        return null;
-    }
+    /// <summary>Disconnects from clusters that were removed.</summary>
+    public void CloseOutdated() => _connections.CloseOutdated();
 
     /// <summary>Whether the home of any topic is moving.</summary>
     public bool AreMoving => _moving.IsAny;
@@ -64,7 +44,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
     /// If the home of a topic is moving, writes to the topic have to wait for the returned task, and then call this again. Null: forward them now.
     /// </summary>
     /// <param name="name">The topic's name on the clusters; empty to find it by id.</param>
-    public Task? NextStep(string name, Guid id)
+    public Task? NextStep(string tenant, string name, Guid id)
     {
         if (_moving.Find(name, id) is not { } step)
         {
@@ -74,7 +54,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
         if (step.Move.To != options.Region)
         {
             // Connect to the new home in the meantime.
-            _ = Find(step.Move.To)?.Follow(name, id);
+            _ = Find(step.Move.To, tenant)?.Follow(name, id);
         }
 
         return step.Ended;
@@ -119,44 +99,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
     public async ValueTask DisposeAsync()
     {
         _moving.Dispose();
-        foreach (var cluster in _clusters.Values)
-        {
-            if (cluster is { IsValueCreated: true, Value: var made })
-            {
-                await made.DisposeAsync().ConfigureAwait(false);
-            }
-        }
-
-        foreach (var link in _links)
-        {
-            link.Dispose();
-        }
-    }
-
-    private UpstreamCluster Connect(RegionId region)
-    {
-        HomeLink? link = null;
-        if (options.LinkOf is not null)
-        {
-            _links.Add(link = new HomeLink(region, options));
-        }
-
-        var address = options.Cluster with { Bootstrap = new PresentAddresses(() => options.ClusterOf(region)), ImportedTenant = null };
-        var cluster = new UpstreamCluster(options with { Region = region, Cluster = address, Link = link }, metrics);
-        cluster.Start();
-        return cluster;
-    }
-
-    /// <summary>The addresses of a region's cluster, read from the ledger at each use, because brokers may move to other machines while the gateway runs.</summary>
-    private sealed class PresentAddresses(Func<IReadOnlyList<DnsEndPoint>> read) : IReadOnlyList<DnsEndPoint>
-    {
-        public int Count => read().Count;
-
-        public DnsEndPoint this[int index] => read()[index];
-
-        public IEnumerator<DnsEndPoint> GetEnumerator() => read().GetEnumerator();
-
-        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+        await _connections.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <param name="From">The ledger's topics. They stay the same object while only other parts of the ledger change.</param>

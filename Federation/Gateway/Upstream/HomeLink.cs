@@ -27,6 +27,9 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
     private GrpcChannel? _channel;
     private Uri? _address;
 
+    /// <summary>The name of the cluster; null for the region's default cluster.</summary>
+    public string? Cluster { get; init; }
+
     /// <summary>Opens a connection. Throws <see cref="IOException"/> when the link or the broker cannot be reached.</summary>
     /// <param name="broker">The broker's id; null for any broker.</param>
     /// <param name="names">Translates the names of an imported cluster, which the link does not do; null for any other cluster.</param>
@@ -35,7 +38,7 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
         var call = new BrokerTunnel.BrokerTunnelClient(Channel()).Open(cancellationToken: _stop.Token);
         try
         {
-            var first = new TunnelBytes();
+            var first = new TunnelBytes { Cluster = Cluster ?? "" };
             if (broker is { } id)
             {
                 first.Broker = id;

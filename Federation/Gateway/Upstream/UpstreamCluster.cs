@@ -12,7 +12,7 @@ using Protocol.Wire.Messages;
 namespace Federation.Gateway.Upstream;
 
 /// <summary>
-/// The gateway's cluster: its brokers, their API versions, and whether it is reachable. A loop keeps a connection to one broker that answers, and checks all
+/// A cluster behind the gateway: its brokers, their API versions, and whether it is reachable. A loop keeps a connection to one broker that answers, and checks all
 /// brokers. The gateway also learns leaders from the answers to clients' Metadata requests. The gateway owns it. Thread-safe.
 /// </summary>
 internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics metrics) : IAsyncDisposable
@@ -38,6 +38,9 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     private volatile string? _trouble = "the cluster has not been reached yet";
     private volatile bool _hasFailed;
     private Task _loop = Task.CompletedTask;
+
+    /// <summary>The high bits of the producer ids that its tenants get.</summary>
+    public int Slot => options.RegionSlot;
 
     /// <summary>The known brokers and leaders.</summary>
     public RouteTable Routes => _routes;
@@ -142,7 +145,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         if (after.Brokers != before.Brokers)
         {
             options.Logger.LogInformation(
-                "the cluster's brokers are {Brokers}", string.Join(", ", after.Brokers.Values.Select(b => $"{b.NodeId} at {b.Host}:{b.Port}")));
+                "{Cluster}'s brokers are {Brokers}", Described, string.Join(", ", after.Brokers.Values.Select(b => $"{b.NodeId} at {b.Host}:{b.Port}")));
             foreach (var left in KeepLeftBrokersInUse().Where(broker => before.Brokers.ContainsValue(broker.Address)))
             {
                 _ = left.CheckLeftAsync(ClientId);
@@ -186,6 +189,8 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         return kept;
     }
 
+    private string Described => options.FurtherCluster is { } name ? $"cluster {name}" : "the cluster";
+
     private bool CanRoute((string Name, Guid Id) topic) => _apis is not null && (_routes.IsSingle || _routes.Knows(topic.Name, topic.Id));
 
     private void EndLookUps()
@@ -210,7 +215,8 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
                 // Try known brokers first: the bootstrap addresses may be outdated.
                 var addresses = _routes.Brokers.Values.OrderBy(b => !BrokerAt(b).IsAnswering).Select(b => new DnsEndPoint(b.Host, b.Port)).Concat(options.Bootstrap).Distinct();
                 var (client, answer) = await FirstAnswer.OfAsync(
-                    addresses.ToList(), AskMetadataAsync, static late => _ = late.Client.DisposeAsync().AsTask(), Patience, _stopping.Token).ConfigureAwait(false);
+                    addresses.ToList() is { Count: > 0 } known ? known : throw new IOException("no broker of it is known"),
+                    AskMetadataAsync, static late => _ = late.Client.DisposeAsync().AsTask(), Patience, _stopping.Token).ConfigureAwait(false);
                 await using (client.ConfigureAwait(false))
                 {
                     await WatchAsync(client, answer, () => backoff = FirstBackoff).ConfigureAwait(false);
@@ -399,7 +405,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
         if (_trouble is not null)
         {
             (_trouble, _hasFailed) = (null, false);
-            options.Logger.LogInformation("region {Region}: the cluster can be reached", options.Region);
+            options.Logger.LogInformation("region {Region}: {Cluster} can be reached", options.Region, Described);
         }
     }
 
@@ -407,7 +413,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     {
         if (_trouble is null || _apis is null && _trouble != reason)
         {
-            options.Logger.LogWarning("region {Region}: the cluster cannot be reached: {Reason}", options.Region, reason);
+            options.Logger.LogWarning("region {Region}: {Cluster} cannot be reached: {Reason}", options.Region, Described, reason);
         }
 
         (_trouble, _hasFailed) = (reason, true);

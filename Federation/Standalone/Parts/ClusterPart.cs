@@ -10,22 +10,25 @@ using Broker.Stores;
 using Federation.Control.Moves;
 using Federation.Control.Topics;
 using Federation.Core.Health;
+using Federation.Core.Homes;
 using Federation.Standalone.Regions;
 using Hosting.Durability;
 using Microsoft.Extensions.Logging;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>The nodes of the region's cluster that run in this process. They start at the same time, because each needs the others to start.</summary>
+/// <summary>The nodes of one cluster that run in this process. They start at the same time, because each needs the others to start.</summary>
 internal sealed class ClusterPart : IRegionPart
 {
     private const int MinReplicated = 3;
     private const string MinInSync = "min.insync.replicas";
     private readonly IReadOnlyList<BrokerNode> _brokers;
+    private readonly RegionContext _context;
     private readonly StartCheck _check;
     private readonly CleanableEnds _cleanable;
 
-    private ClusterPart(IReadOnlyList<BrokerNode> brokers, StartCheck check, CleanableEnds cleanable) => (_brokers, _check, _cleanable) = (brokers, check, cleanable);
+    private ClusterPart(RegionContext context, IReadOnlyList<BrokerNode> brokers, StartCheck check, CleanableEnds cleanable) =>
+        (_context, _brokers, _check, _cleanable) = (context, brokers, check, cleanable);
 
     /// <summary>The effective properties of the first broker. All brokers have the same, except the node id and addresses.</summary>
     public BrokerConfigView Settings => _brokers[0].Settings;
@@ -35,14 +38,22 @@ internal sealed class ClusterPart : IRegionPart
     /// <inheritdoc cref="BrokerNode.HasController"/>
     public bool HasController => _brokers.Any(static broker => broker.HasController);
 
-    public static async Task<ClusterPart> StartAsync(RegionContext context, IReadOnlyList<BrokerRole> roles, CancellationToken cancel)
+    /// <param name="roles">Nodes of the same cluster.</param>
+    public static async Task<ClusterPart> StartAsync(RegionContext region, IReadOnlyList<BrokerRole> roles, CancellationToken cancel)
     {
+        var context = roles[0].Cluster is not { } further ? region.For(region.Region.Name, region.Cluster)
+            : region.For(further.Name, region.Cluster with { Bootstrap = further.Bootstrap }) with
+            {
+                Slot = await RegionJoin.SlotAsync(region.Ledger, region.Region, further.Name, region.Clock, region.Logger("control"), cancel).ConfigureAwait(false),
+            };
         var clusterId = roles[0].ClusterId ?? (roles.Any(static role => role.Controllers.Count > 0) ? ClusterIdOf(roles[0].DataFolder) : null);
         var tiering = TieringOf(context, roles[0].Tiering);
         var cluster = new KafkaHomeCluster(context.Cluster, context.Clock);
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
         var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock, context.Logger("homes"));
-        var cleanable = new CleanableEnds(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
+
+        // It sees all topics: a cluster that a tenant is moved to must not compact them before other regions have their records.
+        var cleanable = new CleanableEnds(context.Region, region.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
             .Select(options => BrokerNode.StartAsync(options with { CleanableEnd = cleanable.Of, Tiering = tiering }, cancel)).ToList();
         try
@@ -54,7 +65,7 @@ internal sealed class ClusterPart : IRegionPart
                 context.Logger("broker").LogWarning("region {Region}: {Warning}", context.Region, warning);
             }
 
-            return new ClusterPart(brokers, check, cleanable);
+            return new ClusterPart(context, brokers, check, cleanable);
         }
         catch
         {
@@ -74,20 +85,35 @@ internal sealed class ClusterPart : IRegionPart
         }
     }
 
+    /// <summary>Adds a further cluster of `fed up` to its region, or gives the ledger its present ports. Throws <see cref="FederationStartException"/> if that is refused.</summary>
+    public async Task JoinAsync(CancellationToken cancel)
+    {
+        var (name, addresses) = (_context.ClusterName, _context.Cluster.Bootstrap.Select(static broker => $"{broker.Host}:{broker.Port}").ToList());
+        if (_context.Ledger.Image.FindCluster(name) is var known && known?.Addresses.SequenceEqual(addresses) != true)
+        {
+            var add = new FederationCommand.AddCluster(name, _context.Region.Name, ClusterKind.Federation, _brokers[0].ClusterId, addresses, Credentials: null) { IsUpdate = known is not null };
+            if (await _context.Ledger.ExecuteAsync(add, cancel).ConfigureAwait(false) is { Message: { } refusal })
+            {
+                throw new FederationStartException(refusal);
+            }
+        }
+    }
+
     /// <summary>Completes when one of the brokers has stopped by itself, with a readable description. Only a new process starts it again.</summary>
     public Task<string> UntilBrokerStopsAsync() => UntilOneStopsAsync(_brokers);
 
-    public IReadOnlyList<Finding> Findings() =>
+    public IReadOnlyList<Finding> Findings() => _context.OnCluster(
     [
         .. _brokers.SelectMany(static broker => broker.Problems().Select(problem => FindingOf(broker.Options.NodeId, problem))),
 
         // Only the controller reports it, so that the region has it once.
         .. _brokers.Where(static broker => broker.Metadata.ControllerId == broker.Options.NodeId)
             .Select(static broker => SingleReplicas.Examine(ReplicasOf(broker), ConfiguredMinInSyncOf(broker), broker.Settings.Long(MinInSync))).OfType<Finding>(),
-    ];
+    ]);
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
+        labels += _context.ClusterName == _context.Region.Name ? "" : $",cluster=\"{_context.ClusterName}\"";
         foreach (var broker in _brokers)
         {
             broker.WriteMetrics(writer, _brokers.Count == 1 ? labels : $"{labels},broker=\"{broker.Options.NodeId}\"");
@@ -169,8 +195,8 @@ internal sealed class ClusterPart : IRegionPart
         NodeId = role.NodeId,
         ClusterId = clusterId,
 
-        // The region's name is the default, for which the operator has not asked.
-        KeepsEarlierClusterId = clusterId == context.Region.Name,
+        // The cluster's name is the default, for which the operator has not asked.
+        KeepsEarlierClusterId = clusterId == context.ClusterName,
         Controllers = [.. role.Controllers.Select(static c => new NodeAddress(c.NodeId, c.Address.Host, c.Address.Port))],
         IsOnlyController = role.IsOnlyController,
         RegionSlot = context.Slot,

@@ -43,7 +43,7 @@ internal sealed class ControlPart : IRegionPart
     /// <param name="host">The region, with its other parts.</param>
     public static async Task<ControlPart> StartAsync(RegionContext context, ControlRole role, RegionHost host, CancellationToken cancel)
     {
-        var region = new LocalRegion(context.Region, context.Ledger, new ClusterAdmin(context.Cluster, context.Clock), host)
+        var region = new LocalRegion(context.Clusters, context.Ledger, new ClusterAdmin(context.Cluster, context.Clock), host)
         {
             SecureConnections = context.Federation.SecureConnections,
             Usage = context.Federation.Usage,
@@ -176,8 +176,8 @@ internal sealed class ControlPart : IRegionPart
         Control = context.Federation.Control,
 
         IsTenant = name => IsTenant(context, name),
-        Restore = new RegionRestore(
-            context.Region, context.Ledger, new KafkaHomeCluster(context.Cluster, context.Clock, context.Federation.Secret), context.Federation.Peers.Find,
+        Restore = cluster => new RegionRestore(
+            context.Region, context.Ledger.For(cluster), new KafkaHomeCluster(cluster.Address, context.Clock, context.Federation.Secret), context.Federation.Peers.Find,
             name => IsTenant(context, name), context.Clock),
         HasSchemasEverywhere = name => context.Federation.Tenants.Names.Contains(name),
         WriteMetrics = writer =>
@@ -196,6 +196,7 @@ internal sealed class ControlPart : IRegionPart
         IsReady = () => host.IsReady,
         NotReadyReason = () => host.NotReadyReason,
         Cluster = new ClusterInspector(context.Cluster, context.Clock),
+        Clusters = context.Clusters,
         Loggers = context.Federation.Loggers,
     };
 }

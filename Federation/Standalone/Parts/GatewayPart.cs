@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>One gateway of the region, in front of its cluster.</summary>
+/// <summary>One gateway of the region, in front of its clusters.</summary>
 internal sealed class GatewayPart : IRegionPart
 {
     private const int NodeIdsPerNumber = 1000;
@@ -61,6 +61,7 @@ internal sealed class GatewayPart : IRegionPart
             Directory = ledger,
             Execute = command => ledger.ExecuteAsync(command),
             Cluster = context.Cluster,
+            Clusters = context.Clusters,
             Secret = context.Federation.Secret,
             NodeId = NodeIdOf(context.Slot, role.Number),
             Peers = context.Federation.IsAcrossMachines ? () => PeersOf(context, role.Number) : null,
@@ -119,7 +120,10 @@ internal sealed class GatewayPart : IRegionPart
     }
 
     public IReadOnlyList<Finding> Findings() =>
-        _gateway.IsReady ? [] : [FindingKind.GatewayWithoutCluster.About(FindingSubject.OwnRegion, _gateway.NotReadyReason ?? "the gateway does not reach its cluster")];
+    [
+        .. _gateway.Clusters.Where(static one => one.Trouble is not null).SelectMany(one => ClusterFindings.On(
+            _gateway.Options.Directory!.Image, _gateway.Options.Region, one.Cluster, [FindingKind.GatewayWithoutCluster.About(FindingSubject.OwnRegion, one.Trouble!)])),
+    ];
 
     /// <inheritdoc cref="GatewayNode.Clients"/>
     public IReadOnlyList<ConnectedClients> Clients() => _gateway.Clients();

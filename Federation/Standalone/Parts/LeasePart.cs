@@ -1,3 +1,5 @@
+using Federation.Clusters;
+using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Control.Quorum;
 using Federation.Core.Health;
@@ -6,18 +8,21 @@ using Federation.Standalone.Regions;
 namespace Federation.Standalone.Parts;
 
 /// <summary>
-/// Renews the region's lease for topics with automatic failover. On the leader of the control quorum, also gives such topics another home when their region is lost.
+/// Renews the lease of each of the region's clusters for topics with automatic failover. On the leader of the control quorum, also gives such topics another home when their cluster is lost.
 /// Standbys run this too: the lease would end before one of them could take over.
 /// </summary>
 internal sealed class LeasePart : IRegionPart
 {
-    private readonly RegionLease _lease;
+    private readonly RegionContext _context;
+    private readonly ClusterWorkers<RegionLease> _leases;
     private readonly AutomaticFailover? _failover;
 
     public LeasePart(RegionContext context)
     {
         var (ledger, clock, logger) = (context.Ledger, context.Clock, context.Logger("homes"));
-        _lease = new(context.Region, ledger, new LeasedBrokers(context.Cluster, clock, context.Federation.Secret), clock, logger);
+        _context = context;
+        _leases = new(context.Clusters, cluster => new(
+            context.Region, ledger.For(cluster), new LeasedBrokers(cluster.Address, clock, context.Federation.Secret), clock, context.For(cluster).Logger("homes")));
         if (ledger is QuorumLedger quorum)
         {
             _failover = new(ledger, () => quorum.LeadingEpoch, context.Federation.Control.Moves, clock, logger);
@@ -26,9 +31,8 @@ internal sealed class LeasePart : IRegionPart
 
     public IReadOnlyList<Finding> Findings() =>
     [
-        .. _lease.Trouble is { } reason
-            ? [FindingKind.LeaseEnded.About(FindingSubject.OwnRegion, $"no writes are accepted for topics with automatic failover: {reason}")]
-            : Array.Empty<Finding>(),
+        .. _leases.All.SelectMany(one => one.Worker.Trouble is not { } reason ? [] : _context.For(one.Cluster).OnCluster(
+            [FindingKind.LeaseEnded.About(FindingSubject.OwnRegion, $"no writes are accepted for topics with automatic failover: {reason}")])),
         .. (_failover?.Troubles ?? []).Select(static refusal => FindingKind.FailoverRefused.About(FindingSubject.Control, refusal)),
     ];
 
@@ -39,6 +43,6 @@ internal sealed class LeasePart : IRegionPart
             await _failover.DisposeAsync().ConfigureAwait(false);
         }
 
-        await _lease.DisposeAsync().ConfigureAwait(false);
+        await _leases.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class QuotaPart : IRegionPart
     private volatile RegionAllocator _allocator;
     private IReadOnlyDictionary<string, RemovedRegion> _removedRegions;
     private volatile QuotaNode? _node;
-    private volatile StorageMeter? _storage;
+    private volatile RegionStorage? _storage;
     private volatile string? _trouble;
 
     /// <param name="role">Null: the process has no quota service.</param>
@@ -124,9 +124,8 @@ internal sealed class QuotaPart : IRegionPart
         {
             (FindingKind.QuotaServiceDown, _trouble),
             (FindingKind.QuotaStoreDown, _node is { IsReady: false } ? "the quota store does not answer; gateways use their shares of the quotas" : null),
-            (_storage?.IsDenied == true ? FindingKind.StorageNotMeasured : FindingKind.StorageNotMeasured with { Remedy = "Start the region's brokers, or repair the network to them." },
-                _storage?.Problem is { } why ? $"the quotas for storage have no effect on new data, because it cannot be measured: {why}" : null),
         }.Where(static check => check.Evidence is not null).Select(static check => check.Kind.About(FindingSubject.OwnRegion, check.Evidence!)),
+        .. _storage?.Findings() ?? [],
     ];
 
     public void WriteMetrics(TextWriter writer, string labels)
@@ -170,7 +169,7 @@ internal sealed class QuotaPart : IRegionPart
             if (!Limits.Table.IsEmpty && !_stop.IsCancellationRequested)
             {
                 _needed.TrySetResult();
-                _storage ??= new StorageMeter(_context.Cluster, Limits, _context.Ledger, _context.Clock, _log);
+                _storage ??= new RegionStorage(_context, Limits);
             }
         }
     }

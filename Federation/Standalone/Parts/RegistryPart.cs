@@ -202,13 +202,13 @@ internal sealed class RegistryPart : IRegionPart
 
     private ISchemaLog OpenLog(string tenant)
     {
-        var log = new KafkaSchemaLog(new KafkaSchemaLogOptions
+        var log = new PlacedSchemaLog(_context.Clusters, tenant, cluster => new KafkaSchemaLog(new KafkaSchemaLogOptions
         {
-            Cluster = _context.Cluster,
+            Cluster = cluster.Address,
             Topic = SchemaLogs.ClusterTopicOf(tenant),
             MakesTopic = false,
             Clock = _context.Clock,
-        });
+        }));
         return _context.Federation.Tenants.Names.Contains(tenant) ? log : new FirstUseLog(log, _logs, tenant);
     }
 

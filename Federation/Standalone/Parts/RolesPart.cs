@@ -1,6 +1,5 @@
+using Federation.Clusters;
 using Federation.Control.Regions;
-using Federation.Control.Tenants.Removal;
-using Federation.Control.Topics;
 using Federation.Core.Health;
 using Federation.Core.Regions;
 using Federation.Standalone.Regions;
@@ -15,13 +14,12 @@ internal sealed class RolesPart : IRegionPart
     private readonly RoleClaims _claims;
     private readonly QuotaPart? _quotas;
 
-    // The reconcilers that have findings.
-    private volatile IRegionPart[] _active = [];
+    private volatile ClusterWorkers<ReconcilersPart>? _active;
     private volatile MonitorsPart? _monitors;
 
     /// <param name="region">The region as this process reports it; null without the role control.</param>
     /// <param name="quotas">Has the allocator that this process uses while it is active.</param>
-    /// <param name="reachesCluster">Whether this process can use the region's cluster.</param>
+    /// <param name="reachesCluster">Whether this process can use one of the region's clusters.</param>
     public RolesPart(RegionContext context, LocalRegion? region, QuotaPart? quotas, Func<bool> reachesCluster)
     {
         (_context, _quotas) = (context, quotas);
@@ -33,7 +31,7 @@ internal sealed class RolesPart : IRegionPart
             region is null ? null : () => _monitors = new(context, region, onStopped: () => _monitors = null));
     }
 
-    public IReadOnlyList<Finding> Findings() => [.. _active.SelectMany(static part => part.Findings()), .. _monitors?.Findings() ?? []];
+    public IReadOnlyList<Finding> Findings() => [.. _active?.All.SelectMany(static cluster => cluster.Worker.Findings()) ?? [], .. _monitors?.Findings() ?? []];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -47,39 +45,27 @@ internal sealed class RolesPart : IRegionPart
 
     public ValueTask DisposeAsync() => _claims.DisposeAsync();
 
-    /// <summary>Everything that applies the ledger to the region's cluster, or checks its mirrors. Two processes must not run it at the same time.</summary>
+    /// <summary>The reconcilers of all clusters. Two processes must not run them at the same time.</summary>
     private sealed class Reconcilers : IAsyncDisposable
     {
         private readonly RolesPart _part;
         private readonly LocalRegion _region;
-        private readonly List<IAsyncDisposable> _running;
+        private readonly ClusterWorkers<ReconcilersPart> _clusters;
 
-        /// <param name="clock">Refuses calls to the cluster after the lease has ended.</param>
+        /// <param name="clock">Refuses calls to the clusters after the lease has ended.</param>
         public Reconcilers(RolesPart part, LocalRegion region, Clock clock)
         {
             (_part, _region) = (part, region);
-            var context = part._context with { Federation = part._context.Federation with { Clock = clock } };
-            var cluster = new ClusterAdmin(context.Cluster, clock);
-            var topics = new TopicReconciler(context.Region, context.Ledger, cluster, context.Logger("control"));
-            region.Activate(topics);
+            part._active = _clusters = new(part._context.Clusters, cluster => new(part._context, cluster, region, clock));
+            region.Activate(cluster => _clusters.Find(cluster)?.Topics);
             part._quotas?.RestartAllocator();
-            part._active = [new HomesPart(context), new VerificationPart(part._context)];
-            _running =
-            [
-                cluster,
-                topics,
-                new HomeSettings(context.Region, context.Ledger, cluster, context.Logger("control")),
-                new Control.Bundles.BundleAdopter(context.Region, context.Ledger, cluster, context.Logger("control")),
-                new TenantSweeper(context.Region, context.Ledger, context.Cluster, context.Logger("tenants"), clock, region.AwaitWritersAsync),
-                .. part._active,
-            ];
         }
 
-        public async ValueTask DisposeAsync()
+        public ValueTask DisposeAsync()
         {
-            _part._active = [];
+            _part._active = null;
             _region.Deactivate();
-            await Disposal.ReverseAsync(_running).ConfigureAwait(false);
+            return _clusters.DisposeAsync();
         }
     }
 }

@@ -6,6 +6,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Control.Regions;
 using Federation.Control.Usage;
+using Federation.Core.Health;
 using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
@@ -89,8 +90,21 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
         Logger = Federation.Loggers.CreateLogger($"{Options.Region}.clusters"),
     };
 
-    /// <summary>How to reach the cluster that the region's configuration names.</summary>
-    public ClusterAddress Cluster => Clusters.Default.Address;
+    /// <summary>How to reach the cluster that the region's configuration names, or that of <see cref="For(MemberCluster)"/>.</summary>
+    public ClusterAddress Cluster { get => field ?? Clusters.Default.Address; private init; }
+
+    /// <summary>The name of <see cref="Cluster"/>.</summary>
+    public string ClusterName { get => field ?? Region.Name; private init; }
+
+    /// <summary>The context for the work on one cluster. Its ledger has only the tenants that live there.</summary>
+    public RegionContext For(MemberCluster cluster) => For(cluster.Name, cluster.Address) with { Slot = cluster.Slot };
+
+    /// <summary>The same for a cluster that need not be a member yet.</summary>
+    public RegionContext For(string cluster, ClusterAddress address) =>
+        this with { ClusterName = cluster, Cluster = address, Federation = Federation with { Ledger = Ledger.For(Clusters.ViewOf(cluster)) } };
+
+    /// <summary>Findings of the work on <see cref="Cluster"/>. They name it if the region has several.</summary>
+    public IReadOnlyList<Finding> OnCluster(IEnumerable<Finding> findings) => [.. ClusterFindings.On(Ledger.Image, Region, ClusterName, findings)];
 
     public IControlLedger Ledger => Federation.Ledger;
 
@@ -105,6 +119,6 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
     /// <summary>A region's addresses; null for an unknown region.</summary>
     public RegionAddresses? AddressesOf(RegionId region) => Federation.Regions().FirstOrDefault(r => r.Region == region);
 
-    /// <summary>A logger named after the region and one of its parts.</summary>
-    public ILogger Logger(string part) => Federation.Loggers.CreateLogger($"{Region}.{part}");
+    /// <summary>A logger named after a part of the region, or of a further cluster.</summary>
+    public ILogger Logger(string part) => Federation.Loggers.CreateLogger($"{ClusterName}.{part}");
 }

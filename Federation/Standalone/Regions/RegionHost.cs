@@ -50,9 +50,14 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
         var options = context.Options;
         try
         {
-            if (options.Brokers.Count > 0)
+            foreach (var brokers in options.Brokers.GroupBy(static broker => broker.Cluster?.Name))
             {
-                host.Add(await ClusterPart.StartAsync(context, options.Brokers, cancel).ConfigureAwait(false));
+                var cluster = await ClusterPart.StartAsync(context, [.. brokers], cancel).ConfigureAwait(false);
+                host.Add(cluster);
+                if (brokers.Key is not null && !context.Federation.IsAcrossMachines)
+                {
+                    await cluster.JoinAsync(cancel).ConfigureAwait(false);
+                }
             }
 
             var maxIdle = host.Find<ClusterPart>()?.Settings.Milliseconds("connections.max.idle.ms");
@@ -183,10 +188,13 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     /// <summary>Writes the metrics of all parts.</summary>
     public void WriteMetrics(TextWriter writer)
     {
+        using var text = _context.Clusters.All.Count > 1 ? new StringWriter() : null;
         foreach (var part in Parts)
         {
-            part.WriteMetrics(writer, _labels);
+            part.WriteMetrics(text ?? writer, _labels);
         }
+
+        MetricFamilies.Write(text?.ToString() ?? "", writer);
     }
 
     /// <summary>Closes the HTTP front end, after waiting a few seconds for requests in progress.</summary>
@@ -243,6 +251,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             _parts.Add(part);
         }
     }
+
+    internal IEnumerable<ClusterPart> Clusters => Parts.OfType<ClusterPart>();
 
     internal T? Find<T>()
         where T : class, IRegionPart => Parts.OfType<T>().FirstOrDefault();

@@ -98,11 +98,22 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
     private static string TextOf(DnsEndPoint address) => address.Host.Contains(':', StringComparison.Ordinal) ? $"[{address.Host}]:{address.Port}" : $"{address.Host}:{address.Port}";
 }
 
-/// <summary>A node of the region's cluster: a broker, a controller, or both.</summary>
+/// <summary>A cluster of a region besides its default cluster.</summary>
+/// <param name="Bootstrap">Some of its brokers.</param>
+public sealed record FurtherCluster(string Name, IReadOnlyList<DnsEndPoint> Bootstrap)
+{
+    /// <summary>The folder for a further cluster's data. No region can have the name of the folder above it.</summary>
+    public static string FolderIn(string data, string name) => Path.Combine(data, "further_clusters", name);
+}
+
+/// <summary>A node of one of the region's clusters: a broker, a controller, or both.</summary>
 public sealed record BrokerRole
 {
     /// <summary>Unique within the cluster.</summary>
     public int NodeId { get; init; } = 1;
+
+    /// <summary>The node's cluster; null for the region's default cluster.</summary>
+    public FurtherCluster? Cluster { get; init; }
 
     /// <summary>The id of the cluster, the same for all nodes. Null: the id in the data folder, or a new one.</summary>
     public string? ClusterId { get; init; }
@@ -223,7 +234,7 @@ public sealed record RegionOptions
 {
     public required RegionId Region { get; init; }
 
-    /// <summary>Bootstrap brokers of the region's cluster.</summary>
+    /// <summary>Bootstrap brokers of the region's default cluster.</summary>
     public required IReadOnlyList<DnsEndPoint> Cluster { get; init; }
 
     /// <summary>How this process signs in at the brokers of the cluster; null if they ask for nothing.</summary>

@@ -5,18 +5,19 @@ using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Run;
 
-/// <summary>Reads `broker`: this process's node of the region's cluster, which is a broker, a controller, or both.</summary>
-/// <param name="region">The region's name, which is also the cluster's id if the file names none.</param>
+/// <summary>Reads `broker`: this process's node of one of the region's clusters, which is a broker, a controller, or both.</summary>
+/// <param name="region">The region's name. It is also the name of the default cluster, and a cluster's name is its id if the file names none.</param>
 internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, string region)
 {
-    /// <param name="folder">The folder for the node's data.</param>
+    /// <param name="data">The data folder of the process.</param>
     /// <param name="isBroker">Whether this process has the role broker.</param>
     /// <param name="isController">Whether this process has the role controller.</param>
-    public BrokerRole Read(string folder, bool isBroker, bool isController)
+    public BrokerRole Read(string data, bool isBroker, bool isController)
     {
         var id = broker.Number("id", 1, 0, int.MaxValue - 1);
         var own = listeners.ReadBroker(broker, isBroker || isController);
         var controllers = ReadControllers();
+        var further = ReadCluster(isBroker || isController);
         if (isBroker || isController)
         {
             CheckControllers(id, own, controllers, isOnlyController: !isBroker);
@@ -33,8 +34,9 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
         return new BrokerRole
         {
             NodeId = id,
-            DataFolder = folder,
-            ClusterId = broker.Text("cluster-id") ?? (controllers.Count > 0 ? region : null),
+            Cluster = further is null ? null : new(further, [own[0].Advertised]),
+            DataFolder = further is null ? Path.Combine(data, region) : FurtherCluster.FolderIn(data, further),
+            ClusterId = broker.Text("cluster-id") ?? further ?? (controllers.Count > 0 ? region : null),
             Controllers = controllers,
             IsOnlyController = !isBroker,
             Rack = broker.Text("rack"),
@@ -43,6 +45,22 @@ internal sealed class BrokerReader(ConfigNode broker, ListenerReader listeners, 
             Tiering = tiering,
             Listeners = own,
         };
+    }
+
+    /// <summary>The name of a further cluster; null for the default cluster.</summary>
+    private string? ReadCluster(bool isUsed)
+    {
+        var name = broker.Text("cluster");
+        var why = name is null || name == region ? null
+            : !Kernel.Ids.RegionId.IsLegal(name) ? $"'{name}' is not a cluster's name: 1 to 32 of a-z, 0-9 and '-', beginning with a letter"
+            : !isUsed ? "has no effect without the role broker or controller; `fed cluster add` tells the other processes about a cluster"
+            : null;
+        if (why is not null)
+        {
+            broker.Mistake("cluster", why);
+        }
+
+        return why is null && name != region ? name : null;
     }
 
     private List<(int NodeId, DnsEndPoint Address)> ReadControllers()

@@ -69,7 +69,7 @@ internal sealed class RegionFile
         var security = _tls is null ? ListenerSecurity.Open : ListenerSecurity.Mtls;
         var data = ReadDataFolder();
         var folder = Path.Combine(data, _region);
-        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region).Read(folder, Has("broker"), Has("controller"));
+        var broker = new BrokerReader(_root.Section("broker"), _listeners, _region).Read(data, Has("broker"), Has("controller"));
         var gateway = ReadGateway();
         var link = _listeners.Read(_root.Section("link"), ("link", 18080));
         var controlSection = _root.Section("control");
@@ -88,10 +88,17 @@ internal sealed class RegionFile
 
         var quotas = _listeners.Read(quota, ("quota", 8083));
         var cluster = ReadClusterSection();
+        var bootstrap = ReadCluster(cluster, broker);
+        if (broker.Cluster is { } further)
+        {
+            CheckFurtherCluster(further.Name);
+            broker = broker with { Cluster = further with { Bootstrap = bootstrap } };
+        }
+
         var region = new RegionOptions
         {
             Region = new RegionId(_region),
-            Cluster = ReadCluster(cluster, broker),
+            Cluster = bootstrap,
             Access = ClusterAccessReader.Read(cluster, Has("broker") && !_isOnKafka, _tls) ?? ReadOwnAccess(broker),
             Brokers = Has("broker") || Has("controller") ? [broker] : [],
             Gateways = Has("gateway") ? [gateway] : [],
@@ -105,7 +112,8 @@ internal sealed class RegionFile
         var witness = Has(Witness) ? control[1] with { Security = security } : null;
 
         // The process with the region's first control node has the region's name.
-        var name = _root.Text("node") ?? (broker.Controllers.Count > 0 && (isStandby || !Has("control")) ? $"{_region}-{broker.NodeId}" : _region);
+        var name = _root.Text("node") ?? (broker.Cluster is { } own ? $"{own.Name}-{broker.NodeId}"
+            : broker.Controllers.Count > 0 && (isStandby || !Has("control")) ? $"{_region}-{broker.NodeId}" : _region);
         if (Has("link") && !Has("control") && name == _region)
         {
             _root.Mistake("roles", $"has link without control, so this process needs a name that differs from the region's; add it, as `node: {_region}-link-1`");
@@ -193,6 +201,20 @@ internal sealed class RegionFile
         {
             control.Mistake(
                 "standby", $"cannot take over from {_region}, because only that node keeps the ledger; name at least {MinQuorum} `control-nodes`", preventsStart: false);
+        }
+    }
+
+    /// <summary>The other roles would take the cluster of this process for the region's default cluster.</summary>
+    private void CheckFurtherCluster(string name)
+    {
+        if (!_roles.IsSubsetOf(BrokerRoles))
+        {
+            _root.Mistake("roles", $"a process of the further cluster {name} runs only its broker; write `roles: [broker]`");
+        }
+
+        if (_root.Section("control-nodes").Names is not { Count: > 0 })
+        {
+            _root.Mistake("control-nodes", $"is missing: the brokers of cluster {name} belong to a running federation; add the same `control-nodes` as in its other processes");
         }
     }
 

@@ -34,6 +34,9 @@ public readonly record struct Ports(int Region, int Offset)
     /// <summary>Where other regions' links come in.</summary>
     public int Link => 18080 + Shift;
 
+    /// <summary>The first broker of a cluster, by its number from 1.</summary>
+    public int BrokerOf(int cluster) => Broker + (10 * (cluster - 1));
+
     /// <summary>All of them are ports.</summary>
     public bool AreLegal => Http > 0 && Broker <= IPEndPoint.MaxPort;
 

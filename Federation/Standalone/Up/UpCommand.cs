@@ -16,6 +16,7 @@ internal static class UpCommand
 
     // More brokers could collide with other ports, and have no benefit on one machine.
     private const int MaxBrokers = 9;
+    private const int MaxClusters = 9;
 
     private static readonly Option<string> Regions = new("--regions")
     {
@@ -26,6 +27,13 @@ internal static class UpCommand
     private static readonly Option<int> Brokers = new("--brokers")
     {
         Description = "Brokers in each region's cluster: 1, or 3 to survive the loss of any one",
+        DefaultValueFactory = _ => 1,
+        CustomParser = NumberOption.Read,
+    };
+
+    private static readonly Option<int> Clusters = new("--clusters")
+    {
+        Description = "Clusters in each region. Those after the first are named as eu-2, and new tenants go to the least loaded one",
         DefaultValueFactory = _ => 1,
         CustomParser = NumberOption.Read,
     };
@@ -61,7 +69,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Runs several regions in one process. Each has brokers, a gateway for Kafka clients, a schema registry and an HTTP address")
         {
-            Regions, Brokers, Data, PortOffset, Flush, Set, Tenants, Origin, Verbose,
+            Regions, Brokers, Clusters, Data, PortOffset, Flush, Set, Tenants, Origin, Verbose,
         };
         up.SetAction((parsed, cancel) => RunAsync(parsed, cancel));
 
@@ -127,8 +135,16 @@ internal static class UpCommand
             return null;
         }
 
+        var clusters = parsed.GetValue(Clusters);
+        if (clusters is < 1 or > MaxClusters)
+        {
+            wrong = $"--clusters takes 1 to {MaxClusters}";
+            return null;
+        }
+
         var offset = parsed.GetValue(PortOffset);
-        if (!new Ports(0, offset).AreLegal || !new Ports(names.Length - 1, offset).AreLegal)
+        if (!new Ports(0, offset).AreLegal || !new Ports(names.Length - 1, offset).AreLegal
+            || new Ports(names.Length - 1, offset).BrokerOf(clusters) > System.Net.IPEndPoint.MaxPort)
         {
             wrong = $"--port-offset {offset}: {names.Length} regions would get port numbers that are not valid";
             return null;
@@ -163,6 +179,7 @@ internal static class UpCommand
         {
             Regions = [.. names.Select(n => new RegionId(n))],
             Brokers = brokers,
+            Clusters = clusters,
             DataFolder = Path.GetFullPath(parsed.GetValue(Data)!),
             PortOffset = offset,
             Flush = parsed.GetValue(Flush) == "os" ? FlushMode.Os : FlushMode.Batch,

@@ -9,7 +9,10 @@ public sealed record UpOptions
     /// <summary>The regions, in the order in which ports are given.</summary>
     public required IReadOnlyList<RegionId> Regions { get; init; }
 
-    /// <summary>Brokers in the cluster of each region.</summary>
+    /// <summary>Clusters in each region.</summary>
+    public int Clusters { get; init; } = 1;
+
+    /// <summary>Brokers in each cluster.</summary>
     public int Brokers { get; init; } = 1;
 
     /// <summary>Where everything is kept.</summary>

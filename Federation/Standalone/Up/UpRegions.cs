@@ -35,8 +35,12 @@ internal static class UpRegions
         return new RegionOptions
         {
             Region = region,
-            Cluster = [.. Enumerable.Range(0, options.Brokers).Select(n => new DnsEndPoint("127.0.0.1", ports.Broker + n))],
-            Brokers = Brokers(options, ports, folder, TieringOf(options, region.Name)),
+            Cluster = Bootstrap(options, ports.Broker),
+            Brokers =
+            [
+                .. Brokers(options, ports.Broker, folder, TieringOf(options, region.Name)),
+                .. Enumerable.Range(2, options.Clusters - 1).SelectMany(cluster => Further(options, $"{region}-{cluster}", ports.BrokerOf(cluster))),
+            ],
             Gateways = [new GatewayRole { Listeners = [ListenerOptions.Loopback("clients", ports.Kafka), signIn] }],
             Link = new(ListenerOptions.Loopback("link", ports.Link)),
             Control = new(ListenerOptions.Loopback("control", ports.Control)),
@@ -46,24 +50,30 @@ internal static class UpRegions
         };
     }
 
+    private static DnsEndPoint[] Bootstrap(UpOptions options, int port) => [.. Enumerable.Range(port, options.Brokers).Select(static each => new DnsEndPoint("127.0.0.1", each))];
+
+    private static IEnumerable<BrokerRole> Further(UpOptions options, string name, int port) =>
+        Brokers(options, port, FurtherCluster.FolderIn(options.DataFolder, name), TieringOf(options, name))
+            .Select(broker => broker with { Cluster = new(name, Bootstrap(options, port)), ClusterId = name });
+
     /// <summary>The folder is outside the region's own, so that it survives when that is deleted. No region can have the name of the folder above it.</summary>
     private static TieringRole TieringOf(UpOptions options, string region) =>
         new(new FolderLocation(Path.Combine(options.DataFolder, "tiered_storage", region))) { IsOwnFolder = true };
 
     /// <summary>The first broker has the same folder and port as a single broker, so that a single broker can become a cluster and keep its data.</summary>
-    private static IReadOnlyList<BrokerRole> Brokers(UpOptions options, Ports ports, string folder, TieringRole tiering)
+    private static IReadOnlyList<BrokerRole> Brokers(UpOptions options, int port, string folder, TieringRole tiering)
     {
         // Kafka's 30 s between two rounds of uploads are too long for trying things out.
         var properties = new Dictionary<string, string>(options.Properties, StringComparer.Ordinal);
         properties.TryAdd("remote.log.manager.task.interval.ms", "1000");
         IReadOnlyList<(int, DnsEndPoint)> controllers = options.Brokers == 1
             ? []
-            : [.. Enumerable.Range(0, options.Brokers).Select(n => (n + 1, new DnsEndPoint("127.0.0.1", ports.Broker + n)))];
+            : [.. Enumerable.Range(0, options.Brokers).Select(n => (n + 1, new DnsEndPoint("127.0.0.1", port + n)))];
         return [.. Enumerable.Range(0, options.Brokers).Select(n => new BrokerRole
         {
             NodeId = n + 1,
             DataFolder = n == 0 ? folder : Path.Combine(folder, $"broker-{n + 1}"),
-            Listeners = [ListenerOptions.Loopback("PLAINTEXT", ports.Broker + n)],
+            Listeners = [ListenerOptions.Loopback("PLAINTEXT", port + n)],
             Controllers = controllers,
             Flush = options.Flush,
             Properties = properties,

@@ -23,6 +23,9 @@ public sealed record TenantWish
     /// <summary>The regions that the tenant's clients may connect to; empty: all.</summary>
     public string[]? Regions { get; init; }
 
+    /// <summary>The clusters of a new tenant, at most one of each region. An existing tenant has to be on them.</summary>
+    public string[]? Clusters { get; init; }
+
     /// <summary>small, medium or large. <see cref="Quotas"/> overrides single limits of the plan.</summary>
     public string? Plan { get; init; }
 

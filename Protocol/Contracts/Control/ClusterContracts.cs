@@ -78,6 +78,85 @@ public sealed record PartitionList(PartitionResource[] Partitions);
 /// <param name="Move">Where its replicas move; absent if they stay.</param>
 public sealed record PartitionResource(int Partition, int Leader, int[] Replicas, int[] InSync, ReplicaMove? Move = null);
 
+/// <summary>Answer of `GET /v1/clusters`: the clusters of all regions.</summary>
+public sealed record MemberClusterList(MemberClusterResource[] Clusters);
+
+/// <summary>One of a region's clusters.</summary>
+/// <param name="Name">That of a region's default cluster is the region's.</param>
+/// <param name="State">active, draining, imported, reserved (its brokers have started, and no operator has added it) or region-removed.</param>
+/// <param name="Tenants">The number of tenants that live on it.</param>
+public sealed record MemberClusterResource(string Name, string Region, string State, int Tenants)
+{
+    /// <summary>federation or kafka; absent while it is unknown.</summary>
+    public string? Kind { get; init; }
+
+    public string? ClusterId { get; init; }
+
+    /// <summary>The addresses with which it was added; absent for a default cluster, whose addresses are in the configuration files.</summary>
+    public string[]? Bootstrap { get; init; }
+
+    /// <summary>The tenant as which it was imported.</summary>
+    public string? Owner { get; init; }
+
+    /// <summary>The brokers that run; absent if it does not answer.</summary>
+    public int? Brokers { get; init; }
+
+    /// <summary>The partitions of its topics, without internal ones; absent if it does not answer.</summary>
+    public int? Partitions { get; init; }
+
+    /// <summary>Why it does not answer; absent if it does.</summary>
+    public string? Problem { get; init; }
+}
+
+/// <summary>Body of `POST /v1/clusters`. The settings for TLS and SASL are those of a Kafka client.</summary>
+public sealed record AddClusterBody
+{
+    /// <summary>1 to 32 of a-z, 0-9 and '-', beginning with a letter.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>Absent: the region in which its brokers have started, or which has it already.</summary>
+    public string? Region { get; init; }
+
+    /// <summary>Some brokers as host:port. Absent: those that `fed run` has started with this cluster's name.</summary>
+    public string[]? Bootstrap { get; init; }
+
+    /// <summary>PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. Absent: PLAINTEXT, or with <see cref="Update"/>, the present settings.</summary>
+    public string? SecurityProtocol { get; init; }
+
+    /// <summary>PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.</summary>
+    public string? SaslMechanism { get; init; }
+
+    public string? Username { get; init; }
+
+    public string? Password { get; init; }
+
+    /// <summary>The CA certificates as PEM. Absent: those that the operating system trusts.</summary>
+    public string? Authority { get; init; }
+
+    /// <summary>A client certificate as PEM, if the brokers ask for one.</summary>
+    public string? Certificate { get; init; }
+
+    /// <summary>Its key as PEM, not encrypted.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>Give it no new tenants.</summary>
+    public bool Drain { get; init; }
+
+    /// <summary>The cluster is a member already, and gets these addresses or credentials.</summary>
+    public bool Update { get; init; }
+
+    /// <summary>Only check the cluster.</summary>
+    public bool DryRun { get; init; }
+
+    /// <summary>Without the password and the key, which a record would print.</summary>
+    public override string ToString() => $"cluster {Name}";
+}
+
+/// <summary>Answer of the requests that add, drain and remove a cluster.</summary>
+/// <param name="Tenants">The tenants that live on it; after a removal, those that have got another cluster.</param>
+/// <param name="Notes">What the operator should know.</param>
+public sealed record ClusterChange(MemberClusterResource Cluster, string[] Tenants, string[] Notes);
+
 /// <summary>The JSON of clusters: camelCase, nulls left out.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web,
@@ -87,4 +166,7 @@ public sealed record PartitionResource(int Partition, int Leader, int[] Replicas
 [JsonSerializable(typeof(MoveReplicasBody))]
 [JsonSerializable(typeof(ReplicaMoveList))]
 [JsonSerializable(typeof(PartitionList))]
+[JsonSerializable(typeof(MemberClusterList))]
+[JsonSerializable(typeof(AddClusterBody))]
+[JsonSerializable(typeof(ClusterChange))]
 public sealed partial class ClusterJson : JsonSerializerContext;

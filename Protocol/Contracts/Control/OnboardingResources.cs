@@ -12,6 +12,9 @@ public sealed record OnboardTenantBody
     /// <summary>The regions that the tenant's clients may connect to. Absent or empty: all.</summary>
     public string[]? Regions { get; init; }
 
+    /// <summary>The clusters on which it is to live, at most one of each region. In the other regions, it gets the least loaded one.</summary>
+    public string[]? Clusters { get; init; }
+
     /// <summary>small, medium or large. Absent: only the limits in <see cref="Quotas"/>.</summary>
     public string? Plan { get; init; }
 

@@ -12,6 +12,9 @@ public sealed record RestoreBody
     /// <summary>Only this tenant's topics. Names without it are those of the tenant demo.</summary>
     public string? Tenant { get; init; }
 
+    /// <summary>The cluster to rebuild, from its own bucket. Absent: that of <see cref="Tenant"/>, or the region's default cluster.</summary>
+    public string? Cluster { get; init; }
+
     /// <summary>Only says what the bucket has, and what would happen.</summary>
     public bool DryRun { get; init; }
 

@@ -12,6 +12,9 @@ public sealed record CreateTenantBody
     /// <summary>The regions that the tenant's clients may connect to. Absent or empty: all.</summary>
     public string[]? Regions { get; init; }
 
+    /// <summary>The clusters on which it is to live, at most one of each region. In the other regions, it gets the least loaded one.</summary>
+    public string[]? Clusters { get; init; }
+
     /// <summary>The plan that sets the tenant's limits. Absent: none.</summary>
     public string? Plan { get; init; }
 }
@@ -28,6 +31,9 @@ public sealed record TenantResource
     public required string[] Regions { get; init; }
     public string? Plan { get; init; }
     public required CredentialResource[] Credentials { get; init; }
+
+    /// <summary>The tenant's cluster in each region that has several; absent if no region has.</summary>
+    public Dictionary<string, string>? Clusters { get; init; }
 
     /// <summary>The number of federated topics.</summary>
     public required int Topics { get; init; }

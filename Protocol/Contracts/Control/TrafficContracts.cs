@@ -69,10 +69,14 @@ public sealed record PartitionTraffic(
 public sealed record BrokerList(BrokerResource[] Brokers, UnknownRegion[] Unknown);
 
 /// <summary>A broker, as its region has last measured it.</summary>
-/// <param name="State">running, fenced or unreachable.</param>
+/// <param name="State">running, fenced or unreachable; unknown if it is on one of several clusters, and that cannot be measured.</param>
 /// <param name="Leads">The number of partitions that it leads.</param>
 /// <param name="Disks">Empty if the broker does not say.</param>
-public sealed record BrokerResource(string Region, int Id, string Address, string? Rack, string State, bool IsController, int Leads, int Replicas, DiskResource[] Disks);
+public sealed record BrokerResource(string Region, int Id, string Address, string? Rack, string State, bool IsController, int Leads, int Replicas, DiskResource[] Disks)
+{
+    /// <summary>Its cluster; absent if the region has only one.</summary>
+    public string? Cluster { get; init; }
+}
 
 /// <summary>The disk of one of a broker's log directories.</summary>
 /// <param name="LogBytes">What the broker's partitions take of it.</param>

@@ -57,7 +57,7 @@ public class GoneTests
         var ledger = Accounts.Ledger().With("acme", "alice", "secret").With("globex", "bob", "secret");
         var options = Options(port: 1) with { Directory = new LedgerView(ledger) };
         var metrics = new GatewayMetrics();
-        await using var services = new GatewayServices(options, metrics, new UpstreamCluster(options, metrics));
+        await using var services = new GatewayServices(options, metrics, new GatewayClusters(options, metrics));
         var listener = GatewayListener.Open(services, new SignInListener { Bind = new IPEndPoint(IPAddress.Loopback, Ports.Free()) });
         try
         {

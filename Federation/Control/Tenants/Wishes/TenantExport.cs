@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Protocol.Contracts.Control;
@@ -57,6 +58,7 @@ internal sealed class TenantExport
             Name = _account.Id.Name,
             Plan = plan is null ? null : _account.Plan,
             Regions = [.. _account.Regions],
+            Clusters = TenantPlacements.Of(_image, _account.Id) is { Count: > 0 } clusters ? [.. clusters.Select(static cluster => cluster.Name)] : null,
             Quotas = BesidePlan(limits.GetValueOrDefault(("", "")) ?? [], plan ?? []),
             ApplicationQuotas =
             [

@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Onboarding;
 using Federation.Core.Tenancy.Accounts;
@@ -111,7 +112,10 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         var first = topics.Created.Where(t => account is null && t is { Configs.Count: 0, Failover: FailoverMode.Manual } && draft.Image.BundleOfTopic(name, t.Name) is null)
             .Take(OnboardingTopic.MaxPerOnboarding).ToList();
         var start = account is not null ? null : new FederationCommand.StartOnboarding(
-            name, regions, wish.Plan, quotas?.Changes ?? [], [.. first.Select(t => new OnboardingTopic(t.Name, t.Partitions, t.Home, t.Mirrors))], "");
+            name, regions, wish.Plan, quotas?.Changes ?? [], [.. first.Select(t => new OnboardingTopic(t.Name, t.Partitions, t.Home, t.Mirrors))], "")
+        {
+            Clusters = wish.Clusters ?? [],
+        };
         return new(name, start, commands, [.. topics.Created.Except(first)], credentials, newRegions)
         {
             Settings = topics.Settings, Bundles = bundles.Planned, Principals = wish.Principals, HasNoCredentials = wish.Credentials is [],
@@ -151,13 +155,19 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             IReadOnlyList<string> wanted = wish.Regions ?? (IReadOnlyList<string>?)account?.Regions ?? [];
             if (account is null)
             {
-                if (!draft.Try("", new FederationCommand.CreateTenant(name, wanted, wish.Plan)))
+                if (!draft.Try("", new FederationCommand.CreateTenant(name, wanted, wish.Plan) { Clusters = wish.Clusters ?? [] }))
                 {
                     return null;
                 }
 
-                draft.Note(Add, "tenant", now: $"{(wish.Plan is null ? "no plan" : $"plan {wish.Plan}")}, {Text(wanted)}");
+                draft.Note(Add, "tenant", now: $"{(wish.Plan is null ? "no plan" : $"plan {wish.Plan}")}, {Text(wanted)}"
+                    + (wish.Clusters is { Length: > 0 } named ? $", on {string.Join(", ", named)}" : ""));
                 return wanted;
+            }
+
+            foreach (var why in (wish.Clusters ?? []).Select(cluster => TenantPlacements.WhyNotOn(draft.Image, account.Id, cluster)).OfType<string>())
+            {
+                draft.Problem("clusters", why);
             }
 
             var change = new FederationCommand.ChangeTenant(name, wanted, wish.Plan ?? account.Plan);

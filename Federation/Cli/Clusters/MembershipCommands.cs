@@ -1,0 +1,108 @@
+using System.CommandLine;
+using Federation.Cli.Records;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli.Clusters;
+
+/// <summary>`fed cluster add`, `list`, `drain` and `remove`: which clusters the regions have.</summary>
+internal static class MembershipCommands
+{
+    private static readonly string[] Columns = ["CLUSTER", "REGION", "KIND", "STATE", "TENANTS", "BROKERS", "PARTITIONS", "BOOTSTRAP"];
+    private static readonly Argument<string> Name = new("name") { Description = "The cluster's name", CustomParser = RegionNames.Read };
+
+    public static Command BuildList() => new Command("list", "The clusters of all regions, with their tenants and their load").Does(async (client, parsed, format, cancel) =>
+    {
+        var (list, code) = await client.GetAsync("/v1/clusters", ClusterJson.Default.MemberClusterList, cancel).ConfigureAwait(false);
+        Output.Print(list, ClusterJson.Default.MemberClusterList, format, Columns, list.Clusters.Select(Row), parsed.InvocationConfiguration.Output);
+        foreach (var cluster in list.Clusters)
+        {
+            if ((cluster.Problem ?? (cluster.State == "reserved" ? $"its brokers have started; `fed cluster add {cluster.Name}` adds it" : null)) is { } remark)
+            {
+                Say(parsed, $"fed: cluster {cluster.Name}: {remark}");
+            }
+        }
+
+        return Array.Exists(list.Clusters, static cluster => cluster.Problem is not null) ? ExitCode.Unreachable : code;
+    });
+
+    public static Command BuildAdd()
+    {
+        var region = new Option<string?>("--region") { Description = "Its region (default: the one in which `fed run` has started its brokers)", CustomParser = RegionNames.Read };
+        var bootstrap = new Option<string?>("--bootstrap", "--bootstrap-server")
+        {
+            Description = "Some of its brokers as host:port, separated by commas (default: bootstrap.servers, or the brokers that `fed run` has started)",
+        };
+        var config = new Option<string?>("--command-config") { Description = "A Kafka client's properties file with the settings for TLS and SASL, for Java or librdkafka" };
+        var drain = new Option<bool>("--drain") { Description = "Give it no new tenants yet" };
+        var update = new Option<bool>("--update") { Description = "Give a cluster that is a member other addresses or credentials" };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only check the cluster" };
+        return new Command("add", "Checks a cluster of this product's brokers or of Apache Kafka from inside a region, and adds it. New tenants then go there too")
+        {
+            Name, region, bootstrap, config, drain, update, dryRun,
+        }.Does(async (client, parsed, format, cancel) =>
+        {
+            var settings = parsed.GetValue(config) is { } file ? ClientProperties.Read(file, warning => Say(parsed, $"fed: {warning}")) : new();
+            var body = settings with
+            {
+                Name = parsed.GetValue(Name), Region = parsed.GetValue(region), Bootstrap = ClientProperties.Addresses(parsed.GetValue(bootstrap)) ?? settings.Bootstrap,
+                Drain = parsed.GetValue(drain), Update = parsed.GetValue(update), DryRun = parsed.GetValue(dryRun),
+            };
+            var (change, code) = await client.PostAsync("/v1/clusters", body, ClusterJson.Default.AddClusterBody, ClusterJson.Default.ClusterChange, cancel).ConfigureAwait(false);
+            Print(parsed, change, format, body.DryRun ? $"{change.Cluster.Region} can use the cluster; nothing was changed" : null);
+            return code;
+        });
+    }
+
+    public static Command BuildDrain()
+    {
+        var undo = new Option<bool>("--cancel") { Description = "Give the cluster new tenants again" };
+        return new Command("drain", "Gives a cluster no new tenants, and lists those that are left on it") { Name, undo }.Does(async (client, parsed, format, cancel) =>
+        {
+            var (path, json) = ($"{PathOf(parsed)}/drain", ClusterJson.Default.ClusterChange);
+            var (change, code) = await (parsed.GetValue(undo) ? client.DeleteAsync(path, json, cancel) : client.PostAsync(path, json, cancel)).ConfigureAwait(false);
+            Output.Print(change, json, format, ["TENANT", "CLUSTER"], change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name }), parsed.InvocationConfiguration.Output);
+            Say(parsed, change.Cluster.State switch
+            {
+                "draining" => $"cluster {change.Cluster.Name} gets no new tenants; {change.Tenants.Length} {(change.Tenants.Length == 1 ? "is" : "are")} left on it",
+                "active" => $"cluster {change.Cluster.Name} gets new tenants",
+                var state => $"cluster {change.Cluster.Name} is {state}, so it gets no new tenants",
+            });
+            return code;
+        });
+    }
+
+    public static Command BuildRemove()
+    {
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "The cluster is lost for good: its tenants get other clusters, and only records with a mirror in another region come back",
+        };
+        return new Command("remove", "Removes a cluster without tenants from its region. Deletes nothing on the cluster") { Name, acceptLoss }.Does(async (client, parsed, format, cancel) =>
+        {
+            var (change, code) = await client.DeleteAsync(PathOf(parsed) + (parsed.GetValue(acceptLoss) ? "?acceptLoss=true" : ""), ClusterJson.Default.ClusterChange, cancel)
+                .ConfigureAwait(false);
+            Print(parsed, change, format, $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; its brokers can be stopped");
+            return code;
+        });
+    }
+
+    private static string PathOf(ParseResult parsed) => $"/v1/clusters/{Uri.EscapeDataString(parsed.GetValue(Name)!)}";
+
+    private static string[] Row(MemberClusterResource cluster) =>
+    [
+        cluster.Name, cluster.Region, cluster.Kind ?? "?", cluster.State, $"{cluster.Tenants}", $"{(object?)cluster.Brokers ?? "?"}", $"{(object?)cluster.Partitions ?? "?"}",
+        cluster.Bootstrap is { } brokers ? string.Join(',', brokers) : cluster.Name == cluster.Region ? "(default cluster)" : "-",
+    ];
+
+    private static void Print(ParseResult parsed, ClusterChange change, string format, string? result)
+    {
+        Output.Print(change, ClusterJson.Default.ClusterChange, format, Columns, [Row(change.Cluster)], parsed.InvocationConfiguration.Output);
+        foreach (var line in change.Notes.Select(static note => $"fed: {note}").Append(result).OfType<string>())
+        {
+            Say(parsed, line);
+        }
+    }
+
+    /// <summary>Brokers' error messages are passed on, so they are made safe for terminals.</summary>
+    private static void Say(ParseResult parsed, string text) => parsed.InvocationConfiguration.Error.WriteLine(TerminalText.Of(text));
+}

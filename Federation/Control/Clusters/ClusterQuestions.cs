@@ -1,0 +1,31 @@
+using Federation.Control.Measurements;
+using Federation.Control.Regions;
+
+namespace Federation.Control.Clusters;
+
+/// <summary>A region's side of `fed cluster`: only its own processes have to reach its brokers.</summary>
+internal static class ClusterQuestions
+{
+    public static async Task<MeasureAnswer> AnswerAsync(LocalClusters clusters, MeasureCall.OfClusters question, CancellationToken cancel) => new()
+    {
+        Clusters = question switch
+        {
+            MeasureCall.CheckCluster check => [await CheckAsync(clusters, check, cancel).ConfigureAwait(false)],
+            MeasureCall.ReadClusters { Name: { } name } => [await clusters.Named(name).Probe.ReadAsync(cancel).ConfigureAwait(false)],
+            _ => await Task.WhenAll(clusters.All.Select(cluster => cluster.Probe.ReadAsync(cancel))).ConfigureAwait(false),
+        },
+    };
+
+    private static async Task<ClusterFacts> CheckAsync(LocalClusters clusters, MeasureCall.CheckCluster check, CancellationToken cancel)
+    {
+        try
+        {
+            return await new ClusterCheck(check.Cluster.Name, clusters.Members.AddressOf(check.Cluster), clusters.Members.Default.Address, clusters.Clock)
+                .RunAsync(cancel).ConfigureAwait(false);
+        }
+        catch (InvalidDataException e)
+        {
+            return new(check.Cluster.Name, e.Message);
+        }
+    }
+}

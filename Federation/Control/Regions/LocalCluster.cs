@@ -1,0 +1,80 @@
+using Federation.Clusters;
+using Federation.Control.Clusters;
+using Federation.Control.DeadLetters;
+using Federation.Control.Groups;
+using Federation.Control.Ledger;
+using Federation.Control.Topics;
+using Federation.Core.Health;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Kernel.Ids;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.Regions;
+
+/// <summary>One of a region's clusters, for the requests that its control node answers. Owns the admin client. Thread-safe.</summary>
+internal sealed class LocalCluster : IAsyncDisposable
+{
+    private readonly MemberCluster _member;
+
+    public LocalCluster(MemberCluster member, ClusterAdmin admin, IControlLedger ledger, ReportedVersions versions, IRegionLink link)
+    {
+        (_member, Admin, Probe) = (member, admin, new(member, admin.Clock));
+        Groups = new(admin.Cluster, member.View, admin.Clock);
+        GroupSteps = new(Groups.Open, versions, new RecordAppender(ledger, link.Stored, admin.Clock), admin.Clock);
+    }
+
+    public string Name => _member.Name;
+
+    public ClusterAdmin Admin { get; }
+
+    public ClusterProbe Probe { get; }
+
+    /// <summary>Measures the cluster's groups.</summary>
+    public GroupSampler Groups { get; }
+
+    public GroupSteps GroupSteps { get; }
+
+    private RegionId Region => _member.Region;
+
+    private FederationImage Image => _member.View.Image;
+
+    /// <summary>The findings about the cluster, which is asked now.</summary>
+    /// <param name="mirrors">The region's mirrors before that.</param>
+    public async Task<IEnumerable<Finding>> ExamineAsync(IReadOnlyList<PartitionMirrorStatus> mirrors, CancellationToken cancel)
+    {
+        var before = Image;
+        var (findings, topics) = await Admin.Inspector.ExamineAsync(cancel, name => before.Topics.GetValueOrDefault(name)?.Mirrors.Contains(Region) == true).ConfigureAwait(false);
+        var present = topics?.Where(name => before.Holds(QualifiedName.Parse(name).Tenant)).ToHashSet();
+        return ClusterFindings.On(
+            before, Region, Name,
+            [
+                .. findings,
+                .. present is null ? [] : MissingTopicChecks.Of(Region, before, mirrors, present, Image),
+                .. present is null ? [] : RemovalChecks.OfStranded(Region, before, present, Image),
+            ]);
+    }
+
+    /// <summary>See <see cref="IRegionPeer.ListTopicsAsync(string, CancellationToken)"/>.</summary>
+    public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel)
+    {
+        var (topics, image) = (await Admin.ListAsync(cancel).ConfigureAwait(false), Image);
+        return topics.Where(topic => image.Holds(QualifiedName.Parse(topic.Key).Tenant)).ToDictionary();
+    }
+
+    /// <summary>See <see cref="IRegionPeer.ReadGroupsAsync"/>.</summary>
+    public async Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel)
+    {
+        var (groups, unreadable) = await Groups.SampleAsync(tenant, name, cancel).ConfigureAwait(false);
+        var image = Image;
+        return new(
+            [.. groups.Select(group => GroupResources.Describe(group, Region, image))],
+            [.. unreadable.Select(group => $"{GroupIndex.AboutGroup}{group.Key} cannot be read in {Region}: {group.Value}")]);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await Groups.DisposeAsync().ConfigureAwait(false);
+        await Admin.DisposeAsync().ConfigureAwait(false);
+    }
+}

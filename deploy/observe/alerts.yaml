@@ -11,11 +11,11 @@ groups:
           summary: "{{ $labels.instance }} does not answer; `fed status` in a region that runs says what that affects"
           runbook: docs/runbooks/region-down.md
       - alert: FederationGatewayWithoutCluster
-        expr: federation_gateway_ready == 0
+        expr: federation_gateway_ready == 0 or (federation_gateway_cluster_reachable == 0 and ignoring (cluster) federation_gateway_ready == 1)
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The gateway of {{ $labels.region }} does not reach its cluster"
+          summary: "The gateway of {{ $labels.region }} does not reach its cluster{{ with $labels.cluster }} {{ . }}{{ end }}"
           runbook: docs/runbooks/gateway-without-cluster.md
       - alert: FederationControlUnavailable
         expr: federation_control_available == 0

@@ -52,7 +52,7 @@ public sealed class MirrorReports
                     known[partition] = mirror with { CopyLogEnd = Math.Max(mirror.CopyLogEnd, end) };
                 }
 
-                all[(some.Key, topic.ClusterName)] = [.. known.Values.OrderBy(static mirror => mirror.Partition)];
+                all[(some.Key.Region, topic.ClusterName)] = [.. known.Values.OrderBy(static mirror => mirror.Partition)];
             }
         }
 

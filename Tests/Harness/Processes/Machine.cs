@@ -53,6 +53,9 @@ internal sealed class Machine
 
     public IReadOnlySet<string> Roles => _roles;
 
+    /// <summary>Its setting `broker.cluster`; null if it does not belong to a further cluster.</summary>
+    public string? Cluster { get; init; }
+
     /// <summary>Its setting `data`.</summary>
     public string DataFolder => Path.Combine(_folder, "data");
 

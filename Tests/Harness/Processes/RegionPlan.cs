@@ -10,6 +10,12 @@ internal sealed record RegionPlan(string Name, params string[] Machines)
     /// <summary>The bootstrap brokers of a cluster that the test runs itself, separated by commas. Null: the machines with the role broker.</summary>
     public string? Cluster { get; init; }
 
+    /// <summary>Further clusters of this product's brokers: their names, and how many machines each has. `StartAsync` of the federation adds them.</summary>
+    public IReadOnlyList<(string Name, int Brokers)> FurtherClusters { get; init; } = [];
+
+    /// <summary>The same region with one more cluster. Its machines follow the others.</summary>
+    public RegionPlan WithCluster(string name, int brokers = 1) => this with { FurtherClusters = [.. FurtherClusters, (name, brokers)] };
+
     /// <summary>A region as in production: a machine for each broker, gateways on the first ones, and the other roles on the very first.</summary>
     public static RegionPlan Of(string name, int brokers = 3, int gateways = 2) => new(
         name,

@@ -19,6 +19,7 @@ internal sealed class TestFederation : IAsyncDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(60) };
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-regions-").FullName;
+    private readonly HashSet<string> _added = [];
     private int _tenants;
 
     /// <summary>Regions as in production: see <see cref="RegionPlan.Of"/>.</summary>
@@ -67,16 +68,26 @@ internal sealed class TestFederation : IAsyncDisposable
 
         // The control nodes need each other, so the regions start at the same time.
         await Task.WhenAll(Regions.Select(static region => region.StartAsync()));
+        foreach (var machine in Machines.Where(machine => machine.Cluster is not null && _added.Add(machine.Cluster)))
+        {
+            await AddClusterAsync(machine.Region, machine.Cluster!, string.Join(',', this[machine.Region].Of(machine.Cluster!).Select(static broker => broker.Address(ListenerKind.Broker))));
+        }
     }
+
+    /// <summary>Adds a cluster to a region, for example one of Apache Kafka that the test runs itself.</summary>
+    /// <param name="options">Further options of `fed cluster add`.</param>
+    public Task<string> AddClusterAsync(string region, string name, string bootstrap, params string[] options) =>
+        FedAsync(region, ["cluster", "add", name, "--region", region, "--bootstrap", bootstrap, .. options]);
 
     /// <summary>Runs the command line tool against a region; returns its output, fails on a non-zero exit.</summary>
     public Task<string> FedAsync(string region, params string[] arguments) => Run.FedAsync(Url(region), arguments);
 
     /// <summary>Creates a tenant with a new name. Returns its credential when it works in all regions.</summary>
-    public async Task<TestTenant> NewTenantAsync()
+    /// <param name="clusters">The clusters on which it lives; in the other regions, it gets the least loaded one.</param>
+    public async Task<TestTenant> NewTenantAsync(params string[] clusters)
     {
         var name = $"tenant{Interlocked.Increment(ref _tenants)}";
-        await FedAsync(Regions[0].Name, "tenant", "create", name);
+        await FedAsync(Regions[0].Name, ["tenant", "create", name, .. clusters.SelectMany(static cluster => (string[])["--cluster", cluster])]);
         var credential = await FedAsync(Regions[0].Name, "credential", "create", "app", "--tenant", name, "-o", "json");
         return new(this, JsonSerializer.Deserialize<IssuedCredential>(credential, JsonSerializerOptions.Web)!);
     }

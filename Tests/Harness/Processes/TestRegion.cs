@@ -12,7 +12,9 @@ internal sealed class TestRegion
     internal TestRegion(TestFederation federation, string folder, RegionPlan plan)
     {
         (_federation, _cluster, Name) = (federation, plan.Cluster, plan.Name);
-        Machines = [.. plan.Machines.Select((roles, i) => new Machine(folder, plan.Name, i + 1, roles, Describe))];
+        var further = plan.FurtherClusters.SelectMany(static cluster => Enumerable.Repeat<(string Roles, string? Cluster)>(("broker", cluster.Name), cluster.Brokers));
+        Machines = [.. plan.Machines.Select(static roles => (Roles: roles, Cluster: (string?)null)).Concat(further)
+            .Select((machine, i) => new Machine(folder, plan.Name, i + 1, machine.Roles, Describe) { Cluster = machine.Cluster })];
     }
 
     public string Name { get; }
@@ -34,8 +36,11 @@ internal sealed class TestRegion
     /// <summary>A machine by its number, from 1.</summary>
     public Machine this[int number] => Machines[number - 1];
 
-    /// <summary>The machines that have a role.</summary>
-    public IReadOnlyList<Machine> With(string role) => [.. Machines.Where(machine => machine.Has(role))];
+    /// <summary>The machines that have a role, without those of further clusters.</summary>
+    public IReadOnlyList<Machine> With(string role) => [.. Machines.Where(machine => machine.Cluster is null && machine.Has(role))];
+
+    /// <summary>The machines of a further cluster.</summary>
+    public IReadOnlyList<Machine> Of(string cluster) => [.. Machines.Where(machine => machine.Cluster == cluster)];
 
     /// <summary>Starts the machines that do not run. Returns when they are ready, and clients see all gateways.</summary>
     public async Task StartAsync()
@@ -98,7 +103,12 @@ internal sealed class TestRegion
             settings.Add(("link.listeners.link.advertise", $"127.0.0.1:{network.Port}"));
         }
 
-        var controllers = With("controller") is [_, ..] separate ? separate : With("broker");
+        if (machine.Cluster is not null)
+        {
+            settings.Add(("broker.cluster", machine.Cluster));
+        }
+
+        var controllers = machine.Cluster is { } further ? Of(further) : With("controller") is [_, ..] separate ? separate : With("broker");
         if (!machine.Has("broker") && !machine.Has("controller"))
         {
             settings.Add(("cluster.bootstrap", List(Brokers.Split(','))));

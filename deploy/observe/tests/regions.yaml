@@ -22,6 +22,9 @@ tests:
     input_series:
       - {series: 'federation_gateway_ready{region="eu"}', values: 0x6}
       - {series: 'federation_gateway_ready{region="ap"}', values: 1x6}
+      - {series: 'federation_gateway_cluster_reachable{region="eu", cluster="eu"}', values: 0x6}
+      - {series: 'federation_gateway_cluster_reachable{region="ap", cluster="ap"}', values: 1x6}
+      - {series: 'federation_gateway_cluster_reachable{region="ap", cluster="ap-2"}', values: 0x6}
     alert_rule_test:
       - {alertname: FederationGatewayWithoutCluster, eval_time: 30s, exp_alerts: []}
       - alertname: FederationGatewayWithoutCluster
@@ -30,6 +33,10 @@ tests:
           - exp_labels: {severity: critical, region: eu}
             exp_annotations:
               summary: "The gateway of eu does not reach its cluster"
+              runbook: docs/runbooks/gateway-without-cluster.md
+          - exp_labels: {severity: critical, region: ap, cluster: ap-2}
+            exp_annotations:
+              summary: "The gateway of ap does not reach its cluster ap-2"
               runbook: docs/runbooks/gateway-without-cluster.md
 
   - name: a region without the ledger

@@ -1,0 +1,110 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using Federation.Cli;
+using Federation.Cli.Clusters;
+using Federation.Control.Clusters;
+using Federation.Control.Groups;
+using Federation.Standalone.Run;
+using Protocol.Contracts.Control;
+
+namespace Tests.Unit.SeveralClusters;
+
+/// <summary>The settings with which clusters are added and run.</summary>
+public sealed class ClusterSettingsTests : IDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("cluster-settings-").FullName;
+    private readonly List<string> _warnings = [];
+
+    public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    [Theory]
+    [InlineData("sasl.mechanism=PLAIN\nsasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \\\n   username=\"fed\" \\\r\n password='a=\\\\'b;';")]
+    [InlineData("# librdkafka\nsasl.mechanisms = PLAIN\nsasl.username: fed\nsasl.password a\\u003d'b;")]
+    public void A_password_is_read_from_the_files_of_Java_and_of_librdkafka(string text)
+    {
+        var body = Read($"bootstrap.servers=SASL_PLAINTEXT://a:1, b:2\nsecurity.protocol=sasl_plaintext\nacks=all\nssl.protocol=TLSv1.2\n{text}");
+        var credentials = ClusterSecurity.Read(body)!;
+        Assert.Equal(("SASL_PLAINTEXT", "PLAIN", "fed", "a='b;"), (credentials.SecurityProtocol, credentials.Mechanism, credentials.User, credentials.Password));
+        Assert.Equal(["a:1", "b:2"], body.Bootstrap!);
+        Assert.EndsWith("ssl.protocol has no effect", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Certificates_are_read_from_PKCS12_from_PEM_files_and_from_the_settings_themselves()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var certificate = new CertificateRequest("CN=fed", key, HashAlgorithmName.SHA256).CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        var (store, pem, locked) = (Path.Combine(_folder, "store.p12"), Path.Combine(_folder, "certificate.pem"), Path.Combine(_folder, "key.pem"));
+        File.WriteAllBytes(store, certificate.Export(X509ContentType.Pkcs12, "secret"));
+        File.WriteAllText(pem, certificate.ExportCertificatePem());
+        File.WriteAllText(locked, key.ExportEncryptedPkcs8PrivateKeyPem("secret", new(PbeEncryptionAlgorithm.Aes128Cbc, HashAlgorithmName.SHA256, 1)));
+        string[] files =
+        [
+            $"ssl.truststore.location={store}\nssl.truststore.password=secret\nssl.keystore.location={store}\nssl.keystore.password=secret",
+            $"ssl.ca.location={pem}\nssl.certificate.location={pem}\nssl.key.location={locked}\nssl.key.password=secret",
+            $"ssl.truststore.certificates={Continued(certificate.ExportCertificatePem())}\nssl.keystore.certificate.chain={Continued(certificate.ExportCertificatePem())}\n"
+                + $"ssl.keystore.key={Continued(key.ExportPkcs8PrivateKeyPem())}",
+        ];
+        foreach (var credentials in files.Select(text => ClusterSecurity.Read(Read($"security.protocol=SSL\n{text}"))!))
+        {
+            using var own = X509Certificate2.CreateFromPem(credentials.Certificate, credentials.Key);
+            using var authority = X509Certificate2.CreateFromPem(credentials.Authority);
+            Assert.Equal((certificate.Thumbprint, certificate.Thumbprint), (own.Thumbprint, authority.Thumbprint));
+        }
+
+        Assert.Empty(_warnings);
+        File.WriteAllBytes(store, [0xFE, 0xED, 0xFE, 0xED, 0]);
+        Assert.Contains("keytool -importkeystore", Assert.Throws<CliException>(() => Read($"security.protocol=SSL\n{files[0]}")).Message, StringComparison.Ordinal);
+
+        static string Continued(string text) => text.Replace("\n", " \\\n  ", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Any_file_is_read_or_refused_with_a_reason()
+    {
+        string[] parts =
+        [
+            "security.protocol=", "SSL", "SASL_SSL", "sasl.jaas.config=", "username=", "\"", "'", "\\", "\\u00", "\n", "\n", "\r", " ", "=", "#", "ssl.ca.pem=", "ssl.key.pem=",
+            "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----", "AAAA", "bootstrap.servers=", "://", ",",
+        ];
+        var random = new Random(39);
+        for (var i = 0; i < 500; i++)
+        {
+            var text = $"security.protocol=SASL_SSL\n{string.Concat(random.GetItems(parts, random.Next(20)))}";
+            Assert.True(Record.Exception(() => ClusterSecurity.Read(Read(text))) is null or CliException or RefusedException, text);
+        }
+    }
+
+    [Theory]
+    [InlineData("SASL_SSL", "GSSAPI", "fed", null, "one of the SASL mechanisms")]
+    [InlineData("SASL_SSL", "PLAIN", null, null, "a user name and a password")]
+    [InlineData("SSL", "PLAIN", "fed", null, "SASL settings have no effect")]
+    [InlineData("PLAINTEXT", null, null, "CA", "certificates have no effect")]
+    [InlineData(null, null, "fed", null, "need the security protocol")]
+    [InlineData("TLS", null, null, null, "is one of PLAINTEXT")]
+    public void Settings_that_cannot_work_are_refused(string? protocol, string? mechanism, string? user, string? authority, string reason)
+    {
+        var body = new AddClusterBody { SecurityProtocol = protocol, SaslMechanism = mechanism, Username = user, Password = user, Authority = authority };
+        Assert.Contains(reason, Assert.Throws<RefusedException>(() => ClusterSecurity.Read(body)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_process_of_a_further_cluster_has_a_name_an_id_and_a_folder_of_its_own()
+    {
+        const string Text = "region: eu\nbroker: {cluster: eu-2}\n";
+        var (options, _) = RegionFile.Read(ConfigFile.Parse("region.yaml", Text + "roles: [broker]\ncontrol-nodes: {eu: \"127.0.0.1:18082\"}", new Dictionary<string, string>()));
+        var broker = Assert.Single(options!.Regions[0].Brokers);
+        Assert.Equal(("eu-2-1", "eu-2", "eu-2", "eu-2"), (options.Node, broker.Cluster?.Name, broker.ClusterId, Path.GetFileName(broker.DataFolder)));
+
+        var (refused, mistakes) = RegionFile.Read(ConfigFile.Parse("region.yaml", Text, new Dictionary<string, string>()));
+        Assert.Null(refused);
+        Assert.Contains(mistakes, mistake => $"{mistake}".Contains("runs only its broker", StringComparison.Ordinal));
+    }
+
+    private AddClusterBody Read(string text)
+    {
+        var path = Path.Combine(_folder, "client.properties");
+        File.WriteAllText(path, text);
+        return ClientProperties.Read(path, _warnings.Add);
+    }
+}

@@ -1,0 +1,151 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text;
+using Broker.Node;
+using Confluent.Kafka;
+using Federation.Core.Homes;
+
+namespace Tests.Unit.SeveralClusters;
+
+/// <summary>Regions with several clusters, as operators and applications use them.</summary>
+public sealed class RunningClustersTests(RunningClusters regions) : IClassFixture<RunningClusters>
+{
+    [Fact]
+    public async Task A_tenant_has_its_topics_groups_and_schemas_on_its_cluster_until_it_is_deleted()
+    {
+        var config = await regions.NewTenantAsync("acme", "eu-2,us");
+        await regions.OutputAsync("topic create orders --tenant acme --home eu --partitions 1");
+        using (var producer = Producer(config))
+        {
+            await producer.ProduceAsync("orders", new() { Value = "first" });
+        }
+
+        var consumer = new ConsumerBuilder<Null, string>(new ConsumerConfig(config) { GroupId = "billing", AutoOffsetReset = AutoOffsetReset.Earliest }).SetLogHandler(static (_, _) => { }).Build();
+        using (consumer)
+        {
+            consumer.Subscribe("orders");
+            consumer.Commit(await Task.Run(() => consumer.Consume(TimeSpan.FromMinutes(1))));
+            consumer.Close();
+        }
+
+        using var register = new HttpRequestMessage(HttpMethod.Post, $"{regions.Url}/registry/subjects/orders-value/versions")
+        {
+            Content = JsonContent.Create(new { schema = "\"string\"" }),
+            Headers = { Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{config.SaslUsername}:{config.SaslPassword}"))) },
+        };
+        using var registered = await regions.Http.SendAsync(register);
+        Assert.True(registered.IsSuccessStatusCode, await registered.Content.ReadAsStringAsync());
+        Assert.Superset(new HashSet<string> { "acme._schemas", "acme.orders" }, (await regions.TopicsAsync("eu-2", "acme")).ToHashSet());
+        Assert.Empty(await regions.TopicsAsync("eu", "acme"));
+
+        Assert.Contains("billing", await regions.OutputAsync("group list"), StringComparison.Ordinal);
+        Assert.Contains("cluster in eu eu-2", await regions.OutputAsync("tenant show acme"), StringComparison.Ordinal);
+        Assert.Contains("clusters: [eu-2, us]", await regions.OutputAsync("export --tenant acme"), StringComparison.Ordinal);
+        Assert.Contains(regions.Broker("eu-2"), await regions.OutputAsync("cluster status --cluster eu-2"), StringComparison.Ordinal);
+        Assert.Contains("eu eu-2 1 running", await regions.OutputAsync("cluster disks --cluster eu-2"), StringComparison.Ordinal);
+        await regions.OutputAsync("topic reassign orders --tenant acme");
+        await regions.RefusesAsync("cluster status --cluster us-2", "is in region us");
+        await regions.RefusesAsync("cluster remove eu-2", "acme");
+        await Wait.UntilAsync(async () => (await MetricsAsync()).Contains("federation_tenant_stored_bytes{region=\"eu\",cluster=\"eu-2\",tenant=\"acme\"}", StringComparison.Ordinal));
+        Assert.Distinct((await MetricsAsync()).Split('\n').Where(static line => line.StartsWith("# TYPE", StringComparison.Ordinal)));
+
+        await regions.OutputAsync("tenant delete acme --yes");
+        Assert.Empty(await regions.TopicsAsync("eu-2", "acme"));
+    }
+
+    [Fact]
+    public async Task Apply_creates_a_tenant_on_the_named_cluster_and_does_not_move_it()
+    {
+        var file = Path.Combine(regions.Folder, "tenant.yaml");
+        await File.WriteAllTextAsync(file, "tenant: applied\nclusters: [eu-2, us-2]\ncredentials: []\n");
+        await regions.OutputAsync($"apply -f {file}");
+        Assert.Matches("applied .* eu-2,us-2", await regions.OutputAsync("tenant list"));
+        await File.WriteAllTextAsync(file, "tenant: applied\nclusters: [eu]\n");
+        await regions.RefusesAsync($"apply -f {file}", "is on cluster eu-2, and this does not move it to eu");
+    }
+
+    [Fact]
+    public async Task A_connected_producer_follows_its_tenant_and_the_clusters_give_other_producer_ids()
+    {
+        var config = await regions.NewTenantAsync("mover", "eu");
+        using var producer = Producer(config);
+        await producer.ProduceAsync("events", new() { Value = "before" });
+        Assert.Equal(0, await SlotOfNewProducerAsync(config, "eu", "first"));
+
+        await regions.ExecuteAsync(new FederationCommand.PlaceTenant("mover", "eu-2", From: "eu"));
+
+        // Nothing was copied, so the new cluster creates the topic again. The old one keeps what it has.
+        Assert.Equal(0, (await producer.ProduceAsync("events", new() { Value = "after" })).Offset);
+        Assert.Contains("mover.events", await regions.TopicsAsync("eu-2", "mover"));
+        Assert.Contains("mover.events", await regions.TopicsAsync("eu", "mover"));
+        Assert.InRange(await SlotOfNewProducerAsync(config, "eu-2", "second"), 62, 63);
+        Assert.DoesNotContain("first", await regions.OutputAsync("topic list --tenant mover"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cluster_is_checked_added_and_drained_and_its_loss_affects_only_its_tenants()
+    {
+        var address = $"127.0.0.1:{Ports.Free()}";
+        await regions.RefusesAsync($"cluster add third --region eu --bootstrap {address}", "its brokers cannot be reached");
+        await regions.RefusesAsync($"cluster add third --region eu --bootstrap {regions.Broker("us")}", "cluster us of region us has their cluster id");
+        await regions.RefusesAsync($"cluster add third --region us --bootstrap {regions.Broker("eu-2")}", "cluster eu-2 of region eu has their cluster id");
+        await using (await StartBrokerAsync(address, "without-slot", slot: 0))
+        {
+            await regions.RefusesAsync($"cluster add third --region eu --bootstrap {address}", "may collide");
+        }
+
+        var broker = await StartBrokerAsync(address, "third", await regions.ExecuteAsync(new FederationCommand.ReserveCluster("third", "eu")));
+        await using (broker)
+        {
+            await regions.OutputAsync($"cluster add third --bootstrap {address} --dry-run");
+            Assert.Contains("third eu federation reserved", await regions.OutputAsync("cluster list"), StringComparison.Ordinal);
+            Assert.Contains("third eu federation active 0 1 0", await regions.OutputAsync($"cluster add third --bootstrap {address}"), StringComparison.Ordinal);
+            await regions.NewTenantAsync("unlucky", "third");
+            Assert.Contains("unlucky third", await regions.OutputAsync("cluster drain third"), StringComparison.Ordinal);
+            await regions.RefusesAsync("tenant create late --cluster third", "gets no new tenants");
+            await regions.RefusesAsync("cluster remove third --accept-loss", "answers, so it is not lost");
+        }
+
+        await Wait.UntilAsync(async () => (await MetricsAsync()).Contains("federation_gateway_cluster_reachable{region=\"eu\",cluster=\"third\"} 0", StringComparison.Ordinal));
+        using (var producer = Producer(await regions.NewTenantAsync("lucky", "eu-2")))
+        {
+            await regions.OutputAsync("topic create orders --tenant lucky --home eu --partitions 1");
+            await producer.ProduceAsync("orders", new() { Value = "served" });
+        }
+
+        using var ready = await regions.Http.GetAsync($"{regions.Url}/health/ready");
+        Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
+        Assert.Contains("cluster third: No broker of the cluster answers", $"{await regions.FedAsync("status")}", StringComparison.Ordinal);
+        await regions.RefusesAsync("cluster list", "cluster third:");
+        await regions.RefusesAsync("cluster remove third", "still has a tenant: unlucky");
+        await regions.OutputAsync("cluster remove third --accept-loss");
+        Assert.DoesNotContain("third", await regions.OutputAsync("cluster list"), StringComparison.Ordinal);
+        Assert.Contains("/v1/clusters/third/drain", await regions.Http.GetStringAsync($"{regions.Url}/v1/audit"), StringComparison.Ordinal);
+    }
+
+    private static IProducer<Null, string> Producer(ClientConfig config) =>
+        new ProducerBuilder<Null, string>(new ProducerConfig(config.ToDictionary()) { EnableIdempotence = true, MessageTimeoutMs = 60_000 }).SetLogHandler(static (_, _) => { }).Build();
+
+    private Task<string> MetricsAsync() => regions.Http.GetStringAsync($"{regions.Url}/metrics");
+
+    private Task<BrokerNode> StartBrokerAsync(string address, string folder, int slot) => BrokerNode.StartAsync(new BrokerOptions
+    {
+        DataDirectory = Path.Combine(regions.Folder, folder), RegionSlot = slot,
+        Listeners = [new Listener("PLAINTEXT", IPEndPoint.Parse(address), "127.0.0.1", IPEndPoint.Parse(address).Port)],
+    });
+
+    /// <summary>Writes to a new topic with a new producer, and returns the slot in the id that the cluster has stored.</summary>
+    private async Task<long> SlotOfNewProducerAsync(ClientConfig config, string cluster, string topic)
+    {
+        using (var producer = Producer(config))
+        {
+            await producer.ProduceAsync(new TopicPartition(topic, 0), new() { Value = "x" });
+        }
+
+        var address = new Protocol.Transport.Clusters.ClusterAddress([Federation.Core.Clusters.BootstrapAddress.Parse(regions.Broker(cluster))!]);
+        await using var client = new Protocol.Transport.Clusters.ClusterClient(address, "tests");
+        var answer = await client.AskAsync<Protocol.Wire.Messages.DescribeProducersRequest, Protocol.Wire.Messages.DescribeProducersResponse>(
+            new() { Topics = [new() { Name = $"mover.{topic}", PartitionIndexes = [0] }] }, 0, CancellationToken.None);
+        return (Assert.Single(answer.Topics[0].Partitions[0].ActiveProducers).ProducerId >> 55) & 63;
+    }
+}

@@ -183,13 +183,13 @@ internal static class TenantCommands
     {
         var list = new Command("list", "All tenants");
         list.Aliases.Add("get");
-        return list.Does(async (client, _, format, cancel) =>
+        return list.Does(async (client, parsed, format, cancel) =>
         {
             var (tenants, code) = await client.GetAsync("/v1/tenants", TenantJson.Default.TenantList, cancel).ConfigureAwait(false);
             var hasClusters = Array.Exists(tenants.Tenants, static tenant => tenant.Clusters is not null);
             Output.Print(
                 tenants, TenantJson.Default.TenantList, format, hasClusters ? [.. Columns, "CLUSTERS"] : Columns,
-                tenants.Tenants.Select(tenant => hasClusters ? [.. Row(tenant), string.Join(',', (tenant.Clusters ?? []).Values)] : Row(tenant)));
+                tenants.Tenants.Select(tenant => hasClusters ? [.. Row(tenant), string.Join(',', (tenant.Clusters ?? []).Values)] : Row(tenant)), parsed.InvocationConfiguration.Output);
             return code;
         });
     }

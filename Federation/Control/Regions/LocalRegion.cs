@@ -79,12 +79,12 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     /// <param name="cluster">The region's cluster; disposed with this.</param>
     public LocalRegion(RegionId region, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link)
-        : this(new MemberClusters(region, ledger, cluster.Cluster), ledger, cluster, link)
+        : this(ledger, new MemberClusters(region, ledger, cluster.Cluster), cluster, link)
     {
     }
 
     /// <param name="cluster">The region's default cluster; disposed with this.</param>
-    public LocalRegion(MemberClusters clusters, IControlLedger ledger, ClusterAdmin cluster, IRegionLink link)
+    public LocalRegion(IControlLedger ledger, MemberClusters clusters, ClusterAdmin cluster, IRegionLink link)
     {
         Region = clusters.Region;
         _ledger = ledger;

@@ -53,10 +53,10 @@ public sealed class TenantProducerIds
     }
 
     /// <summary>The id that an idempotent producer of the tenant gets for an id of the cluster. Ids with larger counters, and -1 for none, stay as they are.</summary>
-    public long ToTenant(long clusterId) => ToTenant(clusterId, _regionSlot);
+    public long ToTenant(long clusterId) => FromSlot(_regionSlot, clusterId);
 
     /// <summary>The same for an id of the cluster with this slot.</summary>
-    public long ToTenant(long clusterId, int slot)
+    public long FromSlot(int slot, long clusterId)
     {
         var origin = (long)(slot & MaxRegionSlot) << RegionAt;
         var counter = clusterId & ((1L << ClusterCounterBits) - 1);

@@ -8,25 +8,30 @@ namespace Federation.Gateway.Upstream;
 internal sealed class GatewayClusters : IAsyncDisposable
 {
     private readonly GatewayOptions _options;
-    private readonly Lazy<ClusterWorkers<UpstreamCluster>> _workers;
+    private readonly ClusterWorkers<UpstreamCluster> _workers;
+    private volatile bool _isStarted;
     private volatile FederationImage _placements = FederationImage.Empty;
 
     public GatewayClusters(GatewayOptions options, GatewayMetrics metrics)
     {
         _options = options;
         Members = options.Clusters ?? new(options.Region, options.Directory, options.Cluster, options.Secret) { Logger = options.Logger };
-        _workers = new(() => new(Members, member =>
+        _workers = new(Members, member =>
         {
             var cluster = new UpstreamCluster(member.IsDefault ? options : options with { Cluster = member.Address, RegionSlot = member.Slot, FurtherCluster = member.Name }, metrics);
-            cluster.Start();
+            if (_isStarted)
+            {
+                cluster.Start();
+            }
+
             return cluster;
-        }));
+        });
     }
 
     public MemberClusters Members { get; }
 
     /// <inheritdoc cref="ClusterWorkers{T}.All"/>
-    public IReadOnlyList<(MemberCluster Cluster, UpstreamCluster Worker)> All => _workers.Value.All;
+    public IReadOnlyList<(MemberCluster Cluster, UpstreamCluster Worker)> All => _workers.All;
 
     /// <summary>Why no cluster can be reached; null if one can. Then the gateway serves its tenants, and clients are sent here.</summary>
     public string? Trouble => All is var all && all.Any(static one => one.Worker.Trouble is null) ? null : all[0].Worker.Trouble;
@@ -43,13 +48,20 @@ internal sealed class GatewayClusters : IAsyncDisposable
         : known;
 
     /// <summary>The cluster on which a tenant lives.</summary>
-    public UpstreamCluster Of(string tenant) => _workers.Value.Of(tenant);
+    public UpstreamCluster Of(string tenant) => _workers.Of(tenant);
 
-    /// <summary>Connects to the clusters.</summary>
-    public void Start() => _ = _workers.Value;
+    /// <summary>Connects to the clusters, and to each one that is added later.</summary>
+    public void Start()
+    {
+        _isStarted = true;
+        foreach (var (_, cluster) in All)
+        {
+            cluster.Start();
+        }
+    }
 
     /// <summary>Returns when <see cref="Apis"/> is known, or after the time that a broker may take to answer.</summary>
     public Task ReachAsync(CancellationToken cancel) => Task.WhenAny(All.Select(one => one.Worker.ReachAsync(cancel).AsTask()));
 
-    public ValueTask DisposeAsync() => _workers.IsValueCreated ? _workers.Value.DisposeAsync() : default;
+    public ValueTask DisposeAsync() => _workers.DisposeAsync();
 }

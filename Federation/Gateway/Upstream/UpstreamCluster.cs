@@ -37,7 +37,7 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     private volatile ApiVersionTable? _apis;
     private volatile string? _trouble = "the cluster has not been reached yet";
     private volatile bool _hasFailed;
-    private Task _loop = Task.CompletedTask;
+    private volatile Task? _loop;
 
     /// <summary>The high bits of the producer ids that its tenants get.</summary>
     public int Slot => options.RegionSlot;
@@ -57,12 +57,19 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>Why the cluster cannot be reached; null when it can.</summary>
     public string? Trouble => _trouble;
 
-    public void Start() => _loop = Task.Run(RunAsync);
+    /// <summary>Further calls do nothing.</summary>
+    public void Start()
+    {
+        lock (_gate)
+        {
+            _loop ??= Task.Run(RunAsync);
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
-        await _loop.ConfigureAwait(false);
+        await (_loop ?? Task.CompletedTask).ConfigureAwait(false);
         foreach (var broker in _brokers.Values)
         {
             broker.Dispose();

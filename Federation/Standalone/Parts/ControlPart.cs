@@ -43,7 +43,7 @@ internal sealed class ControlPart : IRegionPart
     /// <param name="host">The region, with its other parts.</param>
     public static async Task<ControlPart> StartAsync(RegionContext context, ControlRole role, RegionHost host, CancellationToken cancel)
     {
-        var region = new LocalRegion(context.Clusters, context.Ledger, new ClusterAdmin(context.Cluster, context.Clock), host)
+        var region = new LocalRegion(context.Ledger, context.Clusters, new ClusterAdmin(context.Cluster, context.Clock), host)
         {
             SecureConnections = context.Federation.SecureConnections,
             Usage = context.Federation.Usage,

@@ -19,8 +19,8 @@ public class GoneTests
     {
         var options = Options(port: 1);
         var metrics = new GatewayMetrics();
-        var cluster = new UpstreamCluster(options, metrics);
-        await using var services = new GatewayServices(options, metrics, cluster);
+        await using var services = new GatewayServices(options, metrics, new GatewayClusters(options, metrics));
+        var cluster = services.Clusters.Of("demo");
         cluster.Learn(Brokers(1, 2));
         var before = cluster.Broker(1)!;
         var tenant = services.TenantOf(TenantId.Development, null, "localhost", 1, "clients");

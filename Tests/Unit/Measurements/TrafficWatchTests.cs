@@ -116,11 +116,10 @@ public sealed class TrafficWatchTests
         ];
         links.Observe(mirrors, new Dictionary<RegionId, long> { [us] = 1000 }, new(At(0), StartMs));
         links.Observe(mirrors, new Dictionary<RegionId, long> { [us] = 6000 }, new(At(10), StartMs + 10_000));
-        var view = new TrafficResources(new(new("eu"), _image, ClusterAt(0)), _watch, StartMs);
-        var all = Assert.Single(view.Links(mirrors, links, Audience.All, withSamples: true));
+        var all = Assert.Single(TrafficResources.Links(new("eu"), mirrors, links, Audience.All, withSamples: true));
         Assert.Equal(new("us", "eu", "catching-up", 2, 500, 700, 30, all.Samples), all);
         Assert.Equal(new(StartMs + 10_000, 500, 700, 30), Assert.Single(all.Samples!));
-        Assert.Equal(new("us", "eu", "following", 1, null, 0, 0, null), Assert.Single(view.Links(mirrors, links, new(["acme"]), withSamples: true)));
+        Assert.Equal(new("us", "eu", "following", 1, null, 0, 0, null), Assert.Single(TrafficResources.Links(new("eu"), mirrors, links, new(["acme"]), withSamples: true)));
         Assert.Null(Assert.Single(LinkState.Of([mirrors[0] with { State = MirrorState.Connecting }])).LagMs);
     }
 }

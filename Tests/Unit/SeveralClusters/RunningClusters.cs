@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Net.Http.Json;
 using Confluent.Kafka;
 using Federation.Core.Homes;
 using Federation.Standalone;
@@ -71,8 +71,8 @@ public sealed class RunningClusters : IAsyncLifetime
     /// <summary>Creates a tenant on some clusters, and returns the configuration of its clients in a region.</summary>
     internal async Task<ClientConfig> NewTenantAsync(string name, string clusters, string region = "eu")
     {
-        await OutputAsync($"tenant create {name} --cluster {clusters}");
-        var credential = JsonSerializer.Deserialize<IssuedCredential>(await OutputAsync($"credential create tests --tenant {name} -o json"), JsonSerializerOptions.Web)!;
+        using var answer = await Http.PostAsJsonAsync($"{Url}/v1/onboardings", new { name, clusters = clusters.Split(',') });
+        var credential = (await answer.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(OnboardingJson.Default.OnboardingResource))!.Credential!;
         return new()
         {
             BootstrapServers = credential.Bootstrap[region], SecurityProtocol = SecurityProtocol.SaslPlaintext, SaslMechanism = SaslMechanism.Plain,

@@ -2,8 +2,11 @@ using System.Net;
 using System.Net.Http.Json;
 using System.Text;
 using Broker.Node;
+using Broker.Node.Listening;
 using Confluent.Kafka;
+using Federation.Cli.Tenants;
 using Federation.Core.Homes;
+using Protocol.Contracts.Control;
 
 namespace Tests.Unit.SeveralClusters;
 
@@ -38,10 +41,11 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
         Assert.Superset(new HashSet<string> { "acme._schemas", "acme.orders" }, (await regions.TopicsAsync("eu-2", "acme")).ToHashSet());
         Assert.Empty(await regions.TopicsAsync("eu", "acme"));
 
-        Assert.Contains("billing", await regions.OutputAsync("group list"), StringComparison.Ordinal);
-        Assert.Contains("cluster in eu eu-2", await regions.OutputAsync("tenant show acme"), StringComparison.Ordinal);
-        Assert.Contains("clusters: [eu-2, us]", await regions.OutputAsync("export --tenant acme"), StringComparison.Ordinal);
-        Assert.Contains(regions.Broker("eu-2"), await regions.OutputAsync("cluster status --cluster eu-2"), StringComparison.Ordinal);
+        Assert.Contains("billing", await regions.Http.GetStringAsync($"{regions.Url}/v1/groups"), StringComparison.Ordinal);
+        Assert.Matches("acme .* eu-2,us", await regions.OutputAsync("tenant list"));
+        var export = await regions.Http.GetFromJsonAsync($"{regions.Url}/v1/export?tenant=acme", ApplyJson.Default.ExportResult);
+        Assert.Contains("clusters: [eu-2, us]", TenantYaml.Write(Assert.Single(export!.Tenants)), StringComparison.Ordinal);
+        Assert.Contains(regions.Broker("eu-2"), await regions.Http.GetStringAsync($"{regions.Url}/v1/cluster?cluster=eu-2"), StringComparison.Ordinal);
         Assert.Contains("eu eu-2 1 running", await regions.OutputAsync("cluster disks --cluster eu-2"), StringComparison.Ordinal);
         await regions.OutputAsync("topic reassign orders --tenant acme");
         await regions.RefusesAsync("cluster status --cluster us-2", "is in region us");
@@ -79,7 +83,8 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
         Assert.Contains("mover.events", await regions.TopicsAsync("eu-2", "mover"));
         Assert.Contains("mover.events", await regions.TopicsAsync("eu", "mover"));
         Assert.InRange(await SlotOfNewProducerAsync(config, "eu-2", "second"), 62, 63);
-        Assert.DoesNotContain("first", await regions.OutputAsync("topic list --tenant mover"), StringComparison.Ordinal);
+        var listed = await regions.Http.GetFromJsonAsync($"{regions.Url}/v1/topics?local=true&tenant=mover", ControlJson.Default.TopicList);
+        Assert.Equal(["events", "second"], listed!.Local!.Select(static topic => topic.Name));
     }
 
     [Fact]
@@ -115,7 +120,7 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
 
         using var ready = await regions.Http.GetAsync($"{regions.Url}/health/ready");
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
-        Assert.Contains("cluster third: No broker of the cluster answers", $"{await regions.FedAsync("status")}", StringComparison.Ordinal);
+        Assert.Contains("cluster third: No broker of the cluster answers", await regions.Http.GetStringAsync($"{regions.Url}/v1/status"), StringComparison.Ordinal);
         await regions.RefusesAsync("cluster list", "cluster third:");
         await regions.RefusesAsync("cluster remove third", "still has a tenant: unlucky");
         await regions.OutputAsync("cluster remove third --accept-loss");

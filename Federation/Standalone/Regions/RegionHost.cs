@@ -242,7 +242,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
         }
     }
 
-    private bool ReachesCluster() => Find<ClusterPart>()?.HasController != false && Find<GatewayPart>()?.IsReady != false;
+    /// <summary>The loss of one of several clusters must not take the roles away, which serve the others too.</summary>
+    private bool ReachesCluster() => (Find<ClusterPart>()?.HasController != false || _context.Clusters.All.Count > 1) && Find<GatewayPart>()?.IsReady != false;
 
     private void Add(IRegionPart part)
     {

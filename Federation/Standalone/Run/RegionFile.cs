@@ -91,7 +91,6 @@ internal sealed class RegionFile
         var bootstrap = ReadCluster(cluster, broker);
         if (broker.Cluster is { } further)
         {
-            CheckFurtherCluster(further.Name);
             broker = broker with { Cluster = further with { Bootstrap = bootstrap } };
         }
 
@@ -122,6 +121,11 @@ internal sealed class RegionFile
         var listed = _root.Section("control-nodes");
         var controlName = Has("control") && (isStandby || listed.Names.Contains(name)) ? name : _region;
         var controlNodes = ControlNodes.Read(_root, listed, controlName, _tls is null ? "http" : "https", region.Control?.Peers ?? witness);
+        if (broker.Cluster is not null)
+        {
+            CheckFurtherCluster(broker.Cluster.Name, controlNodes.Count);
+        }
+
         if (isStandby)
         {
             CheckStandby(controlSection, name, controlNodes);
@@ -205,14 +209,14 @@ internal sealed class RegionFile
     }
 
     /// <summary>The other roles would take the cluster of this process for the region's default cluster.</summary>
-    private void CheckFurtherCluster(string name)
+    private void CheckFurtherCluster(string name, int controlNodes)
     {
         if (!_roles.IsSubsetOf(BrokerRoles))
         {
             _root.Mistake("roles", $"a process of the further cluster {name} runs only its broker; write `roles: [broker]`");
         }
 
-        if (_root.Section("control-nodes").Names is not { Count: > 0 })
+        if (controlNodes == 0)
         {
             _root.Mistake("control-nodes", $"is missing: the brokers of cluster {name} belong to a running federation; add the same `control-nodes` as in its other processes");
         }

@@ -58,6 +58,30 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
     }
 
     [Fact]
+    public async Task Writes_in_another_region_go_to_the_cluster_of_the_home_and_come_back_as_a_mirror()
+    {
+        var config = await regions.NewTenantAsync("remote", "eu-2,us-2", region: "us");
+        await regions.OutputAsync("topic create orders --tenant remote --home eu --mirror us --partitions 1");
+        using var producer = Producer(config);
+        using var consumer = new ConsumerBuilder<Null, string>(new ConsumerConfig(config.ToDictionary()) { GroupId = "unused", EnableAutoCommit = false }).SetLogHandler(static (_, _) => { }).Build();
+        consumer.Assign(new TopicPartitionOffset("orders", 0, 0));
+        async Task RoundTripAsync(string value)
+        {
+            await producer.ProduceAsync("orders", new() { Value = value });
+            Assert.Equal(value, (await Task.Run(() => consumer.Consume(TimeSpan.FromMinutes(1)))).Message.Value);
+        }
+
+        await RoundTripAsync("first");
+        Assert.Equal(["remote.orders"], await regions.TopicsAsync("us-2", "remote"));
+        Assert.Empty((await regions.TopicsAsync("eu", "remote")).Concat(await regions.TopicsAsync("us", "remote")));
+
+        // Nothing was copied, as after the loss of a cluster. So the home's new cluster gets the topic back from the mirror.
+        await regions.ExecuteAsync(new FederationCommand.PlaceTenant("remote", "eu"));
+        await RoundTripAsync("second");
+        Assert.Equal(["remote.orders"], await regions.TopicsAsync("eu", "remote"));
+    }
+
+    [Fact]
     public async Task Apply_creates_a_tenant_on_the_named_cluster_and_does_not_move_it()
     {
         var file = Path.Combine(regions.Folder, "tenant.yaml");

@@ -23,7 +23,7 @@ public sealed class ReadOnlyTenantTests
         Assert.Equal((3, ErrorCode.NotEnoughReplicas), (refused.Index, (ErrorCode)refused.ErrorCode));
         Assert.Contains("`fed tenant resume demo`", refused.ErrorMessage, StringComparison.Ordinal);
         Assert.Empty(broker.RequestsOf(ApiKey.Produce));
-        await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionEpoch = -1 });
+        await Door.CallAsync<FetchResponse>(client, 12, new FetchRequest { SessionEpoch = -1, Topics = [new() { Topic = "t", Partitions = [new()] }] });
         Assert.Single(broker.RequestsOf(ApiKey.Fetch));
 
         ledger.Do(new FederationCommand.ResumeTenant("demo"));

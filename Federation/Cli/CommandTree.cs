@@ -200,7 +200,7 @@ internal static class CommandTree
 
     /// <summary>The command that lists the possible names for a command, as `fed topic list` for `fed topic delete`; null if there is none.</summary>
     private static string? ListFor(Command command) =>
-        command.Name != "create" && command.Arguments.Any(static argument => argument.Name == "name")
+        command.Name is not ("create" or "import") && command.Arguments.Any(static argument => argument.Name == "name")
         && command.Parents.OfType<Command>().FirstOrDefault() is { } group && group.Subcommands.Any(static sibling => sibling.Name == "list")
             ? $"{PathOf(group)} list"
             : null;

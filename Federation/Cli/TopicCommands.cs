@@ -44,8 +44,13 @@ internal static class TopicCommands
         };
         var config = Config("A setting of the topic, such as retention.ms=7d or retention.bytes=10GiB; repeatable");
         var failover = Failover();
-        var adopt = new Option<bool>("--adopt") { Description = "Take over a topic that the home's cluster already has, with its records and partitions, and wait until the mirrors have them" };
-        return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, Tenant }
+        var adopt = new Option<bool>("--adopt")
+        {
+            Description = "Take over a topic that the home's cluster already has, with its records and partitions, and wait until the mirrors have them. "
+                + "The name can be several names or patterns, such as \"orders-*,payments\"",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "With --adopt: only check the topics" };
+        return new Command("create", "Creates a topic, and waits until its home and its mirrors exist") { Name, partitions, home, mirror, activeActive, config, failover, adopt, dryRun, Tenant }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var body = new CreateTopicBody
@@ -59,10 +64,21 @@ internal static class TopicCommands
                     Failover = parsed.GetValue(failover),
                     Tenant = parsed.GetValue(Tenant),
                     Adopt = parsed.GetValue(adopt),
+                    DryRun = parsed.GetValue(dryRun),
                 };
                 if (body.ActiveActive is not null && (body.Home is not null || body.Adopt || body.Failover == "auto"))
                 {
                     throw new CliException("an active-active topic has a home in each of its regions: leave out --home, --adopt and --failover", ExitCode.Usage);
+                }
+
+                if (body is { DryRun: true, Adopt: false })
+                {
+                    throw new CliException("--dry-run needs --adopt", ExitCode.Usage);
+                }
+
+                if (body.Adopt && TopicAdoptions.IsPattern(body.Name!))
+                {
+                    return await new TopicAdoptions(client, body).RunAsync(parsed, format, cancel).ConfigureAwait(false);
                 }
 
                 var (made, code) = await client.PostAsync("/v1/topics", body, ControlJson.Default.CreateTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);

@@ -71,6 +71,12 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Adds mirrors to existing topics.</summary>
     public TopicMirrors Mirrors => field ??= new(this, ledger);
 
+    /// <summary>Takes over topics that clusters have already.</summary>
+    internal TopicAdoption Adoption => field ??= new(this, ledger, options);
+
+    /// <summary>Makes existing clusters tenants.</summary>
+    internal Importing.TenantImports Imports { get; } = new(ledger, options);
+
     /// <summary>Removes mirrors and regions.</summary>
     internal Removal.RemovalRequests Removals { get; } = new(ledger, options);
 
@@ -206,40 +212,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// </summary>
     /// <param name="adopt">Take over a topic that already exists on the home's cluster, with its number of partitions.</param>
     public Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, CancellationToken cancel) =>
-        CreateTopicAsync(command, adopt, mustExist: false, cancel);
+        CreateTopicAsync(command, adopt, mustExist: false, isDryRun: false, cancel);
 
     /// <summary>Takes over a topic that exists on the home's cluster, and waits until its mirrors have its records and its groups' offsets.</summary>
     /// <remarks>It replaces a topic with this name that only the ledger has, because the ledger is from a backup.</remarks>
-    public async Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel)
-    {
-        if (ledger.Image.Topics.GetValueOrDefault(QualifiedName.Of(command.Tenant, command.Name)) is { HomeId: { } id } known)
-        {
-            var regions = known.Replicas().Add(known.Home);
-            var answers = await Task.WhenAll(regions.Select(region => HasTopicAsync(region, id, cancel))).ConfigureAwait(false);
-            command = RepairRules.Adoption(command, known, answers);
-            if (command.Replaces is null && !answers.Contains(true) && Preview(command) is { Error: FederationError.Conflict } exists)
-            {
-                return new(exists.Error, $"{exists.Message}. {regions[Array.IndexOf(answers, null)]} does not say whether it still has that topic", null, true);
-            }
-        }
+    public Task<ControlOutcome> AdoptTopicAsync(FederationCommand.CreateTopic command, CancellationToken cancel) => Adoption.AdoptAsync(command, isDryRun: false, cancel);
 
-        return await CreateTopicAsync(command, adopt: true, mustExist: true, cancel).ConfigureAwait(false);
-    }
-
-    /// <summary>Whether a region's cluster has the topic with this id; null if it does not answer, or cannot tell.</summary>
-    private async Task<bool?> HasTopicAsync(RegionId region, Guid id, CancellationToken cancel)
-    {
-        try
-        {
-            return options.PeerOf(region) is { } peer && await peer.ReadReplicasAsync([id], cancel).ConfigureAwait(false) is { } replicas ? replicas.Count > 0 : null;
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            return null;
-        }
-    }
-
-    private async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, CancellationToken cancel)
+    internal async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, bool isDryRun, CancellationToken cancel)
     {
         if (Preview(command) is { Error: FederationError.None, Topic: { } wanted })
         {
@@ -270,13 +249,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             }
         }
 
-        var reply = await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
+        var reply = isDryRun ? Preview(command) : await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false);
         if (reply is not { Error: FederationError.None, Topic: { } topic })
         {
             return new(reply.Error, reply.Message, null, true);
         }
 
-        return await CompleteAsync(topic, cancel, hasRecords: mustExist).ConfigureAwait(false);
+        return isDryRun ? new(FederationError.None, null, TopicStates.DescribePlanned(topic), true) : await CompleteAsync(topic, cancel, hasRecords: mustExist).ConfigureAwait(false);
     }
 
     /// <summary>Decides a command on the present image, without changing the ledger.</summary>

@@ -14,6 +14,7 @@ internal static class TenantCommands
         var tenant = new Command("tenant", "Tenants: each has a virtual Kafka cluster of its own, with topics, groups and credentials that no other tenant sees");
         tenant.Aliases.Add("tenants");
         tenant.Add(Create());
+        tenant.Add(TenantImportCommand.Build(Name));
         tenant.Add(List());
         tenant.Add(new Command("show", "One tenant with its credentials, and the last day on which each principal used it") { Name }.Does(async (client, parsed, format, cancel) =>
         {
@@ -205,7 +206,7 @@ internal static class TenantCommands
     {
         var yes = new Option<bool>("--yes") { Description = "Do not ask" };
         const string Description = "Deletes a tenant for good, with its topics, records and groups in all regions, credentials, ACLs and quotas. Its name is free when all regions have done that. "
-            + "Asks before it refuses the tenant's writes, shows who uses the tenant, and asks again before it deletes anything";
+            + "An imported cluster is only released, and keeps everything. Asks before it refuses the tenant's writes, shows who uses the tenant, and asks again before it deletes anything";
         return new Command("delete", Description)
         {
             Name, yes,
@@ -220,7 +221,7 @@ internal static class TenantCommands
             var (removed, code) = await client.DeleteAsync($"{PathOf(name)}?topics=delete", TenantJson.Default.TenantRemovalResource, cancel).ConfigureAwait(false);
             Output.Print(removed, TenantJson.Default.TenantRemovalResource, format, ["REMOVED", "HOW MANY", "WHICH"],
             [
-                ["federated topics", $"{removed.Topics.Length}", string.Join(", ", removed.Topics)],
+                [removed.Released is null ? "federated topics" : $"federated topics, except on {removed.Released}", $"{removed.Topics.Length}", string.Join(", ", removed.Topics)],
                 .. removed.Regions.Select(static r => new[] { $"other topics in {r.Region}", $"{r.Topics}", "" }),
                 .. removed.Regions.Select(static r => new[] { $"consumer groups in {r.Region}", $"{r.Groups}", "" }),
                 ["credentials", $"{removed.Credentials.Length}", string.Join(", ", removed.Credentials)],
@@ -230,6 +231,12 @@ internal static class TenantCommands
             Output.Say(removed.Pending.Length == 0
                 ? $"tenant {name} is deleted in all regions"
                 : $"tenant {name} is deleted; {string.Join(", ", removed.Pending)} will remove its data there as soon as possible. The same command shows when that is done");
+            if (removed.Released is { } cluster)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine(
+                    $"cluster {cluster} is released, and keeps all its topics, records, groups, ACLs and quotas. `fed cluster remove {cluster}` removes it from its region");
+            }
+
             return code;
         });
     }
@@ -256,6 +263,7 @@ internal static class TenantCommands
     [
         ["name", tenant.Name], ["state", tenant.State], ["regions", Regions(tenant)], ["plan", tenant.Plan ?? "-"], ["topics", $"{tenant.Topics}"],
         .. (tenant.Clusters ?? []).Select(static cluster => new[] { $"cluster in {cluster.Key}", cluster.Value }),
+        .. tenant.ImportedFrom is { } origin ? [["imported from", origin]] : Array.Empty<string[]>(),
         .. (tenant.Stored ?? []).Select(static stored => new[] { $"stored in {stored.Region}", $"{stored.Text}, the quota for each region" }),
         .. tenant.Credentials.Select(c => new[] { "credential", $"{c.Name}: user name {c.Username}, principal User:{c.Principal}" }),
         .. tenant.Uses is { } uses ? Fields(uses, tenant.Credentials) : [],

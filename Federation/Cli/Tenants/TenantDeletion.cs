@@ -39,6 +39,11 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
         output.WriteLine(topics.Topics.Length == 0
             ? $"Tenant {tenant.Name} has no federated topics."
             : $"These topics of tenant {tenant.Name} are deleted with all their records: {string.Join(", ", topics.Topics.Select(static t => t.Name))}.");
+        if (tenant.ImportedFrom is { } cluster)
+        {
+            output.WriteLine($"Nothing is deleted on cluster {cluster}, from which the tenant was imported: it is only released. Topics are deleted on all other clusters.");
+        }
+
         output.WriteLine(tenant.Credentials.Length == 0
             ? "The tenant has no credentials."
             : $"Clients that sign in as {string.Join(", ", tenant.Credentials.Select(static c => c.Username))} are disconnected.");

@@ -28,6 +28,7 @@ internal static class AuditWords
         ("POST", "onboardings", "Onboard a tenant"),
         ("POST", "apply", "Apply a description of tenants"),
         ("POST", "tenants", "Create a tenant"),
+        ("POST", "imports", "Import a cluster as a tenant"),
         ("DELETE", "tenants/*", "Delete a tenant"),
         ("POST", "tenants/*/suspend", "Suspend a tenant"),
         ("POST", "tenants/*/resume", "Resume a tenant"),

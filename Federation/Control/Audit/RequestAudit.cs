@@ -19,7 +19,7 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
         "tenant", "name", "topic", "home", "mirrors", "partitions", "from", "to", "region", "regions", "failover", "acceptLoss", "brokers", "without", "replicas",
         "application", "limits", "rules", "resourceType", "principal", "operation", "permission", "activeActive", "adopt", "bundle",
         "partition", "offset", "positions", "topics", "value", "deadLetterTopic", "earlier", "dryRun", "records", "seconds",
-        "cluster", "clusters", "bootstrap", "securityProtocol", "username", "drain", "update",
+        "cluster", "clusters", "bootstrap", "securityProtocol", "username", "drain", "update", "superUsers", "allowEveryoneIfNoAclFound",
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.

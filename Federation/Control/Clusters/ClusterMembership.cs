@@ -65,7 +65,8 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         var isInUse = facts.Topics > 0 && !body.Update;
         if (isInUse)
         {
-            notes.Add($"it already has {facts.Topics} topic(s), so it gets no new tenants. If no application uses them, `fed cluster drain {wanted.Name} --cancel` changes that");
+            notes.Add($"it already has {facts.Topics} topic(s), so it gets no new tenants. `fed tenant import NAME --cluster {wanted.Name}` makes them a tenant. "
+                + $"If no application uses them, `fed cluster drain {wanted.Name} --cancel` lets it take tenants");
         }
 
         if (facts.MissingApis.Count > 0)
@@ -128,7 +129,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
             : known?.Addresses ?? [];
         if (ClusterRules.WhyNotAdded(image, name, region, addresses, body.Update) is { } refusal)
         {
-            throw Refused(refusal);
+            throw RefusedException.Of(refusal);
         }
 
         var credentials = ClusterSecurity.Read(body)
@@ -168,14 +169,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         };
     }
 
-    private static RefusedException Refused(FederationReply reply) => reply.Error switch
-    {
-        FederationError.NotFound => RefusedException.NotFound(reply.Message!),
-        FederationError.Conflict => RefusedException.Conflict(reply.Message!),
-        _ => RefusedException.Invalid(reply.Message!),
-    };
-
-    private static FederationImage Check((FederationReply Reply, FederationImage After) outcome) => outcome.Reply.Error == FederationError.None ? outcome.After : throw Refused(outcome.Reply);
+    private static FederationImage Check((FederationReply Reply, FederationImage After) outcome) => outcome.Reply.Error == FederationError.None ? outcome.After : throw RefusedException.Of(outcome.Reply);
 
     private async Task<FederationImage> ExecuteAsync(FederationCommand command, CancellationToken cancel) =>
         Check((await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false), ledger.Image));

@@ -1,3 +1,4 @@
+using Federation.Control.Importing;
 using Federation.Control.Measurements;
 using Federation.Control.Regions;
 
@@ -6,14 +7,15 @@ namespace Federation.Control.Clusters;
 /// <summary>A region's side of `fed cluster`: only its own processes have to reach its brokers.</summary>
 internal static class ClusterQuestions
 {
-    public static async Task<MeasureAnswer> AnswerAsync(LocalClusters clusters, MeasureCall.OfClusters question, CancellationToken cancel) => new()
+    public static async Task<MeasureAnswer> AnswerAsync(LocalClusters clusters, MeasureCall.OfClusters question, CancellationToken cancel) => question switch
     {
-        Clusters = question switch
+        MeasureCall.CheckCluster check => new() { Clusters = [await CheckAsync(clusters, check, cancel).ConfigureAwait(false)] },
+        MeasureCall.ReadContents { Cluster: var cluster } read => new()
         {
-            MeasureCall.CheckCluster check => [await CheckAsync(clusters, check, cancel).ConfigureAwait(false)],
-            MeasureCall.ReadClusters { Name: { } name } => [await clusters.Named(name).Probe.ReadAsync(cancel).ConfigureAwait(false)],
-            _ => await Task.WhenAll(clusters.All.Select(cluster => cluster.Probe.ReadAsync(cancel))).ConfigureAwait(false),
+            Contents = await ContentsReader.ReadAsync(clusters.Members.AddressOf(cluster), cluster.Kind, new(read.Tenant), clusters.Clock, cancel).ConfigureAwait(false),
         },
+        MeasureCall.ReadClusters { Name: { } name } => new() { Clusters = [await clusters.Named(name).Probe.ReadAsync(cancel).ConfigureAwait(false)] },
+        _ => new() { Clusters = await Task.WhenAll(clusters.All.Select(cluster => cluster.Probe.ReadAsync(cancel))).ConfigureAwait(false) },
     };
 
     private static async Task<ClusterFacts> CheckAsync(LocalClusters clusters, MeasureCall.CheckCluster check, CancellationToken cancel)

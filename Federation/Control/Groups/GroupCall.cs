@@ -83,6 +83,14 @@ internal sealed class RefusedException(Refusal refusal) : Exception(refusal.Mess
 {
     public Refusal Refusal => refusal;
 
+    /// <summary>The ledger's refusal of a command.</summary>
+    public static RefusedException Of(Core.Homes.FederationReply reply) => reply.Error switch
+    {
+        Core.Homes.FederationError.NotFound => NotFound(reply.Message!),
+        Core.Homes.FederationError.Conflict => Conflict(reply.Message!),
+        _ => Invalid(reply.Message!),
+    };
+
     public static RefusedException Invalid(string message) => new(new(StatusCodes.Status400BadRequest, message));
 
     public static RefusedException Forbidden(string message) => new(new(StatusCodes.Status403Forbidden, message));

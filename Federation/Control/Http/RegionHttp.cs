@@ -85,6 +85,7 @@ public sealed class RegionHttp : IAsyncDisposable
         MirrorEndpoints.Map(app, options);
         LinkEndpoints.Map(app, options.Control.Tenants.Ledger);
         TenantEndpoints.Map(app, options.Control);
+        Importing.ImportEndpoint.Map(app, options.Control);
         Removal.RemovalEndpoints.Map(app, options);
         MoveEndpoints.Map(app, options.Control);
         GroupEndpoints.Map(app, options.Control.Groups, options.Control.GroupRegions, options.Clock);

@@ -37,9 +37,9 @@ internal static class TopicEndpoints
 
     private static async Task<IResult> CreateAsync(RegionHttpOptions options, Caller caller, CreateTopicBody body, CancellationToken cancel)
     {
-        if (body.Name is null)
+        if (body.Name is null || body is { DryRun: true, Adopt: false })
         {
-            return Problems.Result(StatusCodes.Status400BadRequest, "a topic needs a name");
+            return Problems.Result(StatusCodes.Status400BadRequest, body.Name is null ? "a topic needs a name" : "`dryRun` needs `adopt`");
         }
 
         var tenant = caller.Choose(body.Tenant) ?? DevelopmentTenant;
@@ -90,7 +90,7 @@ internal static class TopicEndpoints
         var command = new FederationCommand.CreateTopic(
             tenant, body.Name, body.Partitions ?? 1, body.Home ?? options.Region.Name, body.Mirrors ?? [], configs) { Failover = failover };
         return body.Adopt
-            ? Answer(await AdoptAsync(options, command, settings, cancel).ConfigureAwait(false), StatusCodes.Status201Created)
+            ? Answer(await AdoptAsync(options, command, settings, body.DryRun, cancel).ConfigureAwait(false), body.DryRun ? StatusCodes.Status200OK : StatusCodes.Status201Created)
             : await CreatedAsync(await options.Control.CreateTopicAsync(command, adopt: false, cancel).ConfigureAwait(false)).ConfigureAwait(false);
 
         async Task<IResult> CreatedAsync(ControlOutcome outcome)
@@ -101,13 +101,14 @@ internal static class TopicEndpoints
     }
 
     /// <summary>The cluster does not create an adopted topic, so its settings are checked before the adoption, and changed after it.</summary>
-    private static async Task<ControlOutcome> AdoptAsync(RegionHttpOptions options, FederationCommand.CreateTopic command, SettingChanges settings, CancellationToken cancel)
+    private static async Task<ControlOutcome> AdoptAsync(
+        RegionHttpOptions options, FederationCommand.CreateTopic command, SettingChanges settings, bool isDryRun, CancellationToken cancel)
     {
         var control = options.Control;
         if (settings.Values.Count == 0 || command.Name == FederatedTopic.SchemaLogName)
         {
-            var adopted = await control.AdoptTopicAsync(command, cancel).ConfigureAwait(false);
-            return adopted.Topic is { } topic ? adopted with { Topic = await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false) } : adopted;
+            var adopted = await control.Adoption.AdoptAsync(command, isDryRun, cancel).ConfigureAwait(false);
+            return !isDryRun && adopted.Topic is { } topic ? adopted with { Topic = await control.CurrentSettings.AddToAsync(topic, cancel).ConfigureAwait(false) } : adopted;
         }
 
         // The adoption may replace a topic that only the ledger has.
@@ -115,8 +116,8 @@ internal static class TopicEndpoints
         var refusal = control.Preview(command with { Replaces = replaced }).Topic is { } wanted
             ? await control.Settings.WhyNotAdoptedAsync(wanted, settings, cancel).ConfigureAwait(false)
             : null;
-        return refusal
-            ?? await ThenAlterAsync(options, await control.AdoptTopicAsync(command, cancel).ConfigureAwait(false), command.Tenant, command.Name, settings, cancel).ConfigureAwait(false);
+        var outcome = refusal ?? await control.Adoption.AdoptAsync(command, isDryRun, cancel).ConfigureAwait(false);
+        return isDryRun || refusal is not null ? outcome : await ThenAlterAsync(options, outcome, command.Tenant, command.Name, settings, cancel).ConfigureAwait(false);
     }
 
     /// <summary>Changes settings unless the request's earlier part has failed. If that part is incomplete, so is the result.</summary>

@@ -26,6 +26,7 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(WriteSheets), "writeSheets")]
 [JsonDerivedType(typeof(ReadClusters), "readClusters")]
 [JsonDerivedType(typeof(CheckCluster), "checkCluster")]
+[JsonDerivedType(typeof(ReadContents), "readContents")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -74,6 +75,9 @@ public abstract record MeasureCall
 
     /// <summary>Checks a cluster that is to be added. Its credentials are encrypted, as in the ledger.</summary>
     public sealed record CheckCluster(FederatedCluster Cluster) : OfClusters;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Contents"/> instead: what a cluster has that is to become a tenant.</summary>
+    public sealed record ReadContents(FederatedCluster Cluster, string Tenant) : OfClusters;
 }
 
 /// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>
@@ -96,6 +100,8 @@ public sealed record MeasureAnswer
     public IReadOnlyList<BrokerResource> Brokers { get; init; } = [];
 
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
+
+    public Core.Importing.ClusterContents? Contents { get; init; }
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 

@@ -89,7 +89,10 @@ internal static class AclEndpoints
         where T : struct, Enum => string.Join(", ", Enum.GetNames<T>().Skip(2));
 
     /// <summary>The tenant's ACLs, sorted.</summary>
-    internal static AclList ListOf(TenantAccount account) => new([.. account.Acls.All
+    internal static AclList ListOf(TenantAccount account) => ListOf(account.Acls.All);
+
+    /// <summary>Some ACLs, sorted.</summary>
+    internal static AclList ListOf(IEnumerable<Acl> acls) => new([.. acls
         .OrderBy(static acl => acl.Resource).ThenBy(static acl => acl.Name, StringComparer.Ordinal).ThenBy(static acl => acl.Principal, StringComparer.Ordinal)
         .ThenBy(static acl => acl.Operation)
         .Select(static acl => new AclBody

@@ -121,6 +121,7 @@ public sealed class TenantAdmin(IControlLedger ledger, Func<IReadOnlyList<Region
         Plan = tenant.Plan,
         Clusters = TenantPlacements.Of(ledger.Image, tenant.Id) is { Count: > 0 } clusters
             ? clusters.ToDictionary(static cluster => cluster.Region.Name, static cluster => cluster.Name) : null,
+        ImportedFrom = Core.Importing.ImportRules.OriginOf(ledger.Image, tenant.Id.Name)?.Name,
         Topics = topics,
         Credentials = [.. tenant.Credentials.Values.Select(credential => new CredentialResource
         {

@@ -32,6 +32,9 @@ internal static class TopicStates
     /// <summary>A deleted topic that no cluster has any more.</summary>
     public static TopicResource DescribeRemoved(FederatedTopic topic) => Describe(topic, ("deleted", null));
 
+    /// <summary>A topic as it would be after a request that was only checked.</summary>
+    public static TopicResource DescribePlanned(FederatedTopic topic) => Describe(topic, ("planned", null));
+
     /// <summary>A deleted topic that some regions still have to remove.</summary>
     public static TopicResource DescribeRemoval(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports)
     {

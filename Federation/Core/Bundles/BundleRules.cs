@@ -28,6 +28,12 @@ internal static class BundleRules
             return Refuse(FederationError.Invalid, illegal);
         }
 
+        if (create.Mirrors.Prepend(create.Home).Select(region => Importing.ImportRules.WhyNoBundle(image.ClusterOf(new(region), new(create.Tenant))))
+            .FirstOrDefault(static why => why is not null) is { } imported)
+        {
+            return Refuse(FederationError.Invalid, imported);
+        }
+
         if (image.FindBundle(create.Tenant, create.Name) is { } existing)
         {
             return Refuse(FederationError.Conflict, $"bundle {create.Name} exists: prefix {existing.Prefix}, home {image.LogOf(existing).Home}");

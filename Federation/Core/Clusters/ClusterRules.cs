@@ -74,6 +74,7 @@ public static class ClusterRules
                 fresh.Region),
             FederationRecord.ClusterStateChanged changed => With(image, cluster with { State = changed.State }),
             FederationRecord.ClusterImported imported => With(image, cluster with { Owner = imported.Tenant, State = ClusterState.Active }),
+            FederationRecord.ClusterReleased => With(image, cluster with { Owner = null, State = ClusterState.Draining }),
             FederationRecord.ClusterNoted noted => With(image, cluster with { Kind = noted.ClusterKind, ClusterId = noted.ClusterId, Load = noted.Load }),
             FederationRecord.TenantPlaced placed => TenantPlacements.Apply(image, placed),
             _ => image,

@@ -57,7 +57,7 @@ public static class TenantPlacements
                 return Refuse(FederationError.Invalid, Unknown(image, name));
             }
 
-            if ((name == create.Imports ? WhyNotImported(image, cluster, create.Tenant) : WhyRefused(cluster, create.Tenant)) is { } why)
+            if ((name == create.Imports ? WhyNotImported(image, cluster) : WhyRefused(cluster, create.Tenant)) is { } why)
             {
                 return Refuse(FederationError.Conflict, why);
             }
@@ -93,7 +93,7 @@ public static class TenantPlacements
             : !image.Regions.ContainsKey(cluster.Region.Name) ? Refuse(FederationError.Conflict, $"region {cluster.Region} was removed from the federation")
             : present == cluster.Name ? Accept()
             : present != (place.From ?? present) ? Refuse(FederationError.Conflict, $"tenant {place.Tenant} is on cluster {present}, not on {place.From}")
-            : WhyRefused(cluster, place.Tenant) is { } why ? Refuse(FederationError.Conflict, why)
+            : (WhyRefused(cluster, place.Tenant) ?? Importing.ImportRules.WhyNoBundles(image, cluster, place.Tenant)) is { } why ? Refuse(FederationError.Conflict, why)
             : Accept(new FederationRecord.TenantPlaced(cluster.Name, cluster.Region.Name, place.Tenant));
     }
 
@@ -148,9 +148,9 @@ public static class TenantPlacements
         return ClusterRules.With(image, cluster with { Tenants = cluster.Tenants + change });
     }
 
-    private static string? WhyNotImported(FederationImage image, FederatedCluster cluster, string tenant) =>
+    private static string? WhyNotImported(FederationImage image, FederatedCluster cluster) =>
         cluster.IsDefault ? $"{cluster.Name} is the default cluster of its region, which cannot be imported"
-        : cluster.Owner is { } owner ? (owner == tenant ? null : $"cluster {cluster.Name} was already imported as tenant {owner}")
+        : cluster.Owner is { } owner ? $"cluster {cluster.Name} was already imported as tenant {owner}"
         : On(image, cluster).FirstOrDefault() is { } other ? $"cluster {cluster.Name} has the tenant {other.Id}, and an imported cluster belongs to one tenant"
         : image.ClustersOf(cluster.Region).Any(another => another.TakesTenants && another.Name != cluster.Name) ? null
         : $"{cluster.Name} is the only cluster of {cluster.Region} that takes new tenants";

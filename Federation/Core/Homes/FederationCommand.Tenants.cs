@@ -40,6 +40,10 @@ public abstract partial record FederationCommand
         public string? Imports { get; init; }
     }
 
+    /// <summary>Adds a tenant that is a whole, existing cluster, together with its ACLs and quotas. <see cref="Importing.ImportRules"/> decides it.</summary>
+    /// <param name="Cluster">See <see cref="CreateTenant.Imports"/>.</param>
+    public sealed record ImportTenant(string Tenant, string Cluster, IReadOnlyList<Acl> Acls, IReadOnlyList<SetQuotas> Quotas) : FederationCommand;
+
     /// <summary>Changes a tenant's regions or plan. Clients are disconnected in regions that the tenant may no longer use. Changing the plan does not change the limits.</summary>
     public sealed record ChangeTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);
 
@@ -55,7 +59,7 @@ public abstract partial record FederationCommand
     /// <summary>Refuses a tenant's writes until it is resumed or deleted. A suspended tenant stays suspended.</summary>
     public sealed record RefuseWrites(string Tenant) : OfTenant(Tenant);
 
-    /// <summary>Deletes a tenant with its credentials, ACLs and quotas. All regions remove its topics and groups from their clusters.</summary>
+    /// <summary>Deletes a tenant with its credentials, ACLs and quotas. All regions remove its topics and groups from their clusters, except from an imported one.</summary>
     /// <param name="WithTopics">Whether to delete its federated topics and their records too. If false, a tenant with topics is not deleted.</param>
     public sealed record DeleteTenant(string Tenant, bool WithTopics = false) : OfTenant(Tenant);
 

@@ -77,6 +77,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         FederationCommand.DeleteTopic delete => Delete(delete),
         FederationCommand.ForgetTopic forget => Forget(forget),
         FederationCommand.OfTenant tenant => TenantRules.Decide(Image, tenant, now),
+        FederationCommand.ImportTenant import => Importing.ImportRules.Decide(Image, import, now),
         FederationCommand.NoteUses note => UseRules.Decide(Image, note, now),
         FederationCommand.OfMove move => MoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegions join => ActiveActiveRules.Decide(Image, join),

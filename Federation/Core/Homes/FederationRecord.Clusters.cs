@@ -10,6 +10,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(ClusterAdded), "added")]
     [JsonDerivedType(typeof(ClusterStateChanged), "state")]
     [JsonDerivedType(typeof(ClusterImported), "imported")]
+    [JsonDerivedType(typeof(ClusterReleased), "released")]
     [JsonDerivedType(typeof(ClusterNoted), "noted")]
     [JsonDerivedType(typeof(TenantPlaced), "tenantPlaced")]
     public abstract record OfCluster(string Cluster, string Region) : FederationRecord;
@@ -26,6 +27,9 @@ public abstract partial record FederationRecord
 
     /// <summary>A cluster belongs to one tenant. See <see cref="FederatedCluster.Owner"/>.</summary>
     public sealed record ClusterImported(string Cluster, string Region, string Tenant) : OfCluster(Cluster, Region);
+
+    /// <summary>An imported cluster belongs to no tenant any more. It still has its topics, so it gets no new tenants.</summary>
+    public sealed record ClusterReleased(string Cluster, string Region) : OfCluster(Cluster, Region);
 
     /// <summary>A cluster has another load. For a default cluster, the record also has its kind and id.</summary>
     public sealed record ClusterNoted(string Cluster, string Region, ClusterKind ClusterKind, string? ClusterId, ClusterLoad Load) : OfCluster(Cluster, Region);

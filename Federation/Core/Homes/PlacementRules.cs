@@ -24,6 +24,7 @@ internal static class PlacementRules
 
         var region = new RegionId(add.Region);
         return topic.IsIn(region) ? new([], new FederationReply(FederationError.None, Topic: topic))
+            : topic.IsCommitLog && Importing.ImportRules.WhyNoBundle(image.ClusterOf(region, topic.Tenant)) is { } imported ? Refuse(FederationError.Invalid, imported)
             : Removal.MirrorRemovalRules.WhyNotAdded(image, topic, region) is { } why ? Refuse(FederationError.Conflict, why)
             : new(
                 [new FederationRecord.MirrorAdded(add.Tenant, add.Name, add.Region)],

@@ -23,7 +23,7 @@ internal static class QuotaRules
 
         foreach (var name in (string[])[set.Application, set.Client])
         {
-            if (name.Length > MaxNameChars || name.Any(char.IsControl))
+            if (!IsName(name))
             {
                 return Refuse($"an application or client id has at most {MaxNameChars} characters, and no line breaks");
             }
@@ -42,6 +42,9 @@ internal static class QuotaRules
             ? Refuse($"a federation has at most {MaxQuotas} limits")
             : new(records, new FederationReply(FederationError.None));
     }
+
+    /// <summary>Whether an application or a client id with this name can have a limit.</summary>
+    public static bool IsName(string name) => name.Length <= MaxNameChars && !name.Any(char.IsControl);
 
     public static FederationImage Apply(FederationImage image, FederationRecord.QuotaChanged changed) => QuotaSteps.Change(
         image,

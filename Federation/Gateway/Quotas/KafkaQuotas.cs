@@ -1,6 +1,7 @@
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using QuotaService.Core.Quotas;
+using static Federation.Core.Quotas.KafkaQuotaNames;
 
 namespace Federation.Gateway.Quotas;
 
@@ -12,18 +13,6 @@ internal static class KafkaQuotas
 {
     /// <summary>The most limits that a tenant's clients can set. All tenants share the ledger's room for limits.</summary>
     public const int MaxOfTenant = 1_000;
-
-    private const string User = "user";
-    private const string ClientId = "client-id";
-    private const string Ip = "ip";
-
-    private static readonly (string Key, string Dimension, string Unit)[] Keys =
-    [
-        ("producer_byte_rate", QuotaDimensions.NameOf(QuotaDimension.Produce), "bytes"), ("consumer_byte_rate", QuotaDimensions.NameOf(QuotaDimension.Fetch), "bytes"),
-
-        // In Apache Kafka, it counts partitions.
-        ("controller_mutation_rate", QuotaDimensions.NameOf(QuotaDimension.TopicChanges), "requests"),
-    ];
 
     /// <summary>A tenant's limits that its clients can see.</summary>
     public static IEnumerable<FederatedQuota> Of(FederationImage? image, string tenant) =>
@@ -37,7 +26,7 @@ internal static class KafkaQuotas
         change.Rate is not null && image?.Quotas.ContainsKey(new FederatedQuota(command.Tenant, command.Application, command.Client, change.Dimension, 0, 0).Key) != true);
 
     /// <summary>Kafka's name for a limit; null if it has none.</summary>
-    public static string? KeyOf(FederatedQuota quota) => Array.Find(Keys, key => key.Dimension == quota.Dimension).Key;
+    public static string? KeyOf(FederatedQuota quota) => Keys.FirstOrDefault(key => key.Dimension == quota.Dimension).Key;
 
     /// <summary>The entity that a limit applies to, with one or two parts.</summary>
     public static IReadOnlyList<(string Type, string? Name)> EntityOf(FederatedQuota quota)
@@ -97,7 +86,7 @@ internal static class KafkaQuotas
         var limits = new List<FederationCommand.QuotaChange>();
         foreach (var (key, value) in changes)
         {
-            var (_, dimension, unit) = Array.Find(Keys, known => known.Key == key);
+            var (_, dimension, unit) = Keys.FirstOrDefault(known => known.Key == key);
             if (dimension is null && value is null)
             {
                 continue;

@@ -32,6 +32,10 @@ public sealed record CreateTopicBody
 
     /// <summary>Take over a topic that the home's cluster has already, with its records; its own number of partitions counts. 404 if there is none.</summary>
     public bool Adopt { get; init; }
+
+    /// <summary>With <see cref="Adopt"/>: only check the request. The answer has the state "planned".</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool DryRun { get; init; }
 }
 
 /// <summary>Body of `PATCH /v1/topics/NAME`: changes to a federated topic.</summary>

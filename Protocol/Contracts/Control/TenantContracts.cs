@@ -35,6 +35,9 @@ public sealed record TenantResource
     /// <summary>The tenant's cluster in each region that has several; absent if no region has.</summary>
     public Dictionary<string, string>? Clusters { get; init; }
 
+    /// <summary>The cluster that was imported as this tenant; absent if there is none. Deleting the tenant deletes nothing there.</summary>
+    public string? ImportedFrom { get; init; }
+
     /// <summary>The number of federated topics.</summary>
     public required int Topics { get; init; }
 
@@ -86,6 +89,9 @@ public sealed record TenantRemovalResource
 
     /// <summary>What was removed from the regions' clusters.</summary>
     public required RegionRemovalResource[] Regions { get; init; }
+
+    /// <summary>The cluster that was imported as this tenant, and keeps all its topics and groups; absent if there is none.</summary>
+    public string? Released { get; init; }
 
     /// <summary>Regions that have not removed everything yet. They finish without another request.</summary>
     public required string[] Pending { get; init; }

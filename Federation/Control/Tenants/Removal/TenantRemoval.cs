@@ -46,6 +46,7 @@ internal static class TenantRemoval
             Acls = account.Acls.All.Count,
             Quotas = before.Quotas.Values.Count(quota => quota.Tenant == tenant),
             Regions = [.. after.Tenants.Find(tenant)!.Removed.Select(static region => new RegionRemovalResource(region.Key, region.Value.Topics, region.Value.Groups))],
+            Released = Core.Importing.ImportRules.OriginOf(before, tenant)?.Name,
             Pending = Pending(after, tenant),
         });
     }

@@ -52,6 +52,12 @@ public sealed class TenantSweeper : IAsyncDisposable
 
         public async Task<RemovedRemains> RunAsync(RegionCall.SweepTenant call, CancellationToken cancel)
         {
+            // All names on an imported cluster are its owner's. A tenant that was deleted there before the import has none.
+            if (cluster.ImportedTenant is not null)
+            {
+                return new(0, 0);
+            }
+
             var sweep = call.IsRepeated ? _last[call.Tenant]
                 : _last[call.Tenant] = new(cluster, QualifiedName.PrefixOf(call.Tenant), ledger.Image.Leaving.Keys.ToHashSet(StringComparer.Ordinal), clock);
             await sweep.RunAsync(cancel).ConfigureAwait(false);

@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.Tenancy.Accounts;
 using Protocol.Contracts.Control;
 using QuotaService.Core.Quotas;
@@ -37,6 +38,11 @@ internal sealed class TenantExport
         if (_account.State != TenantState.Active)
         {
             Note($"it is {(_account.State == TenantState.Suspended ? "suspended" : "read-only")}, but a tenant that is created from the file is active");
+        }
+
+        if (ImportRules.OriginOf(_image, _account.Id.Name) is { } origin && _image.PlacementOf(origin.Region, _account.Id.Name) == origin.Name)
+        {
+            Note($"it was imported from cluster {origin.Name}, which a file cannot do. Where it does not exist, run `fed tenant import {_account.Id} --cluster {origin.Name}` first");
         }
 
         var plan = _account.Plan is { } name ? Plans.Find(name) : null;

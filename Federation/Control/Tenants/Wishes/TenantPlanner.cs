@@ -1,6 +1,7 @@
 using Federation.Core.Bundles;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.Onboarding;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Tenancy.Acls;
@@ -84,7 +85,9 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
         var usable = regions.Count > 0 ? regions : [.. draft.Image.Regions.Keys];
         var bundles = new BundlePlanner(draft, usable, here, WhyNotAutomatic);
         Array.ForEach(wish.Bundles ?? [], bundles.Plan);
-        var topics = new TopicPlanner(draft, usable, here, WhyNotAutomatic);
+
+        // The topics of an imported cluster exist already, and are adopted where they are.
+        var topics = new TopicPlanner(draft, usable, ImportRules.OriginOf(draft.Image, name)?.Region.Name ?? here, WhyNotAutomatic);
         Array.ForEach(wish.Topics ?? [], topics.Plan);
         bundles.CheckTopics();
         PlanAcls();
@@ -223,8 +226,8 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
             if (added.Count + removed.Count > 0 && draft.Try("acls", command))
             {
                 commands.Add(command);
-                added.ForEach(acl => draft.Note(Add, $"ACL {Text(acl)}"));
-                removed.ForEach(acl => draft.Note(Remove, $"ACL {Text(acl)}"));
+                added.ForEach(acl => draft.Note(Add, $"ACL {acl.Describe()}"));
+                removed.ForEach(acl => draft.Note(Remove, $"ACL {acl.Describe()}"));
             }
         }
 
@@ -282,7 +285,4 @@ internal sealed class TenantPlanner(FederationImage image, string here, Now now)
     private static CredentialSecrets Placeholder { get; } = GeneratedPassword.Derive(GeneratedPassword.New());
 
     private static string Text(IReadOnlyCollection<string> regions) => regions.Count == 0 ? "all regions" : $"regions {string.Join(", ", regions)}";
-
-    private static string Text(Acl acl) =>
-        $"{acl.Permission} {acl.Principal} {acl.Operation} {acl.Resource} {acl.Name}{(acl.Pattern == AclPattern.Prefixed ? "*" : "")}{(acl.Host == Acl.Wildcard ? "" : $" from {acl.Host}")}";
 }

@@ -9,6 +9,9 @@ public static class TenantLimits
     /// <summary>Credentials of one tenant.</summary>
     public const int MaxCredentials = 1_000;
 
+    /// <summary>Super users that an import gives ACLs.</summary>
+    public const int MaxSuperUsers = 100;
+
     /// <summary>Characters of a credential's, principal's or plan's name.</summary>
     public const int MaxNameChars = 64;
 

@@ -210,6 +210,7 @@ public static class TenantRules
                 $"tenant {name} has {topics.Count} federated topic{(topics.Count == 1 ? "" : "s")}, as {topics[0]}. `fed tenant delete {name}` deletes them, too; over HTTP, ?topics=delete does")
             : Accept(
             [
+                .. Importing.ImportRules.Release(image, account.Id),
                 .. image.ActiveActive.Values.Where(topic => topic.Tenant == account.Id).Select(topic => new FederationRecord.RegionsParted(name, topic.Name)),
                 .. topics.Select(topic => new FederationRecord.TopicLeaving(name, topic)),
                 new FederationRecord.TenantStateChanged(name, TenantState.Deleted),
@@ -218,7 +219,7 @@ public static class TenantRules
 
     private static Decision<FederationRecord, FederationReply> Create(TenantAccount account, FederationCommand.CreateCredential create) =>
         !IsName(create.Name) ? Refuse(FederationError.Invalid, $"'{create.Name}' is not a credential's name: {Names}")
-        : !IsName(create.Principal) ? Refuse(FederationError.Invalid, $"'{create.Principal}' is not a principal's name: {Names}")
+        : !IsPrincipal(create.Principal) ? Refuse(FederationError.Invalid, $"'{create.Principal}' is not a principal's name: {Principals}")
         : account.Credentials.ContainsKey(create.Name) ? Refuse(
             FederationError.Conflict, $"tenant {account.Id} has a credential {create.Name}: `fed credential rotate {create.Name} --tenant {account.Id}` gives it a new password")
         : account.Credentials.Count >= TenantLimits.MaxCredentials ? Refuse(
@@ -258,7 +259,14 @@ public static class TenantRules
 
     private const string Names = "1 to 64 of ASCII letters, digits, '.', '_', '-' and '@'";
 
-    private static bool IsName(string name) =>
+    /// <summary>The rule of <see cref="IsPrincipal"/>, for messages.</summary>
+    internal const string Principals = $"{Names}; or a name with '=' or '/' as in certificates and Kerberos, without ':'";
+
+    /// <summary>Whether a credential can sign in as this principal. Those of operators have a colon.</summary>
+    internal static bool IsPrincipal(string name) => IsName(name)
+        || (name is not null && Acl.UserPrefix.Length + name.Length <= AclSet.MaxNameChars && name.Any(static c => c is '=' or '/') && !name.Any(static c => c == ':' || char.IsControl(c)));
+
+    internal static bool IsName(string name) =>
         name is { Length: > 0 and <= TenantLimits.MaxNameChars } && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-' or '@');
 
     private static Decision<FederationRecord, FederationReply> NoCredential(TenantAccount account, string name) =>

@@ -81,6 +81,9 @@ public sealed record Acl(
     public const string EveryUser = "User:*";
     public const string ClusterName = "kafka-cluster";
 
+    /// <summary>The ACL in one line, for operators.</summary>
+    public string Describe() => $"{Permission} {Principal} {Operation} {Resource} {Name}{(Pattern == AclPattern.Prefixed ? "*" : "")}{(Host == Wildcard ? "" : $" from {Host}")}";
+
     /// <summary>The reason why the ACL is invalid; null if it is valid.</summary>
     public string? WhyInvalid() =>
         Resource is <= AclResource.Any or > AclResource.User ? $"ACLs are not about resource type {(sbyte)Resource}"

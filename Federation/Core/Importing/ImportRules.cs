@@ -1,0 +1,76 @@
+using Federation.Core.Bundles;
+using Federation.Core.Clusters;
+using Federation.Core.Homes;
+using Federation.Core.Quotas;
+using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
+using Kernel.Machines;
+
+namespace Federation.Core.Importing;
+
+/// <summary>The control ledger's rules for a tenant that is a whole, existing cluster. A part of <see cref="FederationLedger"/>. Pure.</summary>
+public static class ImportRules
+{
+    /// <summary>The cluster from which a tenant was imported, also if it has moved since; null if there is none.</summary>
+    public static FederatedCluster? OriginOf(FederationImage image, string tenant) => image.Clusters.Values.FirstOrDefault(cluster => cluster.Owner == tenant);
+
+    /// <summary>Why a tenant cannot move to a cluster with its bundles; null if it can.</summary>
+    public static string? WhyNoBundles(FederationImage image, FederatedCluster cluster, string tenant) =>
+        image.BundlesOf(tenant).Any(bundle => image.LogOf(bundle).IsIn(cluster.Region)) ? WhyNoBundle(cluster) : null;
+
+    /// <summary>Why a cluster can have no topic of a bundle; null if it can.</summary>
+    internal static string? WhyNoBundle(FederatedCluster cluster) => cluster.Owner is null ? null
+        : $"cluster {cluster.Name} of {cluster.Region} was imported, so it cannot have bundles: brokers find a bundle by the tenant's prefix, and the names there have none. "
+            + "First move the tenant to a cluster of Federation's brokers";
+
+    /// <summary>Creates the tenant, its ACLs and its quotas in one decision. So no client finds the tenant without them, wherever an import is interrupted.</summary>
+    internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.ImportTenant import, Now now)
+    {
+        var created = TenantRules.Decide(image, new FederationCommand.CreateTenant(import.Tenant, [], Plan: null) { Imports = import.Cluster }, now);
+        if (created.Records is not [FederationRecord.TenantCreated account, ..])
+        {
+            return created;
+        }
+
+        var acls = TenantRules.Decide(TenantRules.Apply(image, account), new FederationCommand.ChangeAcls(import.Tenant, import.Acls, []), now);
+        if (acls.Reply.Error != FederationError.None)
+        {
+            return new([], acls.Reply with { Message = $"the cluster's {import.Acls.Count} ACLs cannot be imported: {acls.Reply.Message}" });
+        }
+
+        List<FederationRecord> records = [account, .. acls.Records];
+        foreach (var set in import.Quotas)
+        {
+            var quotas = QuotaRules.Decide(image, set with { Tenant = import.Tenant });
+            if (quotas.Reply.Error != FederationError.None)
+            {
+                return quotas;
+            }
+
+            records.AddRange(quotas.Records);
+            image = quotas.Records.Cast<FederationRecord.QuotaChanged>().Aggregate(image, QuotaRules.Apply);
+        }
+
+        return created with { Records = [.. records, .. created.Records.Skip(1)] };
+    }
+
+    /// <summary>
+    /// The records that precede the deletion of an imported tenant. They place it on another cluster, so the workers of its own one never see the deletion or its topics'
+    /// removal, and delete nothing there.
+    /// </summary>
+    internal static IEnumerable<FederationRecord> Release(FederationImage image, TenantId tenant)
+    {
+        if (OriginOf(image, tenant.Name) is not { Region: var region } cluster)
+        {
+            yield break;
+        }
+
+        if (image.PlacementOf(region, tenant.Name) == cluster.Name)
+        {
+            var other = TenantPlacements.LeastLoaded(image.ClustersOf(region)) ?? image.ClusterOf(region);
+            yield return new FederationRecord.TenantPlaced(other.Name, region.Name, tenant.Name);
+        }
+
+        yield return new FederationRecord.ClusterReleased(cluster.Name, region.Name);
+    }
+}

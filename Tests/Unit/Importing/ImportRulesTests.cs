@@ -1,0 +1,107 @@
+using Federation.Control.Ledger;
+using Federation.Control.Peers;
+using Federation.Control.Tenants.Wishes;
+using Federation.Core.Clusters;
+using Federation.Core.Homes;
+using Federation.Core.Tenancy.Acls;
+using Kernel.Ids;
+using Tests.Unit.SeveralClusters;
+using Tests.Unit.Tenancy;
+using static Federation.Core.Homes.FederationCommand;
+
+namespace Tests.Unit.Importing;
+
+/// <summary>The control ledger's rules for imported tenants.</summary>
+public sealed class ImportRulesTests
+{
+    private static readonly RegionId Eu = new("eu");
+    private static readonly ImportTenant Import = new("legacy", "old", [ImportPlanTests.Allow("User:billing")], [new("legacy", "billing", "", [new("produce", 1024)])]);
+    private readonly FederationLedger _ledger = Accounts.Ledger();
+
+    public ImportRulesTests() => _ledger.Do(ClusterRulesTests.Add("old") with { IsDraining = true });
+
+    private FederationImage Image => _ledger.Image;
+
+    [Fact]
+    public void The_tenant_gets_its_cluster_only_after_its_acls_and_quotas()
+    {
+        Step(PeerCodec.Read(PeerCodec.Write(Import, "us")), () => Assert.True(
+            Image.PlacementOf(Eu, "legacy") == "eu" || (Image.Tenants.Find("legacy")!.Acls.All.Count, Image.Quotas.Count, Image.Clusters["old"].Owner) == (1, 1, "legacy")));
+        Assert.Equal("old", Image.PlacementOf(Eu, "legacy"));
+    }
+
+    [Fact]
+    public void An_import_that_cannot_be_complete_changes_nothing()
+    {
+        Refused(Import with { Acls = [.. Enumerable.Range(0, AclSet.MaxAcls + 1).Select(static number => ImportPlanTests.Allow($"User:{number}"))] }, "10001 ACLs cannot be imported");
+        Refused(Import with { Quotas = [new("legacy", "a\nb", "", [new("produce", 1)])] }, "no line breaks");
+        Refused(Import with { Tenant = "Legacy" }, "not a tenant's name");
+        _ledger.Do(new DrainCluster("old", IsDraining: false));
+        _ledger.Do(new CreateTenant("acme", [], null) { Clusters = ["old"] });
+        Refused(Import with { Tenant = "acme" }, "tenant acme exists");
+        Refused(Import, "has the tenant acme");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_workers_of_the_cluster_never_see_the_deletion_of_its_tenant(bool hasMoved)
+    {
+        _ledger.Do(Import);
+        _ledger.Do(new CreateTopic("legacy", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+        _ledger.Do(new PlaceTenant("legacy", hasMoved ? "eu" : "old"));
+        Step(new DeleteTenant("legacy", WithTopics: true), () =>
+        {
+            var seen = new ClusterImages(Eu).With(Image).Of("old");
+            Assert.Empty(seen.Leaving);
+            Assert.DoesNotContain(seen.Tenants.Tenants.Values, static account => account.IsSweepDue(Eu));
+        });
+        Assert.Equal((null, ClusterState.Draining, 0), (Image.Clusters["old"].Owner, Image.Clusters["old"].State, Image.Clusters["old"].Tenants));
+        Assert.Null(FederationLedger.Preview(Image, new RemoveCluster("old", AcceptsLoss: false), default).Message);
+        Refused(new CreateTenant("other", [], null) { Clusters = ["old"] }, "gets no new tenants");
+        _ledger.Do(Import with { Tenant = "other" });
+    }
+
+    [Fact]
+    public void An_imported_cluster_gets_no_bundle()
+    {
+        _ledger.Do(Import);
+        Refused(new CreateBundle("legacy", "billing", "billing-", [], "eu", []), "cannot have bundles");
+        Refused(new CreateBundle("legacy", "billing", "billing-", [], "us", ["eu"]), "cannot have bundles");
+        _ledger.Do(new CreateBundle("legacy", "billing", "billing-", [], "us", []));
+        var mirror = new AddMirror("legacy", Assert.Single(Image.Topics.Values).Name, "eu");
+        Refused(mirror, "cannot have bundles");
+        _ledger.Do(new PlaceTenant("legacy", "eu"));
+        _ledger.Do(mirror);
+        Refused(new PlaceTenant("legacy", "old"), "cannot have bundles");
+    }
+
+    [Fact]
+    public void A_file_adopts_topics_in_the_region_of_the_cluster_and_its_export_names_the_import()
+    {
+        _ledger.Do(Import);
+        var planner = new TenantPlanner(Image, here: "us", default);
+        planner.Plan(0, new() { Name = "legacy", Topics = [new() { Name = "orders" }] });
+        Assert.Contains("home eu, mirrored to us", Assert.Single(planner.Changes).After, StringComparison.Ordinal);
+        Assert.Contains(TenantExport.Of(Image, "legacy").Notes, static note => note.Contains("fed tenant import legacy --cluster old", StringComparison.Ordinal));
+    }
+
+    /// <summary>Applies the records of a command as they are stored, and checks the state after each one.</summary>
+    private void Step(FederationCommand command, Action check)
+    {
+        var (records, reply) = _ledger.Decide(command, default);
+        Assert.Null(reply.Message);
+        foreach (var record in records)
+        {
+            _ledger.Apply(ControlEntry.Decode(ControlEntry.Encode(record)));
+            check();
+        }
+    }
+
+    private void Refused(FederationCommand command, string reason)
+    {
+        var (records, reply) = _ledger.Decide(command, default);
+        Assert.Contains(reason, reply.Message, StringComparison.Ordinal);
+        Assert.Empty(records);
+    }
+}

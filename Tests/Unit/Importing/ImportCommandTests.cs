@@ -13,6 +13,7 @@ namespace Tests.Unit.Importing;
 public sealed class ImportCommandTests(RunningClusters regions) : IClassFixture<RunningClusters>
 {
     private static readonly TopicPartition Orders = new("orders", 0);
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
 
     [Fact]
     public async Task A_cluster_is_imported_mirrored_and_released_with_all_that_it_had()
@@ -61,7 +62,7 @@ public sealed class ImportCommandTests(RunningClusters regions) : IClassFixture<
         {
             using var consumer = Consumer(client);
             consumer.Assign(Orders);
-            Assert.Equal((long[])[1, 2], await Task.Run(() => new[] { consumer.Consume(Wait.Limit).Offset.Value, consumer.Consume(Wait.Limit).Offset.Value }));
+            Assert.Equal((long[])[1, 2], await Task.Run(() => new[] { consumer.Consume(Limit).Offset.Value, consumer.Consume(Limit).Offset.Value }));
         }
 
         var deleted = await regions.FedAsync("tenant delete legacy --yes");
@@ -70,7 +71,7 @@ public sealed class ImportCommandTests(RunningClusters regions) : IClassFixture<
         Assert.Equal(before, await TopicsAsync());
         Assert.Empty((await regions.TopicsAsync("us", "legacy")).Concat(await regions.TopicsAsync("us-2", "legacy")));
         using var after = Consumer(direct);
-        Assert.Equal(1, after.Committed([Orders], Wait.Limit)[0].Offset.Value);
+        Assert.Equal(1, after.Committed([Orders], Limit)[0].Offset.Value);
 
         await ExportAndApplyAsync();
     }

@@ -329,6 +329,15 @@ public static class Limits
     /// <summary>Topics that one link follows. A destination allocates for each of its own topics; the source must not do so without end for a stranger's.</summary>
     public const int MaxTopicsPerLink = 100_000;
 
+    /// <summary>Offsets in a row without a record that a mirror on Apache Kafka fills. Each takes a marker of 78 bytes.</summary>
+    public const int MaxKafkaGap = 10_000_000;
+
+    /// <summary>Up to this log start, markers fill a new mirror on Apache Kafka. Above it, empty records do, while gateways hide the topic.</summary>
+    public const int MaxKafkaMarkersAtStart = 2_000;
+
+    /// <summary>The highest log start of a partition that gets a new mirror on Apache Kafka. The broker checks an empty record for each offset before it.</summary>
+    public const long MaxKafkaLogStart = 10_000_000_000;
+
     /// <summary>Segment files that one node keeps open. Far below the file limit of a service (65,536 and up), far above the logs that are busy at once.</summary>
     public const int MaxOpenSegmentFiles = 2048;
 

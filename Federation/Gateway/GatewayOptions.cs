@@ -114,6 +114,9 @@ public sealed record GatewayOptions
     /// </summary>
     public Func<string, RegionId?> HomeOfCopy { get; init; } = _ => null;
 
+    /// <summary>Stops writes while a home on Apache Kafka changes; null if no home moves.</summary>
+    public WriteFence? Fence { get; init; }
+
     /// <summary>
     /// Brokers of another region's cluster, for writes to topics whose home is there; empty while they are unknown. Called whenever they are needed.
     /// </summary>

@@ -160,6 +160,7 @@ public sealed class FederationHost : IAsyncDisposable
         var context = new FederationContext
         {
             Ledger = ledger.Ledger,
+            Fence = new(ledger.Ledger),
             Secret = ledger.Secret,
             Regions = () => addresses.Regions,
             Peers = peers,

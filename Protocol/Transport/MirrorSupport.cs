@@ -4,10 +4,10 @@ using Protocol.Wire.Messages;
 
 namespace Protocol.Transport;
 
-/// <summary>Finds out whether a cluster can have mirrors. Only Federation's brokers can, because mirrors need requests that other brokers do not know.</summary>
+/// <summary>Finds out whether a broker knows the requests with which links write mirrors. Only Federation's brokers do.</summary>
 public static class MirrorSupport
 {
-    /// <summary>The reason why a cluster cannot have mirrors, for operators.</summary>
+    /// <summary>The reason with which earlier releases refuse a mirror on Apache Kafka.</summary>
     public const string Missing = "its cluster cannot have mirrors: they need Federation's brokers, not others such as Apache Kafka's";
 
     /// <summary>

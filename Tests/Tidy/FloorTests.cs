@@ -32,7 +32,7 @@ public class FloorTests
         ["Broker.Node"] = ["Broker.Core", "Broker.Stores", "Hosting", "Protocol.Transport", "Protocol.Wire", "Kernel"],
 
         // Gateways, links and control nodes follow a region's clusters with the same code.
-        ["Federation.Clusters"] = ["Federation.Core", "Protocol.Transport"],
+        ["Federation.Clusters"] = ["Federation.Core", "Hosting", "Protocol.Transport"],
 
         // A gateway holds quota leases. QuotaService.Core has the rules for both sides: the gateway that holds a lease, and the quota service that grants it.
         ["Federation.Gateway"] = ["Federation.Core", "Federation.Clusters", "QuotaService.Core", "QuotaService.Holder", "Hosting", "Protocol.Transport", "Protocol.Channels", "Protocol.Contracts", "Protocol.Wire", "Kernel"],

@@ -45,6 +45,21 @@ internal sealed class ForkMerge(ClusterClient calls, FederatedTopic topic, Topic
 
         var wanted = new Dictionary<long, BatchIdentity>();
         await AddAllAsync(ReadOldHomeAsync(), new((offset, identity) => wanted[offset] = identity)).ConfigureAwait(false);
+        if (topic.IsOnKafka(topic.Home))
+        {
+            var stored = new HashSet<BatchIdentity>();
+            var kafka = new KafkaForkAppends(calls, topic.ClusterName, range.Partition, stored);
+            await AddAllAsync(ReadAsync(ReadLogAsync, range.From, await kafka.EndAsync(cancel).ConfigureAwait(false)), new((_, identity) => stored.Add(identity))).ConfigureAwait(false);
+            await foreach (var read in ReadOldHomeAsync().ConfigureAwait(false))
+            {
+                foreach (var batch in read.Where(batch => wanted.ContainsKey(batch.Offset)))
+                {
+                    await kafka.AppendAsync(batch.Bytes, wanted[batch.Offset], cancel).ConfigureAwait(false);
+                }
+            }
+
+            return kafka.Result;
+        }
 
         // Since the failover, the topic's log differs from the fork's. An empty append returns its end.
         var missing = wanted.Values.ToHashSet();

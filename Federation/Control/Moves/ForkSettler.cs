@@ -19,7 +19,7 @@ public sealed class ForkSettler : IAsyncDisposable
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _settlement = new(machine);
-        _driver = new(machine, new(ledger, clock) { Cluster = cluster, PeerOf = peerOf, Logger = logger }, clock);
+        _driver = new(machine, new(ledger, clock) { Region = region, Mirrors = new PeerMirrors(peerOf), Cluster = cluster, PeerOf = peerOf, Logger = logger }, clock);
     }
 
     /// <summary>Why a fork cannot be reconciled or discarded at the moment; null if nothing is wrong.</summary>

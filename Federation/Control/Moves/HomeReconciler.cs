@@ -1,5 +1,6 @@
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Cuts;
 using Federation.Core.RegionControl;
 using Hosting;
@@ -17,6 +18,7 @@ public sealed class HomeReconciler : IAsyncDisposable
     private readonly HomeTasks _tasks;
     private readonly MirrorDeletions _deletions;
     private readonly LeftoverDeletions _leftovers;
+    private readonly KafkaReplicas _kafka;
     private readonly RegionDriver _driver;
 
     /// <param name="peerOf">Returns another region; null if no process of it is known. Without this function, logs are neither compared nor copied.</param>
@@ -28,8 +30,9 @@ public sealed class HomeReconciler : IAsyncDisposable
         _ = new BundleUpkeep(machine);
         _deletions = new(machine);
         _leftovers = new(machine);
+        _kafka = new(machine);
         peerOf ??= static _ => null;
-        _driver = new(machine, new(ledger, clock) { Cluster = cluster, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
+        _driver = new(machine, new(ledger, clock) { Region = region, Cluster = cluster, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), Logger = logger }, clock);
     }
 
     /// <summary>The problem that blocks a topic's move in this region, by the topic's name on the clusters.</summary>
@@ -40,6 +43,9 @@ public sealed class HomeReconciler : IAsyncDisposable
 
     /// <summary>Why a topic that was deleted while the region was removed is still on its cluster, by its name there.</summary>
     public IReadOnlyDictionary<string, string> KeptLeftovers => _leftovers.Problems;
+
+    /// <inheritdoc cref="KafkaReplicas.Problems"/>
+    public IReadOnlyDictionary<string, string> MissingMirrors => _kafka.Problems;
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

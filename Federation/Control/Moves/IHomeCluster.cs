@@ -1,3 +1,4 @@
+using Federation.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
@@ -11,6 +12,12 @@ namespace Federation.Control.Moves;
 /// </summary>
 public interface IHomeCluster
 {
+    /// <summary>Which brokers the cluster has. For Apache Kafka, <see cref="Core.ApacheKafka.KafkaHomes"/> replaces most of the other calls.</summary>
+    Task<ClusterKind> KindAsync(CancellationToken cancel) => Task.FromResult(ClusterKind.Federation);
+
+    /// <summary>Connections for the requests of one procedure to Apache Kafka. The caller disposes them.</summary>
+    IKafkaBrokers OpenKafka() => throw new NotSupportedException();
+
     /// <summary>How many partitions the topic has on this cluster; 0 if the broker that was asked does not know the topic.</summary>
     Task<int> PartitionsAsync(Guid topicId, CancellationToken cancel);
 

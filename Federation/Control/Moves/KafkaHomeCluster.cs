@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Clusters;
 using Federation.Control.Clusters;
 using Federation.Control.Regions;
 using Federation.Control.Restoring;
@@ -15,7 +16,7 @@ namespace Federation.Control.Moves;
 
 /// <summary>
 /// A region's cluster of Federation's own brokers. AlterHome goes to every broker, because each broker refuses or accepts writes for the partitions that it
-/// leads. Other clusters, such as Apache Kafka, do not know the request: moves of their topics fail with that reason, and can be cancelled.
+/// leads. For Apache Kafka, it only makes the connections.
 /// </summary>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
 public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOnlyMemory<byte> secret = default) : IHomeCluster
@@ -26,12 +27,17 @@ public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOn
     // Each partition of a returned topic waits for at least one answer of another region.
     private const int ComparisonsAtOnce = 8;
     private readonly ClusterConnector _connector = ControlClients.For(cluster, clock);
+    private readonly KindProbe _kind = new(cluster, ControlClients.ClientId, clock.Provider);
 
     /// <summary>For a cluster that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
     public KafkaHomeCluster(IReadOnlyList<DnsEndPoint> bootstrap, Clock clock, ReadOnlyMemory<byte> secret = default)
         : this(ClusterAddress.OfProcess(bootstrap), clock, secret)
     {
     }
+
+    public Task<ClusterKind> KindAsync(CancellationToken cancel) => _kind.AskAsync(cancel);
+
+    public IKafkaBrokers OpenKafka() => new KafkaBrokers(_connector);
 
     public Task<int> PartitionsAsync(Guid topicId, CancellationToken cancel) =>
         InTimeAsync(async limited => (await FindAsync(topicId, limited).ConfigureAwait(false)).Partitions, cancel);
@@ -54,7 +60,7 @@ public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOn
             {
                 var (brokers, partitions) = await FindAsync(topicId, limited).ConfigureAwait(false);
                 var answers = await Task.WhenAll(brokers.Select(broker => AskAsync(broker, request, limited))).ConfigureAwait(false);
-                if (answers.SelectMany(static answer => answer?.OpenProducerIds ?? []).Distinct().ToList() is { Count: > 0 } open)
+                if (answers.SelectMany(static answer => answer.OpenProducerIds).Distinct().ToList() is { Count: > 0 } open)
                 {
                     // The brokers have waited for these transactions. The next attempt finds out whether they have ended.
                     var calls = _connector.Open();
@@ -64,8 +70,7 @@ public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOn
                     }
                 }
 
-                return answers.Length > 0 && Array.TrueForAll(answers, static answer => answer is null) ? new(ErrorCode.None, null, [])
-                    : Join([.. answers.OfType<AlterHomeResponse>()], partitions);
+                return Join(answers, partitions);
             },
             cancel);
     }
@@ -235,8 +240,7 @@ public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOn
         return (found.Brokers.ConvertAll(broker => new DnsEndPoint(broker.Host, broker.Port)), found.Topics.Sum(topic => topic.Partitions.Count));
     }
 
-    /// <summary>Sends the request to a broker. Returns null if it only asks for writes to be accepted, and the broker does not know it but always accepts writes.</summary>
-    private async Task<AlterHomeResponse?> AskAsync(DnsEndPoint broker, AlterHomeRequest request, CancellationToken cancel)
+    private async Task<AlterHomeResponse> AskAsync(DnsEndPoint broker, AlterHomeRequest request, CancellationToken cancel)
     {
         // Brokers of an older version accept writes without a lease, and do not know version 1.
         var version = (short)(request.NeedsLease ? 1 : 0);
@@ -250,13 +254,6 @@ public sealed class KafkaHomeCluster(ClusterAddress cluster, Clock clock, ReadOn
             }
             catch (IOException e) when (connection.IsClosedByBroker(e))
             {
-                // Apache Kafka closes the connection when it receives an unknown request. A cancelled move ends when the home's region confirms that its cluster accepts
-                // writes. Apache Kafka always accepts them, so the region can confirm that.
-                if (request is { HomeRegion: null, NeedsLease: false } && !await MirrorSupport.AskAsync(cluster, broker, ControlClients.ClientId, cancel).ConfigureAwait(false))
-                {
-                    return null;
-                }
-
                 throw new IOException(
                     $"{broker.Host}:{broker.Port} ended the connection at AlterHome version {version}, which only Federation's own broker of this version serves: {e.Message}", e);
             }

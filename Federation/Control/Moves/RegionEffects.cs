@@ -1,5 +1,7 @@
+using Federation.Clusters;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Accounts;
@@ -13,6 +15,11 @@ namespace Federation.Control.Moves;
 /// <summary>Carries out the calls of a <see cref="RegionMachine"/>, and decides nothing. Set the members that its procedures need.</summary>
 internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
 {
+    private readonly TopicsById _topics = new();
+
+    /// <summary>The connections to Apache Kafka that all calls share; null: each has its own.</summary>
+    public IKafkaBrokers? Kafka { get; init; }
+
     /// <summary>The region that the machine acts for.</summary>
     public RegionId Region { get; init; }
 
@@ -45,6 +52,11 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>Returns the result of a call. Throws if it fails.</summary>
     public async Task<object?> CarryOutAsync(RegionCall call, CancellationToken cancel) => call switch
     {
+        RegionCall.ReadKind => await Cluster.KindAsync(cancel).ConfigureAwait(false),
+        KafkaCall kafka => await SendAsync(kafka, cancel).ConfigureAwait(false),
+        _ when KafkaHomes.Serves(call) && await Cluster.KindAsync(cancel).ConfigureAwait(false) == ClusterKind.ApacheKafka => await OnKafkaAsync(call, cancel).ConfigureAwait(false),
+        RegionCall.Compare compare when !compare.Topic.HasEqualBytes(compare.Cut.Region) => await CompareRecordsAsync(compare, cancel).ConfigureAwait(false),
+        RegionCall.AwaitGateways wait => await Peer(wait.Region).AwaitLedgerAsync(wait.Version, cancel).ConfigureAwait(false),
         RegionCall.Execute execute => MoveSpans.Follow(execute.Command, await Ledger.ExecuteAsync(execute.Command, cancel).ConfigureAwait(false), Ledger, Clock),
         RegionCall.RenewLease renew => await GrantAsync(renew.LedgerLimit, cancel).ConfigureAwait(false),
         RegionCall.CountPartitions count => await Cluster.PartitionsAsync(count.TopicId, cancel).ConfigureAwait(false),
@@ -71,6 +83,32 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     };
 
     private IRegionPeer Peer(RegionId region) => PeerOf(region) ?? throw new IOException($"{region} does not run");
+
+    private async Task<object> SendAsync(KafkaCall call, CancellationToken cancel)
+    {
+        await using var own = Kafka is null ? Cluster.OpenKafka() : null;
+        return await (Kafka ?? own!).SendAsync(call, cancel).ConfigureAwait(false);
+    }
+
+    private async Task<object?> OnKafkaAsync(RegionCall call, CancellationToken cancel)
+    {
+        KafkaHomes homes = null!;
+        var brokers = Cluster.OpenKafka();
+        await using (brokers.ConfigureAwait(false))
+        {
+            await RegionDriver.RunAsync(machine => (homes = new(machine, Region, id => _topics.Find(Ledger.Image, id))).CarryOut(call), this with { Kafka = brokers }, Clock, cancel)
+                .ConfigureAwait(false);
+        }
+
+        return homes.Result;
+    }
+
+    private async Task<ReplicaCut> CompareRecordsAsync(RegionCall.Compare compare, CancellationToken cancel)
+    {
+        var result = compare.Cut;
+        await RegionDriver.RunAsync(_ => RecordForkSearch.Run(compare, cut => result = cut), this, Clock, cancel).ConfigureAwait(false);
+        return result;
+    }
 
     private object? Write(RegionCall.Log log)
     {

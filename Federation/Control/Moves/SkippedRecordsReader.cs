@@ -16,7 +16,7 @@ public sealed class SkippedRecordsReader : IAsyncDisposable
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         SkippedRecordsCount.Start(machine);
-        _driver = new(machine, new(ledger, clock) { Cluster = cluster, Logger = logger }, clock);
+        _driver = new(machine, new(ledger, clock) { Region = region, Cluster = cluster, Logger = logger }, clock);
     }
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();

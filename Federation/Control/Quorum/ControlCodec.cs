@@ -47,6 +47,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.OfEvents => Events,
         FederationRecord.BundleSet => Bundles,
         FederationRecord.GroupChanged => Groups,
+        FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
         FederationRecord.OfCluster => SeveralClusters,
 
         // Version 0.2.0 has level 6, and reads all other records.

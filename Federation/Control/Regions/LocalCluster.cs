@@ -22,6 +22,7 @@ internal sealed class LocalCluster : IAsyncDisposable
         (_member, Admin, Probe) = (member, admin, new(member, admin.Clock));
         Groups = new(admin.Cluster, member.View, admin.Clock);
         GroupSteps = new(Groups.Open, versions, new RecordAppender(ledger, link.Stored, admin.Clock), admin.Clock);
+        Replicas = new(member.Region, ledger.For(member), admin.Homes, admin.Clock);
     }
 
     public string Name => _member.Name;
@@ -34,6 +35,8 @@ internal sealed class LocalCluster : IAsyncDisposable
     public GroupSampler Groups { get; }
 
     public GroupSteps GroupSteps { get; }
+
+    public ClusterReplicas Replicas { get; }
 
     private RegionId Region => _member.Region;
 

@@ -51,13 +51,13 @@ internal sealed class LocalClusters : IAsyncDisposable
     {
         if (_workers.All is [var only])
         {
-            return await only.Worker.Admin.Homes.ReadReplicasAsync(topics, cancel).ConfigureAwait(false);
+            return await only.Worker.Replicas.ReadAsync(topics, cancel).ConfigureAwait(false);
         }
 
         var owners = OwnersOf(topics);
         var asked = topics.SelectMany(id => (owners.TryGetValue(id, out var tenant) ? [Of(tenant)] : All).Select(cluster => (Cluster: cluster, Id: id)))
             .GroupBy(static replica => replica.Cluster, static replica => replica.Id);
-        var answers = await Task.WhenAll(asked.Select(ids => AskAsync(ids.Key, ids.Key.Admin.Homes.ReadReplicasAsync([.. ids], cancel)))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(asked.Select(ids => AskAsync(ids.Key, ids.Key.Replicas.ReadAsync([.. ids], cancel)))).ConfigureAwait(false);
         return answers.Contains(null) ? null : [.. answers.SelectMany(static replicas => replicas!).DistinctBy(static replica => replica.TopicId)];
     }
 

@@ -31,6 +31,9 @@ public interface IRegionLink
     /// <summary>The name of this process in the ledger; null if it runs the whole federation.</summary>
     string? Node { get; }
 
+    /// <summary>See <see cref="Federation.Clusters.WriteFence.SettledVersion"/>; null if this process forwards no writes.</summary>
+    long? SettledVersion => null;
+
     /// <summary>The region's mirrors of other regions' topics.</summary>
     IReadOnlyList<PartitionMirrorStatus> Mirrors();
 
@@ -88,7 +91,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     {
         Region = clusters.Region;
         _ledger = ledger;
-        _versions = new(Region, link.Node, ledger, Clock.System);
+        _versions = new(Region, link.Node, ledger, Clock.System, () => link.SettledVersion ?? ledger.Image.Version);
         _link = link;
         Clusters = new(clusters, cluster, ledger, _versions, link);
     }
@@ -162,14 +165,14 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     public async Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var cluster = Clusters.Of(topic.Tenant).Admin;
-        if (topic.Home != Region)
+        if (await Clusters.Of(topic.Tenant).Replicas.TryAsync(topic, cancel).ConfigureAwait(false) is { } verdict)
         {
-            return await cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false) ? new(ErrorCode.None, null, 0) : new(ErrorCode.UnsupportedVersion, MirrorSupport.Missing, 0);
+            return verdict;
         }
 
         if (topic.Failover == FailoverMode.Auto && !await cluster.HasLeasesAsync(cancel).ConfigureAwait(false))
         {
-            return new(ErrorCode.UnsupportedVersion, "automatic failover needs Federation's own brokers, of this version or a newer one, not Apache Kafka", 0);
+            return new(ErrorCode.UnsupportedVersion, "automatic failover needs Federation's own brokers, of this version or a newer one", 0);
         }
 
         var (error, message, _) = await cluster.CreateAsync(topic, validateOnly: true, cancel).ConfigureAwait(false);

@@ -10,7 +10,8 @@ namespace Federation.Control.Regions;
 /// Thread-safe.
 /// </summary>
 /// <param name="self">The name of this process; null if it runs the whole federation.</param>
-internal sealed class ReportedVersions(RegionId region, string? self, IFederationView ledger, Clock clock)
+/// <param name="settled">Returns the version that this process reports; null: that of its ledger.</param>
+internal sealed class ReportedVersions(RegionId region, string? self, IFederationView ledger, Clock clock, Func<long>? settled = null)
 {
     /// <summary>How long a request waits for the processes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -40,7 +41,7 @@ internal sealed class ReportedVersions(RegionId region, string? self, IFederatio
         var end = clock.Monotonic + Timeout;
         while (true)
         {
-            List<string> lagging = [.. ledger.Image.Version < version ? [self ?? region.Name] : Array.Empty<string>(), .. Others(addresses).Where(node => _versions.GetValueOrDefault(node) < version)];
+            List<string> lagging = [.. (settled?.Invoke() ?? ledger.Image.Version) < version ? [self ?? region.Name] : Array.Empty<string>(), .. Others(addresses).Where(node => _versions.GetValueOrDefault(node) < version)];
             if (lagging.Count == 0 || clock.Monotonic >= end)
             {
                 return lagging;

@@ -33,9 +33,6 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     private const int TimeoutMs = 20_000;
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
-    // How long to wait for a broker before the next one is asked, too.
-    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
-
     /// <summary>The time limit for listing topics and for changing settings, including the wait for other calls. An operator waits for both.</summary>
     internal static readonly TimeSpan OperatorTimeout = TimeSpan.FromSeconds(8);
 
@@ -48,7 +45,6 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
 
     private readonly SemaphoreSlim _one = new(1, 1);
     private readonly ClusterClient _client = new(cluster, ControlClients.ClientId, clock.Provider, ClusterConnection.QueryLimit);
-    private bool _canHaveMirrors;
 
     /// <summary>For a cluster that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
     public ClusterAdmin(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
@@ -131,26 +127,8 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
         return ((ErrorCode)result.ErrorCode, result.ErrorMessage);
     }
 
-    /// <summary>Whether the cluster can have mirrors. Throws like <see cref="CreateAsync"/> when no broker answers.</summary>
-    public async Task<bool> CanHaveMirrorsAsync(CancellationToken cancel)
-    {
-        if (!_canHaveMirrors)
-        {
-            using var late = new CancellationTokenSource(ClusterConnection.QueryLimit, clock.Provider);
-            using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
-            try
-            {
-                _canHaveMirrors = await FirstAnswer.OfAsync(
-                    cluster.Bootstrap, (broker, c) => MirrorSupport.AskAsync(cluster, broker, ControlClients.ClientId, c), static _ => { }, Patience, both.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)
-            {
-                throw new IOException($"no broker of the cluster answered within {ClusterConnection.QueryLimit.TotalSeconds:0} s", e);
-            }
-        }
-
-        return _canHaveMirrors;
-    }
+    /// <summary>Whether the cluster can have mirrors of all topics, because it has Federation's brokers. Throws like <see cref="CreateAsync"/> when no broker answers.</summary>
+    public async Task<bool> CanHaveMirrorsAsync(CancellationToken cancel) => await Homes.KindAsync(cancel).ConfigureAwait(false) == ClusterKind.Federation;
 
     /// <summary>The topic; null and an error when it does not exist (UNKNOWN_TOPIC_OR_PARTITION) or the cluster cannot tell.</summary>
     public async Task<(ErrorCode Error, ClusterTopic? Topic)> FindAsync(string clusterName, CancellationToken cancel)

@@ -125,7 +125,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         }
 
         var (trouble, present) = await _cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);
-        if (present is not null && present.Id == topic.HomeId && present.Partitions < topic.Partitions)
+        if (present is not null && present.Id == topic.IdIn(_region) && present.Partitions < topic.Partitions)
         {
             var (error, message) = await _cluster.AddPartitionsAsync(topic.ClusterName, topic.Partitions, cancel).ConfigureAwait(false);
             return error == ErrorCode.None ? null : $"{topic.Home} does not add partitions to the topic: {error} {message}";
@@ -139,7 +139,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     }
 
     /// <summary>Writes the topic's id to the ledger, unless it has the id already: then the ledger need not be writable.</summary>
-    private Task<string?> NoteAsync(FederatedTopic topic, Guid id, CancellationToken cancel) => topic.HomeId == id
+    private Task<string?> NoteAsync(FederatedTopic topic, Guid id, CancellationToken cancel) => topic.IdIn(_region) == id
         ? Task.FromResult<string?>(null)
         : TryWriteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel);
 
@@ -162,7 +162,7 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     }
 
     /// <summary>
-    /// Removes this region's copy of a deleted topic, and its forks. Returns null when that is done, else the problem. Mirrors have the same topic id as the home. A topic
+    /// Removes this region's copy of a deleted topic, and its forks. Returns null when that is done, else the problem. The ledger has the ids of all its replicas. A topic
     /// with the same name but another id is a different topic, and may be the reason for the deletion. The home writes its topic's id to the ledger before it
     /// removes the topic, so that the other regions can always find their mirrors.
     /// </summary>

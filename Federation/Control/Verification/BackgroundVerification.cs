@@ -55,7 +55,7 @@ public sealed class BackgroundVerification : IAsyncDisposable
 
         foreach (var (topic, partition, from) in due)
         {
-            var turn = new LogComparison(topic.ClusterName, partition, from);
+            var turn = new LogComparison(topic.ClusterName, partition, from) { ComparesRecords = !topic.HasEqualBytes(_region) };
             await _runner.RunAsync(turn, topic, _region, new(VerifySchedule.BytesPerTurn), cancel).ConfigureAwait(false);
             lock (_gate)
             {

@@ -13,11 +13,11 @@ internal static class DigestCodec
     public static DigestLogRequest Write(DigestRequest request, string region) => new()
     {
         Region = region, Topic = request.Topic, Partition = request.Partition, From = request.From, To = request.To, MaxBytes = request.MaxBytes, ListsBatches = request.ListsBatches,
-        ListsRecords = request.ListsRecords,
+        ListsRecords = request.ListsRecords, WithHeaders = request.WithHeaders,
     };
 
     public static DigestRequest Read(DigestLogRequest request) =>
-        new(request.Topic, request.Partition, request.From, request.To, request.MaxBytes, request.ListsBatches) { ListsRecords = request.ListsRecords };
+        new(request.Topic, request.Partition, request.From, request.To, request.MaxBytes, request.ListsBatches) { ListsRecords = request.ListsRecords, WithHeaders = request.WithHeaders };
 
     public static DigestLogReply Write(LogDigest digest) => WithRecords(digest.Records, new()
     {

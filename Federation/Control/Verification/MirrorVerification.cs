@@ -39,7 +39,10 @@ public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IR
         }
 
         var rangeBytes = (int)Math.Min(body.MaxBytes ?? long.MaxValue, DigestRequest.MaxBytesLimit);
-        var comparisons = Array.ConvertAll(ranges, range => new LogComparison(QualifiedName.Of(range.Tenant, range.Topic), range.Partition, range.From, range.To ?? long.MaxValue, rangeBytes));
+        var comparisons = Array.ConvertAll(ranges, range => new LogComparison(QualifiedName.Of(range.Tenant, range.Topic), range.Partition, range.From, range.To ?? long.MaxValue, rangeBytes)
+        {
+            ComparesRecords = TopicOf(image, range) is { } topic && topic.Mirrors.Any(mirror => mirror.Name == range.Region && !topic.HasEqualBytes(mirror)),
+        });
         var budget = new ReadBudget(body.MaxBytes ?? long.MaxValue);
         using var late = new CancellationTokenSource(TimeSpan.FromMilliseconds(body.TimeoutMs ?? VerifyBody.MaxTimeoutMs), clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);

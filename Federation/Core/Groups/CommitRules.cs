@@ -22,9 +22,12 @@ public static class CommitRules
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
             var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic) is { } bundle
                 && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
-            if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || topic?.Bug == PlantedBug.CommitsByName))
+            var isOnKafka = topic?.KafkaReplicas.Any(replica => replica.TopicId == commit.TopicId) == true;
+            if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka || topic?.Bug == PlantedBug.CommitsByName))
             {
-                yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId };
+                // With another cluster's leader epoch, a consumer would believe that the log was truncated.
+                var hasOwnEpochs = topic is not null && (topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home));
+                yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId, LeaderEpoch = hasOwnEpochs ? -1 : commit.LeaderEpoch };
             }
         }
     }

@@ -100,7 +100,7 @@ public sealed class FollowProgress
     }
 
     /// <summary>Forgets the topics whose bundle has changed or is gone. The offsets of its transactions were left out, and no commit log may have them any more.</summary>
-    /// <param name="bundled">The topics of bundles, each with the time of its bundle's last change.</param>
+    /// <param name="bundled">The topics of bundles, each with the time of its bundle's last change; and other topics with a number that changes when they lose their offsets.</param>
     public void NoteBundles(IReadOnlyDictionary<string, long> bundled)
     {
         var changed = _bundled.Except(bundled).Select(static topic => topic.Key).ToList();

@@ -50,7 +50,11 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
         var (stored, at) = (ReadKey(key), new OffsetCommitValue());
         var values = new WireReader(bytes[VersionBytes..]);
         at.Read(ref values, version);
-        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, at.Metadata, at.CommitTimestamp) { TopicId = at.TopicId, IsShare = !at.ShareState.IsEmpty };
+        var (metadata, committedMs) = ApacheKafka.ImportedCommits.Read(at.Metadata);
+        return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, metadata, committedMs ?? at.CommitTimestamp)
+        {
+            TopicId = at.TopicId, IsShare = !at.ShareState.IsEmpty,
+        };
     }
 
     /// <summary>

@@ -40,7 +40,7 @@ public static class MissingTopicChecks
     /// <summary>Why the home's cluster does not have the ledger's topic, and what to do about it; null if it has it, or if the topic was not created yet.</summary>
     /// <param name="present">The id of the topic with its name on that cluster; null if there is none.</param>
     public static string? WhyNotInHome(FederatedTopic topic, Guid? present) =>
-        topic.HomeId is not { } made || made == present ? null
+        topic.IdIn(topic.Home) is not { } made || made == present ? null
         : present is null ? $"{topic.Home} had the topic and lost it, with its records: it was deleted at the cluster, or the disk is empty. {HowToRestore(topic)}{WayOut(topic)}"
         : topic.Bug == PlantedBug.TakenNameNotReported ? null
 

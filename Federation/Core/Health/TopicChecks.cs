@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -19,6 +20,7 @@ public static class TopicChecks
             .Select(topic => MoveStuck(topic, image.BundleOf(topic), topic.Move!, nowMs)),
         .. image.Topics.Values.SelectMany(topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0)
             .Select(fork => ForkWaiting(topic, image.BundleOf(topic), fork))),
+        .. image.Topics.Values.SelectMany(static topic => topic.Cuts.Select(cut => topic.ForkInPlace(cut.Region)).OfType<TopicFork>().Select(fork => NotFollowing(topic, fork))),
         .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
         .. AutomaticFailovers(image),
     ];
@@ -72,6 +74,13 @@ public static class TopicChecks
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
             : HowToRestore(topic, fork))
         with { Partitions = fork.Waiting().Count };
+
+    private static Finding NotFollowing(FederatedTopic topic, TopicFork fork) => FindingKind.MirrorDiverged.About(
+        FindingSubject.Topic(topic.ClusterName),
+        $"the mirror of {topic.ClusterName} in {fork.Region} gets no new records: it has {Records(fork.Ranges)} that {topic.Home} {(fork.Waiting().Count > 0 ? "lacks" : "has at other offsets")}, "
+            + "and Apache Kafka cannot remove them",
+        $"{(fork.Waiting().Count > 0 ? "First save them, as the finding fork-waiting says. Then " : "")}`fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}` "
+            + $"deletes the topic in {fork.Region}, which copies it again from {topic.Home}.");
 
     private static string HowToRestore(FederatedTopic topic, TopicFork fork) => RegionControl.ForkSearch.IsCompacted(topic) ? ForkRules.HowToRestoreKeys(topic, fork)
         : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.";

@@ -28,7 +28,8 @@ public sealed class AcknowledgedEnds
     /// <summary>Forgets the topics that do not have their home in another region any more.</summary>
     public void Keep(RemoteHomes homes)
     {
-        foreach (var partition in _ends.Keys.Where(partition => homes.Find("", partition.TopicId) is null).ToList())
+        var kept = _ends.Count == 0 ? [] : homes.All.Select(static topic => topic.HomeId).ToHashSet();
+        foreach (var partition in _ends.Keys.Where(partition => !kept.Contains(partition.TopicId)).ToList())
         {
             _ends.Remove(partition);
         }

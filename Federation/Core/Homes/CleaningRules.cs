@@ -25,7 +25,7 @@ public static class CleaningRules
 
     /// <summary>For each partition, the lowest end offset of all regions. Empty if a region has not answered, lacks the topic, or knows of a later home.</summary>
     /// <param name="answers">
-    /// The replicas by topic id, for each region that has answered. Null for a cluster that does not know the question, such as Apache Kafka. That can only be a home.
+    /// The replicas by topic id, for each region that has answered. Null for a cluster that cannot tell. That can only be a home.
     /// </param>
     public static ImmutableArray<long> CommonEnds(FederatedTopic topic, IReadOnlyDictionary<RegionId, IReadOnlyDictionary<Guid, ReplicaState>?> answers)
     {

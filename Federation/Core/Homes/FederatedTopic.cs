@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -44,6 +45,26 @@ public sealed record FederatedTopic(
 
     /// <summary>The topic id that the home's cluster gave it; null until the topic was made there. A home without that topic lost its records.</summary>
     public Guid? HomeId { get; init; }
+
+    /// <summary>The replicas on Apache Kafka, also removed ones. Federation's brokers store every replica under <see cref="HomeId"/>.</summary>
+    public ImmutableArray<KafkaReplica> KafkaReplicas { get; init; } = [];
+
+    /// <summary>A home has had batches that were rebuilt for Apache Kafka. So no two replicas need have equal bytes.</summary>
+    public bool IsRebuilt { get; init; }
+
+    /// <summary>A region's replica if the ledger knows that it is on Apache Kafka; otherwise null.</summary>
+    public KafkaReplica? KafkaReplicaIn(RegionId region) => KafkaReplicas.IsEmpty ? null : KafkaReplicas.FirstOrDefault(replica => replica.Region == region);
+
+    public bool IsOnKafka(RegionId region) => KafkaReplicaIn(region) is not null;
+
+    /// <summary>The topic's id on a region's cluster.</summary>
+    public Guid? IdIn(RegionId region) => KafkaReplicaIn(region)?.TopicId ?? HomeId;
+
+    /// <summary>Whether a region's replica has the home's batches unchanged. Otherwise only their records can be compared.</summary>
+    public bool HasEqualBytes(RegionId region) => !IsRebuilt && (region == Home || !IsOnKafka(region));
+
+    /// <summary>Whether gateways must refuse writes, because the home is changing and its brokers accept them in any case.</summary>
+    public bool IsFencedByGateways() => Move is { IsCancelled: false } && IsOnKafka(Home);
 
     /// <summary>Who decides that the home is lost.</summary>
     public FailoverMode Failover { get; init; }
@@ -110,7 +131,7 @@ public sealed record FederatedTopic(
     public ImmutableArray<Guid> OtherIds { get; init; } = [];
 
     /// <summary>All known topic ids.</summary>
-    public IEnumerable<Guid> Ids => HomeId is { } home ? OtherIds.Prepend(home) : OtherIds;
+    public IEnumerable<Guid> Ids => (HomeId is { } home ? OtherIds.Prepend(home) : OtherIds).Union(KafkaReplicas.Select(static replica => replica.TopicId));
 
     /// <summary>Regions that have removed the deleted topic from their clusters.</summary>
     public ImmutableArray<RegionId> RemovedFrom { get; init; } = [];
@@ -120,4 +141,7 @@ public sealed record FederatedTopic(
 
     /// <summary>A bug that the rules for this topic have. Only tests set it.</summary>
     internal PlantedBug Bug { get; init; }
+
+    /// <inheritdoc cref="Bug"/>
+    internal KafkaBug KafkaBug { get; init; }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Kernel.Ids;
 
 namespace Federation.Core.Homes;
@@ -45,7 +46,17 @@ public abstract partial record FederationCommand
     /// <summary>A region that returned after a failover has copied its diverged records to a separate topic, and will now truncate its replica.</summary>
     /// <param name="Topic">The tenant's name for the separate topic; null from regions with an older version.</param>
     public sealed record NoteFork(string Tenant, string Name, RegionId Region, long FencingEpoch, IReadOnlyList<OffsetRange> Ranges, string? Topic = null)
-        : OfMove(Tenant, Name);
+        : OfMove(Tenant, Name)
+    {
+        /// <summary>The records stay in the region's replica: see <see cref="TopicFork.InTopic"/>.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsInPlace { get; init; }
+    }
+
+    /// <summary>A region's cluster is Apache Kafka, and has the topic under an id of its own.</summary>
+    /// <param name="TopicId">The topic's <see cref="FederatedTopic.HomeId"/>.</param>
+    /// <param name="KafkaId">Null if the cluster is no longer Apache Kafka.</param>
+    public sealed record NoteKafkaReplica(string Tenant, string Name, Guid TopicId, long FencingEpoch, RegionId Region, Guid? KafkaId, bool IsFilling) : OfMove(Tenant, Name);
 
     /// <summary>The region's replica has no diverged records, so it may replicate from the home.</summary>
     /// <param name="IsEmpty">The region returned without a replica, so records that only it had are lost.</param>

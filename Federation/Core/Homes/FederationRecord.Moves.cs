@@ -19,6 +19,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(EpochRaised), "raised")]
     [JsonDerivedType(typeof(LossClosed), "closed")]
     [JsonDerivedType(typeof(ForkMissing), "missing")]
+    [JsonDerivedType(typeof(KafkaReplicaNoted), "kafka")]
     public abstract record OfMove(string Tenant, string Name) : FederationRecord;
 
     /// <summary>A topic's home is being moved to another region.</summary>
@@ -63,7 +64,14 @@ public abstract partial record FederationRecord
     {
         /// <inheritdoc cref="TopicFork.Incarnation"/>
         public int Incarnation { get; init; }
+
+        /// <inheritdoc cref="FederationCommand.NoteFork.IsInPlace"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsInPlace { get; init; }
     }
+
+    /// <summary>A region has the topic on Apache Kafka, under this id. Without an id, it no longer has.</summary>
+    public sealed record KafkaReplicaNoted(string Tenant, string Name, string Region, Guid? KafkaId, bool IsFilling) : OfMove(Tenant, Name);
 
     /// <summary>The region that keeps a fork lacks these records of it. Replaces what earlier records say.</summary>
     public sealed record ForkMissing(string Tenant, string Name, string Fork, IReadOnlyList<OffsetRange> Ranges) : OfMove(Tenant, Name);

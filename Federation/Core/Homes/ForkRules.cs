@@ -42,7 +42,7 @@ public static class ForkRules
 
     /// <summary>Why a topic cannot be deleted yet; null if it can.</summary>
     internal static string? WhyKept(FederatedTopic topic) => topic.Forks.FirstOrDefault(fork => IsWaiting(topic, fork)) is not { } waiting ? null
-        : $"{waiting.Region} keeps records that topic {topic.Name} lacks, as topic {waiting.Topic}. Save them with a consumer there if you need them, "
+        : $"{waiting.Region} keeps records that topic {topic.Name} lacks, as topic {waiting.InTopic ?? waiting.Topic}. Save them with a consumer there if you need them, "
             + $"delete them with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, waiting))}`, and then try again";
 
     /// <summary>Whether the fork's region has to check that it still has the records.</summary>
@@ -131,16 +131,19 @@ public static class ForkRules
 
     /// <summary>What an operator does with a fork of a schema registry's log.</summary>
     internal static string HowToRestoreSchemas(FederatedTopic topic, TopicFork fork) =>
-        $"Read {fork.Topic} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
+        $"Read {PlaceOf(fork)} with a consumer in {fork.Region}. Register each schema in it with its `id` under a new subject whose mode is IMPORT, so that records with this id "
         + $"can be read. Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
     /// <summary>What an operator does with a fork of a compacted topic.</summary>
     internal static string HowToRestoreKeys(FederatedTopic topic, TopicFork fork) =>
-        $"Read {fork.Topic} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
+        $"Read {PlaceOf(fork)} with a consumer in {fork.Region}, and write the values that you still need to the topic again. "
         + "Transactions that the failover has aborted may begin before the fork: read these records in the topic, with read_uncommitted. It is not compacted while the fork waits. "
         + $"Then delete the fork with `fed moves discard {Health.Phrases.Arguments(topic, KeyOf(topic, fork))}`.";
 
-    private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) => topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
+    private static string PlaceOf(TopicFork fork) => fork.InTopic is null ? fork.Topic : $"{fork.InTopic} from the offsets that `fed moves` shows";
+
+    private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) =>
+        fork.InTopic is null && topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
 
     /// <summary>A fork that is still being copied does not count: its region may never return, and until then it cannot be discarded.</summary>
     internal static bool IsWaiting(FederatedTopic topic, TopicFork fork) => fork.Waiting().Count > 0 && !IsBeingCopied(topic, fork);

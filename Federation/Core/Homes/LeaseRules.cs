@@ -31,6 +31,11 @@ internal static class LeaseRules
             return Refuse(FederationError.Invalid, NoMirror);
         }
 
+        if (set.Mode == FailoverMode.Auto && ApacheKafka.KafkaRules.WhyRefused(topic with { Failover = set.Mode }) is { } onKafka)
+        {
+            return Refuse(FederationError.Invalid, onKafka);
+        }
+
         if (topic.Move is { } move)
         {
             return Refuse(FederationError.Conflict, move.IsCancelled ? NotConfirmed(topic) : $"the home of topic {topic.Name} is moving to {move.To}; try again afterwards");

@@ -45,6 +45,12 @@ public static class LossRules
     internal static bool ShowsLostData(FederationImage image, FederatedTopic topic, FederationCommand.NoteReturned returned) =>
         returned.TopicId == topic.HomeId && topic.CutOf(returned.Region)?.FencingEpoch == returned.FencingEpoch && Awaited(image, topic, returned.Region).Any(facts =>
         {
+            // A replica on Apache Kafka is deleted together with its fork.
+            if (topic.Forks.Any(fork => fork.Region == returned.Region && fork.FencingEpoch >= facts.FencingEpoch && fork is { InTopic: not null, State: ForkState.Discarding or ForkState.Discarded }))
+            {
+                return false;
+            }
+
             // The region may have moved some of them to a fork already.
             var moved = topic.Forks.Where(fork => fork.Region == returned.Region && fork.FencingEpoch >= facts.FencingEpoch).SelectMany(static fork => fork.Ranges).ToList();
             var had = facts.Home.AtRisk!.IsOfUnfinishedHome ? facts.Home.AtRisk.Ranges.Select(static range => range.From) : facts.Start;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Kernel.Ids;
 using Kernel.Machines;
 
@@ -34,7 +35,9 @@ internal static class MoveRules
                     : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)
                     {
                         Incarnation = image.ClusterOf(fork.Region, topic.Tenant).Incarnation,
+                        IsInPlace = fork.IsInPlace,
                     }),
+                FederationCommand.NoteKafkaReplica kafka => KafkaRules.Decide(topic, kafka),
                 FederationCommand.NoteForkEnds ends => ForkRules.Decide(image, topic, ends),
                 FederationCommand.NoteReturned returned => LossRules.ShowsLostData(image, topic, returned)
                     ? image.ClusterOf(returned.Region, topic.Tenant).HasLostData(Unchanged(topic)) : Unchanged(topic),
@@ -69,7 +72,8 @@ internal static class MoveRules
         {
             Move = topic.Move! with { FencedEnds = [.. fenced.Ends, .. Enumerable.Repeat(0L, Math.Max(0, topic.Partitions - fenced.Ends.Count))] },
         },
-        FederationRecord.HomeMoved moved when moved.FencingEpoch > topic.FencingEpoch => Moved(topic, moved),
+        FederationRecord.HomeMoved moved when moved.FencingEpoch > topic.FencingEpoch => KafkaRules.AfterMove(topic, Moved(topic, moved)),
+        FederationRecord.KafkaReplicaNoted noted => KafkaRules.Apply(topic, noted),
 
         // With the higher epoch, late reports about the cancelled move cannot affect the next move.
         FederationRecord.MoveCancelled when topic.Move is { } move => topic with
@@ -98,6 +102,10 @@ internal static class MoveRules
                     ? former with { Cut = CutAfter(topic, former.Region, former.Cut, StartOf(topic, ended)) } : former),
             ],
         },
+
+        // A replica is one fork, which has the records of all earlier failovers too.
+        FederationRecord.ForkKept { IsInPlace: true } kept when topic.ForkInPlace(new(kept.Region)) is { } earlier =>
+            topic with { Forks = With(topic.Forks.Remove(earlier), ForkOf(topic, kept)) },
         FederationRecord.ForkKept kept => topic with { Forks = With(topic.Forks, ForkOf(topic, kept)) },
         FederationRecord.ForkSettled or FederationRecord.ForkReconciled or FederationRecord.ForkMissing => ForkRules.Apply(topic, record),
         FederationRecord.ReplicaRejoined back => Rejoined(topic, back),
@@ -139,7 +147,10 @@ internal static class MoveRules
     }
 
     private static TopicFork ForkOf(FederatedTopic topic, FederationRecord.ForkKept kept) =>
-        new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges) { Incarnation = kept.Incarnation };
+        new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges)
+        {
+            Incarnation = kept.Incarnation, InTopic = kept.IsInPlace ? topic.Name : null,
+        };
 
     private static ImmutableArray<long> StartOf(FederatedTopic topic, FederationRecord.MoveEnded ended) =>
         topic.Move is { FencedEnds: { IsEmpty: false } ends } ? ends : [.. ended.HomeStart];
@@ -206,7 +217,7 @@ internal static class MoveRules
             return Unchanged(topic);
         }
 
-        return WhyNotTarget(image, topic, move.To) is { } why
+        return WhyNotTarget(image, topic, move.To, isFailover: false) is { } why
             ? Refuse(FederationError.Invalid, why)
             : Decided(topic, new FederationRecord.MoveBegun(move.Tenant, move.Name, move.To, now.WallMs));
     }
@@ -238,7 +249,7 @@ internal static class MoveRules
             return Refuse(FederationError.Conflict, early);
         }
 
-        return WhyNotTarget(image, topic, failover.To) is { } why
+        return WhyNotTarget(image, topic, failover.To, isFailover: true) is { } why
             ? Refuse(FederationError.Invalid, why)
             : Decided(topic, new FederationRecord.HomeMoved(
                 topic.Tenant.Name, topic.Name, failover.To, topic.NextFencingEpoch, now.WallMs, IsFailover: true, Checked(image, topic, failover.AtRisk), failover.Cause));
@@ -284,12 +295,15 @@ internal static class MoveRules
                 topic.Tenant.Name, topic.Name, promoted.Ends, Math.Max(0, now.WallMs - move.StartedMs)))
             : Unchanged(topic);
 
-    private static string? WhyNotTarget(FederationImage image, FederatedTopic topic, string to) =>
+    private static string? WhyNotTarget(FederationImage image, FederatedTopic topic, string to, bool isFailover) =>
         !image.Regions.ContainsKey(to) ? image.UnknownRegion(to)
         : !topic.Mirrors.Contains(new RegionId(to)) ? $"{to} does not replicate topic {topic.Name}, so it cannot become its home" +
             (topic.Mirrors.IsEmpty ? "" : $"; these regions do: {string.Join(", ", topic.Mirrors)}")
+        : topic.ForkInPlace(new(to)) is { } fork && topic.CutOf(new(to)) is not null
+            ? isFailover && fork.State != ForkState.Discarding ? null
+                : $"{to} has records of topic {topic.Name} that its home lacks, and follows it again only after `fed moves discard {Health.Phrases.Arguments(topic, fork.Topic)}`"
         : topic.Cuts.Any(cut => cut.Region.Name == to) && topic.Bug != PlantedBug.DivergedRegionPromoted ? $"{to} has not returned since the last failover of topic {topic.Name}: its own records have to be set aside first; try again when it runs"
-        : null;
+        : KafkaRules.WhyNotHome(image, topic, new(to), isFailover);
 
     /// <summary>
     /// The error message while the home has not confirmed a cancelled move or a new failover mode. If the home is lost, it never will, and control does not fail the

@@ -16,6 +16,9 @@ public sealed class RemoteHomes
     /// <summary>No topic.</summary>
     public static RemoteHomes None { get; } = new(FederationImage.Empty, ImmutableDictionary<string, FederatedTopic>.Empty, ImmutableDictionary<Guid, FederatedTopic>.Empty);
 
+    /// <summary>In no particular order.</summary>
+    public IEnumerable<FederatedTopic> All => _byName.Values;
+
     /// <summary>The region replicates nothing.</summary>
     public bool IsEmpty => _byName.Count == 0;
 
@@ -33,7 +36,7 @@ public sealed class RemoteHomes
         var (byName, byId) = (earlier._byName.ToBuilder(), earlier._byId.ToBuilder());
         foreach (var (name, before, topic) in image.TopicsChangedSince(earlier._image))
         {
-            if (byName.Remove(name) && before!.HomeId is { } former && ReferenceEquals(byId.GetValueOrDefault(former), before))
+            if (byName.Remove(name) && before!.IdIn(region) is { } former && ReferenceEquals(byId.GetValueOrDefault(former), before))
             {
                 byId.Remove(former);
             }
@@ -41,7 +44,7 @@ public sealed class RemoteHomes
             if (topic is not null && topic.Home != region && topic.Mirrors.Contains(region))
             {
                 byName.Add(name, topic);
-                if (topic.HomeId is { } id)
+                if (topic.IdIn(region) is { } id)
                 {
                     byId[id] = topic;
                 }
@@ -63,7 +66,7 @@ public sealed class RemoteHomes
             : $"Topic '{name}' already exists in region {topic.Home}, but {region} has no mirror of it. An operator can add one: fed topic alter {name} --tenant {tenant.Name} --mirror {region}";
     }
 
-    /// <summary>The home of a replicated topic, by the topic's name on the clusters or, if the name is empty, by its id; null for every other topic.</summary>
+    /// <summary>The home of a replicated topic, by the topic's name on the clusters or, if the name is empty, by its id in the region; null for every other topic.</summary>
     public RegionId? HomeOf(string clusterName, Guid topicId) => Find(clusterName, topicId)?.Home;
 
     /// <summary>A replicated topic, found in the same way as by <see cref="HomeOf"/>; null for every other topic.</summary>

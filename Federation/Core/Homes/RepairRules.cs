@@ -92,8 +92,9 @@ public static class RepairRules
         ImmutableArray<long> Offsets(Func<OffsetRange, long> of, long others) =>
             [.. Enumerable.Range(0, diverged.Partitions).Select(i => diverged.Ranges.FirstOrDefault(range => range.Partition == i) is { } range ? of(range) : others)];
 
-        // A mirror with an old disk shows records again that it has already removed once. Otherwise the home has lost records, and maybe more than the mirror has.
-        var isKnown = diverged.Ranges.All(range =>
+        // A mirror with an old disk shows records again that it has already removed once, and one on Apache Kafka accepts the writes of clients. Otherwise the home has lost
+        // records, and maybe more than the mirror has.
+        var isKnown = topic.IsOnKafka(region) || diverged.Ranges.All(range =>
             topic.Forks.Any(fork => fork.Region == region && fork.Ranges.Any(kept => (kept.Partition, kept.From) == (range.Partition, range.From))));
         return after with
         {
@@ -139,7 +140,8 @@ public static class RepairRules
     {
         if (own is null)
         {
-            return mirrors.Count > 0 ? $"{topic.Home} had lost the topic, and {mirrors[0].Region} had its records" : null;
+            // A log on Apache Kafka cannot be copied back with its transactions, so a mirror has to become the home.
+            return mirrors.Count > 0 && !topic.IsOnKafka(topic.Home) ? $"{topic.Home} had lost the topic, and {mirrors[0].Region} had its records" : null;
         }
 
         // A move or its cancellation must not hide that a bundle's cluster is back at a time before it had the cut.
@@ -169,9 +171,9 @@ public static class RepairRules
             return $"{topic.Home} had fewer records than when it became the home";
         }
 
-        // Until a failover has ended, the ledger does not say which of the mirrors' records belong to the topic.
+        // Until a failover has ended, the ledger does not say which of the mirrors' records belong to the topic. Further records on Apache Kafka may be a client's.
         return topic.Move is { IsFailover: true } ? null
-            : mirrors.Where(mirror => mirror.Replica.Ends.Where((_, i) => Lacks(i, mirror.Replica.UsableEnd(topic.CutOf(mirror.Region), i))).Any())
+            : mirrors.Where(mirror => !topic.IsOnKafka(mirror.Region) && mirror.Replica.Ends.Where((_, i) => Lacks(i, mirror.Replica.UsableEnd(topic.CutOf(mirror.Region), i))).Any())
                 .Select(mirror => $"{topic.Home} had fewer records than its mirror in {mirror.Region}").FirstOrDefault();
     }
 }

@@ -15,7 +15,9 @@ internal static class SettingsRules
         }
 
         var configs = note.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal);
-        return topic.Home.Name != note.Home || configs.SequenceEqual(topic.Configs)
+
+        // A new home on Apache Kafka still has the settings of a mirror, and gets its own from the ledger.
+        return topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home)) || configs.SequenceEqual(topic.Configs)
             ? new([], new FederationReply(FederationError.None, Topic: topic))
             : new([new FederationRecord.SettingsChanged(note.Tenant, note.Name, configs)], new FederationReply(FederationError.None, Topic: topic with { Configs = configs }));
     }

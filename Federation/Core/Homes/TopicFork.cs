@@ -73,6 +73,12 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// <summary>An operator has accepted the loss of <see cref="Missing"/>.</summary>
     public bool IsLossClosed { get; init; }
 
+    /// <summary>
+    /// The tenant's name for the topic that has the records, if that is the region's replica itself: Apache Kafka cannot remove them from it. <see cref="Topic"/> then only
+    /// names the fork. Otherwise null.
+    /// </summary>
+    public string? InTopic { get; init; }
+
     /// <summary>The records that are neither reconciled, nor discarded, nor lost.</summary>
     public IReadOnlyList<OffsetRange> Waiting() =>
         State is ForkState.Kept or ForkState.Reconciling ? [.. Unreconciled.Select(Remaining).Where(static range => range.To > range.From)] : [];
@@ -95,7 +101,7 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     }
 
     /// <summary>The name of the fork's topic on its cluster.</summary>
-    public string ClusterNameOf(TenantId tenant) => QualifiedName.Of(tenant, Topic);
+    public string ClusterNameOf(TenantId tenant) => QualifiedName.Of(tenant, InTopic ?? Topic);
 
     /// <summary>
     /// The tenant's name for the fork's topic. A fork that the ledger has keeps its name. A new one's contains the start of the topic's id, because older versions

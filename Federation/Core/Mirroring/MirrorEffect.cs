@@ -36,7 +36,11 @@ public abstract record MirrorEffect
 
     /// <summary>Call MirrorOpen on the local broker; then <see cref="MirrorInput.CopyOpened"/> with the same attempt.</summary>
     public sealed record OpenCopy(
-        string Topic, int Attempt, Guid TopicId, int PartitionCount, RegionId Source, long FencingEpoch, ImmutableSortedDictionary<string, string> Configs) : MirrorEffect;
+        string Topic, int Attempt, Guid TopicId, int PartitionCount, RegionId Source, long FencingEpoch, ImmutableSortedDictionary<string, string> Configs) : MirrorEffect
+    {
+        /// <summary>The topic in the ledger. Apache Kafka needs it.</summary>
+        public Homes.FederatedTopic? Target { get; init; }
+    }
 
     /// <summary>
     /// Call MirrorAppend on the local broker with the payloads, one behind the other, then release them; then <see cref="MirrorInput.AppendDone"/> with
@@ -44,7 +48,11 @@ public abstract record MirrorEffect
     /// </summary>
     /// <param name="CompleteFrom">From this offset on, the payloads contain everything that the source has: see <see cref="Protocol.Wire.Messages.MirrorAppendRequest"/>.</param>
     public sealed record Append(
-        string Topic, Guid TopicId, int Partition, int Attempt, long FencingEpoch, long SourceLogStart, long CompleteFrom, ImmutableArray<BatchPayload> Payloads) : MirrorEffect;
+        string Topic, Guid TopicId, int Partition, int Attempt, long FencingEpoch, long SourceLogStart, long CompleteFrom, ImmutableArray<BatchPayload> Payloads) : MirrorEffect
+    {
+        /// <inheritdoc cref="OpenCopy.Target"/>
+        public Homes.FederatedTopic? Target { get; init; }
+    }
 
     /// <summary>The payload is not wanted.</summary>
     public sealed record Release(BatchPayload Payload) : MirrorEffect;

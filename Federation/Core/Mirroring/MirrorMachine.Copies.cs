@@ -42,6 +42,12 @@ public sealed partial class MirrorMachine
             return;
         }
 
+        if (topic.Target is { HomeId: { } identity } target && described.TopicId == target.IdIn(source))
+        {
+            // A home on Apache Kafka may have an id of its own.
+            described = described with { TopicId = identity };
+        }
+
         if (topic.Phase == TopicPhase.Described && topic.TopicId != described.TopicId)
         {
             FailTopic(topic, ErrorCode.InconsistentTopicId, $"the source's {topic.Name} has another id than before: it was deleted and made again", now, outbox);
@@ -79,7 +85,7 @@ public sealed partial class MirrorMachine
         topic.IsOpenDue = false;
         topic.OpenAttempt = ++_lastAttempt;
         outbox.Add(new MirrorEffect.OpenCopy(
-            topic.Name, topic.OpenAttempt, topic.TopicId, topic.PartitionCount, source, topic.Target.FencingEpoch, MirroredConfigs.Choose(topic.Configs)));
+            topic.Name, topic.OpenAttempt, topic.TopicId, topic.PartitionCount, source, topic.Target.FencingEpoch, MirroredConfigs.Choose(topic.Configs)) { Target = topic.Target });
     }
 
     private void OnCopyOpened(MirrorInput.CopyOpened opened, Now now, Outbox<MirrorEffect> outbox)
@@ -205,9 +211,24 @@ public sealed partial class MirrorMachine
         }
     }
 
-    private void StartAppend(MirroredPartition partition, Outbox<MirrorEffect> outbox)
+    // An append without records shows whether a client has written to a mirror on Apache Kafka.
+    private void CheckMirrors(Now now, Outbox<MirrorEffect> outbox)
     {
-        if (partition.AppendAttempt != 0 || (partition.Waiting.Count == 0 && !partition.IsTrimDue))
+        if (now.Monotonic - _checkedAt < settings.CheckInterval)
+        {
+            return;
+        }
+
+        _checkedAt = now.Monotonic;
+        foreach (var partition in _topics.Values.Where(topic => topic.Target.IsOnKafka(region)).SelectMany(static topic => topic.Partitions))
+        {
+            StartAppend(partition, outbox, isCheck: partition is { Phase: CopyPhase.Following, Error: null });
+        }
+    }
+
+    private void StartAppend(MirroredPartition partition, Outbox<MirrorEffect> outbox, bool isCheck = false)
+    {
+        if (partition.AppendAttempt != 0 || (partition.Waiting.Count == 0 && !partition.IsTrimDue && !isCheck))
         {
             return;
         }
@@ -235,7 +256,10 @@ public sealed partial class MirrorMachine
         partition.AppendStream = _stream;
         partition.AppendAttempt = ++_lastAttempt;
         outbox.Add(new MirrorEffect.Append(
-            topic.Name, topic.TopicId, partition.Index, partition.AppendAttempt, topic.Target.FencingEpoch, logStart, partition.CopyEnd, payloads.DrainToImmutable()));
+            topic.Name, topic.TopicId, partition.Index, partition.AppendAttempt, topic.Target.FencingEpoch, logStart, partition.CopyEnd, payloads.DrainToImmutable())
+        {
+            Target = topic.Target,
+        });
     }
 
     private void OnAppendDone(MirrorInput.AppendDone done, Now now, Outbox<MirrorEffect> outbox)

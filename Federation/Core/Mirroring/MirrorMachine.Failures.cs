@@ -17,6 +17,10 @@ public sealed partial class MirrorMachine
                     $"the home's records after offset {Math.Max(0, done.LogEnd < 0 ? partition.CopyEnd - 1 : done.LogEnd - 1)} differ from those of the mirror, or are damaged{text}",
                     isFinal: true, now, outbox);
                 break;
+            case ErrorCode.PolicyViolation:
+                FailPartition(partition, done.Text ?? $"{done.Error}", isFinal: true, now, outbox);
+                partition.IsRefused = true;
+                break;
             case ErrorCode.FencedLeaderEpoch or ErrorCode.InvalidTopicException or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition:
                 FailTopic(partition.Topic, done.Error, done.Text, now, outbox);
                 break;
@@ -77,7 +81,7 @@ public sealed partial class MirrorMachine
             : text ?? error.ToString();
         topic.RetryAt = now.Monotonic + RetryAfter(++topic.Failures, topic.IsFailed);
         WakeAt(topic.RetryAt);
-        var isNew = isFromSource && error == ErrorCode.UnknownTopicOrPartition && topic.TopicId == Guid.Empty
+        var isNew = (isFromSource ? error == ErrorCode.UnknownTopicOrPartition && topic.TopicId == Guid.Empty : error == ErrorCode.ReplicaNotAvailable)
             && now.Monotonic - topic.FailingSince.Value < settings.NewTopicPatience;
         if (!topic.IsStandstillTold && !isNew)
         {
@@ -92,6 +96,7 @@ public sealed partial class MirrorMachine
         StandStill(partition, text, outbox);
         partition.StalledSince ??= now.Monotonic;
         partition.IsProofDue |= isFinal;
+        partition.IsRefused &= !isFinal;
         partition.Phase = isFinal ? CopyPhase.Failed : CopyPhase.Unopened;
         partition.RetryAt = now.Monotonic + RetryAfter(++partition.Failures, isFinal);
         WakeAt(partition.RetryAt);

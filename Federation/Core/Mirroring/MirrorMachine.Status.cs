@@ -60,7 +60,7 @@ public sealed partial class MirrorMachine
 
     private MirrorFault FaultOf(MirroredTopic topic, MirroredPartition? partition) =>
         topic.Error is not null ? topic.Fault
-        : partition?.Error is not null ? (partition.IsProofDue ? MirrorFault.Diverged : MirrorFault.Temporary)
+        : partition?.Error is not null ? (!partition.IsProofDue ? MirrorFault.Temporary : partition.IsRefused ? MirrorFault.Refused : MirrorFault.Diverged)
         : _link != LinkPhase.Open && _linkError is not null ? MirrorFault.Link
         : MirrorFault.None;
 

@@ -30,6 +30,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
     private string? _linkError;
     private Instant _linkRetryAt;
     private Instant _heardAt;
+    private Instant _checkedAt;
     private Instant _sourceClockAt;
     private long _sourceMs = -1;
     private uint _lastHandle;
@@ -211,6 +212,8 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
                 StartAppend(partition, outbox);
             }
         }
+
+        CheckMirrors(now, outbox);
     }
 
     private void Observe(MirroredPartition partition, long committedEnd, long logStart, long sourceMs, Outbox<MirrorEffect> outbox)

@@ -34,7 +34,7 @@ public enum MirrorFault
     /// <summary>The mirror's cluster has another topic with this name.</summary>
     NameTaken,
 
-    /// <summary>The region's cluster cannot have mirrors, such as Apache Kafka.</summary>
+    /// <summary>The region's cluster is Apache Kafka, and the topic needs Federation's brokers.</summary>
     Unsupported,
 
     /// <summary>The mirror's cluster refuses the topic for another reason that does not pass by itself.</summary>

@@ -53,6 +53,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>Only an append proves that <see cref="Error"/> has passed; otherwise it is enough to hear of the source's log again.</summary>
     public bool IsProofDue { get; set; }
 
+    /// <summary>With <see cref="IsProofDue"/>: the logs do not differ, but the cluster refuses the next append.</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>Since when nothing is heard of the source's log; null while it is.</summary>
     public Instant? StalledSince { get; set; }
 

@@ -1,4 +1,6 @@
+using System.Buffers;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -140,7 +142,7 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     private IEnumerable<RegionCall> Copy(int partition, RegionId region, long end, Progress log)
     {
         // Begin with the last batch that this region has, so that its cluster compares it.
-        var (next, logStart) = (Math.Max(0, log.End - 1), 0L);
+        var (next, logStart, epoch) = (Math.Max(0, log.End - 1), 0L, 0);
         while (log.End < end)
         {
             var (records, after) = (ReadOnlyMemory<byte>.Empty, end);
@@ -177,9 +179,22 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
                     yield break;
                 }
 
-                // Compaction has removed the batch to compare. The replicas have diverged if the leader epoch would go back.
-                if (next < log.End && new RecordBatchHeader(records.Span).BaseOffset >= log.End)
+                if (topic.IsRebuilt && !topic.IsOnKafka(machine.Region))
                 {
+                    var own = new ReadRecords(machine.Region, topic, partition, next);
+                    yield return All.Calls(next < log.End ? [own] : []);
+                    var fitted = new ArrayBufferWriter<byte>();
+                    var last = next < log.End ? RebuiltBatches.Split([own.Result.Records]).FirstOrDefault() : default;
+                    if (!RebuiltBatches.TryFit(RebuiltBatches.Split([records]), last.Span, log.End, ForkSearch.IsCompacted(topic), firstEpoch: 0, ref epoch, fitted))
+                    {
+                        yield break;
+                    }
+
+                    records = fitted.WrittenMemory;
+                }
+                else if (!topic.IsRebuilt && next < log.End && new RecordBatchHeader(records.Span).BaseOffset >= log.End)
+                {
+                    // Compaction has removed the batch to compare. The replicas have diverged if the leader epoch would go back.
                     var own = new ReadRecords(machine.Region, topic, partition, next);
                     yield return own;
                     if (own.Result.Records is { Length: > 0 } last && new RecordBatchHeader(last).PartitionLeaderEpoch > new RecordBatchHeader(records.Span).PartitionLeaderEpoch)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
@@ -168,6 +169,7 @@ public sealed class HomeTasks
             // The region has no replica, for example on a new machine, so there is nothing to remove. The mirror link creates the replica.
             if (task.Cut is not null)
             {
+                yield return All.One(ForksInPlace.NoteDeleted(topic, region));
                 yield return All.One(_return.Run(topic, []));
             }
 
@@ -194,14 +196,25 @@ public sealed class HomeTasks
             yield return new Fail(cause);
         }
 
-        if (RestoreOfOldHome(topic, task, region, alter.Result.Ends) is { } behind)
+        if (task.Step == HomeStep.Drained && topic.IsOnKafka(region))
+        {
+            // If a client has written to the mirror, it has these offsets without the old home's last records.
+            var isReached = task.IsReached(alter.Result.Ends) && topic.KafkaBug != KafkaBug.DrainNotCompared;
+            yield return All.One(isReached ? ReplicaChecks.NoteIfDiverged(topic, region, alter.Result.Ends) : []);
+        }
+        else if (RestoreOfOldHome(topic, task, region, alter.Result.Ends) is { } behind)
         {
             yield return new Execute(behind);
         }
 
         if (task.Cut is not null)
         {
-            yield return All.One(Truncate(topic, attempts, alter.Result.Ends));
+            attempts.IsKeptInPlace = ForksInPlace.IsNoted(topic, task.Cut, alter.Result.Ends);
+            yield return attempts.IsKeptInPlace ? ForksInPlace.Wait(topic) : All.One(Truncate(topic, attempts, alter.Result.Ends));
+            if (attempts.IsKeptInPlace)
+            {
+                yield break;
+            }
         }
 
         yield return task.IsReached(alter.Result.Ends) ? All.One(Report(topic, task, alter.Result.Ends)) : new Pause(DrainPoll);
@@ -239,10 +252,18 @@ public sealed class HomeTasks
         yield return All.One(_return.Run(topic, [.. ends.Select((end, i) => cut.At(i) < task.Cut!.At(i) ? Math.Min(end, cut.At(i)) : end)]));
 
         // A fork's topic cannot grow at its start. So an earlier attempt that the ledger knows has decided where its ranges begin.
-        var known = topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == cut.FencingEpoch);
-        cut = cut with { Offsets = [.. ends.Select((_, i) => known?.Ranges.FirstOrDefault(range => range.Partition == i)?.From ?? cut.At(i))] };
+        var known = topic.ForkInPlace(region) ?? topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == cut.FencingEpoch);
+        long StartOf(int i) => known?.Ranges.FirstOrDefault(range => range.Partition == i)?.From is not { } from ? cut.At(i) : known.InTopic is null ? from : Math.Min(from, cut.At(i));
+        cut = cut with { Offsets = [.. ends.Select((_, i) => StartOf(i))] };
         if (cut.Beyond(ends) is not { Count: > 0 } ranges)
         {
+            yield break;
+        }
+
+        if (topic.IsOnKafka(region))
+        {
+            attempts.IsKeptInPlace = true;
+            yield return All.One(ForksInPlace.Note(topic, cut, ranges));
             yield break;
         }
 
@@ -321,6 +342,9 @@ public sealed class HomeTasks
         public Gathering? Gathering { get; set; }
 
         public BundleHandOver? HandOver { get; set; }
+
+        /// <summary>The replica still has records that the home lacks: see <see cref="ForksInPlace"/>.</summary>
+        public bool IsKeptInPlace { get; set; }
 
         /// <summary>Since when the home has not answered requests to compare the logs.</summary>
         public Instant? UncomparedSince { get; set; }

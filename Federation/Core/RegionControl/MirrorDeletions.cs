@@ -111,7 +111,7 @@ public sealed class MirrorDeletions
         yield return read;
         if (read.Result is null)
         {
-            // Apache Kafka has no mirrors.
+            // The cluster cannot tell.
             var count = new CountPartitions(id);
             yield return count;
             if (count.Result > 0)
@@ -144,7 +144,7 @@ public sealed class MirrorDeletions
             yield return new Fail("the topic has rpo.max, and too few other mirrors confirm that they have its records");
         }
 
-        // Apache Kafka cannot tell, but its log can be compared.
+        // If the home cannot tell, its log can still be compared.
         var home = new ReadReplicas(topic.Home, [id]) { MayFail = true };
         yield return home;
         if (topic.Bug == PlantedBug.SilentHomeIgnored && home.Failure is not null)

@@ -72,6 +72,12 @@ public abstract record RegionCall
     /// <summary>Waits until the region's processes that write to its cluster have a version of the ledger. The result names those that have not confirmed it in time.</summary>
     public sealed record AwaitLedger(long Version) : Of<IReadOnlyList<string>>;
 
+    /// <summary>Waits until a region's gateways have a version of the ledger, and their earlier writes to fenced topics have ended. The result names those that have not.</summary>
+    public sealed record AwaitGateways(RegionId Region, long Version) : Of<IReadOnlyList<string>>;
+
+    /// <summary>Asks which brokers the region's cluster has.</summary>
+    public sealed record ReadKind : Of<ClusterKind>;
+
     /// <summary>Gives the region's cluster a topic, or more partitions of it, that accepts only <see cref="AppendRecords"/>. The result is the cluster's refusal, or null.</summary>
     public sealed record OpenReplica(FederatedTopic Topic, int Partitions) : Of<string?>;
 
@@ -89,7 +95,7 @@ public abstract record RegionCall
     /// <summary>Reads whole batches from a region's replica. If the records at the offset were deleted, the result has none, and the log start offset.</summary>
     public sealed record ReadRecords(RegionId Region, FederatedTopic Topic, int Partition, long Offset) : Of<(byte[] Records, long From)>;
 
-    /// <summary>Asks a cluster which of some topics it has, and in which state. The result is null if it cannot tell: it is Apache Kafka, or has an older version.</summary>
+    /// <summary>Asks a cluster which of some topics it has, and in which state. The result is null if it cannot tell: it has an older version, or the ledger does not know yet that it is Apache Kafka.</summary>
     /// <param name="Region">Null for the machine's own region.</param>
     public sealed record ReadReplicas(RegionId? Region, IReadOnlyList<Guid> Topics) : Of<IReadOnlyList<ReplicaState>?>;
 

@@ -26,7 +26,7 @@ public sealed class ReplicaChecks
     /// <summary>How long producers wait if the region's own cluster does not answer.</summary>
     private static readonly TimeSpan ClusterLimit = TimeSpan.FromMinutes(1);
 
-    /// <summary>The pause if the cluster cannot be checked. Apache Kafka logs an error for each attempt.</summary>
+    /// <summary>The pause if the cluster cannot be checked.</summary>
     private static readonly TimeSpan UnknownPause = TimeSpan.FromMinutes(10);
 
     private readonly RegionMachine _machine;
@@ -85,7 +85,12 @@ public sealed class ReplicaChecks
             yield return All.One(CheckForks()) with { MayFail = true };
         }
 
-        yield return new Pause(round.Own is { Failure: null, Result: null } ? UnknownPause : Interval);
+        // Apache Kafka can be checked as soon as the ledger has the ids of its replicas.
+        yield return new Pause(Interval);
+        if (round.Own is { Failure: null, Result: null })
+        {
+            yield return new Pause(UnknownPause, image);
+        }
     }
 
     private IEnumerable<RegionCall> Release()
@@ -202,7 +207,7 @@ public sealed class ReplicaChecks
     private IEnumerable<RegionCall> CheckForks()
     {
         var forks = TopicsOf(_machine.Image)
-            .SelectMany(topic => topic.Forks.Where(fork => fork.Region == _machine.Region && ForkRules.IsChecked(topic, fork)).Select(fork => (Topic: topic, Fork: fork))).ToList();
+            .SelectMany(topic => topic.Forks.Where(fork => fork.Region == _machine.Region && fork.InTopic is null && ForkRules.IsChecked(topic, fork)).Select(fork => (Topic: topic, Fork: fork))).ToList();
         if (forks.Count == 0)
         {
             yield break;
@@ -260,10 +265,10 @@ public sealed class ReplicaChecks
         var diverged = new List<OffsetRange>();
         foreach (var range in compare.Result.Beyond(ends))
         {
-            // If the home has no records there, it is behind, and copies them back when it finds out.
+            // If the home has no records there, it is behind, and copies them back when it finds out. It copies none from Apache Kafka.
             var read = new ReadRecords(topic.Home, topic, range.Partition, range.From);
             yield return read;
-            if (read.Result.Records.Length > 0)
+            if (read.Result.Records.Length > 0 || topic.IsOnKafka(region))
             {
                 diverged.Add(range);
             }

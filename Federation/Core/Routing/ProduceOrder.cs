@@ -32,7 +32,7 @@ public sealed class ProduceOrder
 
     // The batches of each partition that are in flight, or refused and not sent again, in the order in which they were decided.
     private readonly Dictionary<PartitionKey, List<Batch>> _partitions = [];
-    private readonly Dictionary<(string Log, int Partition), ProducerAlias> _aliases = [];
+    private readonly Dictionary<(string Log, Guid TopicId, int Partition), ProducerAlias> _aliases = [];
     private long _received;
 
     /// <summary>The number of partitions with a batch that is in flight or refused.</summary>
@@ -40,6 +40,9 @@ public sealed class ProduceOrder
 
     /// <summary>See <see cref="Tenancy.TenantNames.PlainNameOf"/>.</summary>
     public Func<string, string?> PlainNameOf { get; init; } = static _ => null;
+
+    /// <summary>Whether a topic, by its name or id, may have some of a producer's batches without their sequences, because they were copied to Apache Kafka.</summary>
+    public Func<string, Guid, bool> IsRebuilt { get; init; } = static (_, _) => false;
 
     internal PlantedBug Bug { get; init; }
 
@@ -158,7 +161,8 @@ public sealed class ProduceOrder
         }
 
         // The batches before this one are in another region's topic. The error would end a producer of librdkafka, and so would UNKNOWN_PRODUCER_ID after any retry.
-        if (answer.ErrorCode == (short)ErrorCode.OutOfOrderSequenceNumber && batch is { MayHaveAlias: true, Alias: null or { Number: < ProducerAlias.MaxNumber } })
+        if (answer.ErrorCode == (short)ErrorCode.OutOfOrderSequenceNumber && batch is { MayHaveAlias: true, Alias: null or { Number: < ProducerAlias.MaxNumber } }
+            && (batch.Key.IsPlainName || IsRebuilt(batch.Log, batch.Key.TopicId)))
         {
             (answer.ErrorCode, answer.ErrorMessage) = ((short)ErrorCode.NotLeaderOrFollower, "the producer has written to another region's topic in between: send the batch again");
 
@@ -182,7 +186,7 @@ public sealed class ProduceOrder
             _aliases.Clear();
         }
 
-        _aliases[(batch.Log, batch.Key.Index)] = new(batch.Producer, (batch.Alias?.Number ?? 0) + 1, batch.Sequence);
+        _aliases[(batch.Log, batch.Key.TopicId, batch.Key.Index)] = new(batch.Producer, (batch.Alias?.Number ?? 0) + 1, batch.Sequence);
     }
 
     /// <summary>Returns whether the batch may be sent.</summary>
@@ -220,7 +224,7 @@ public sealed class ProduceOrder
         batches.Add(batch);
         if (!isRefused)
         {
-            if (batch.MayHaveAlias && _aliases.GetValueOrDefault((log, key.Index)) is { } alias && alias.Producer == batch.Producer)
+            if (_aliases.Count > 0 && batch.MayHaveAlias && _aliases.GetValueOrDefault((log, topicId, key.Index)) is { } alias && alias.Producer == batch.Producer)
             {
                 (batch.Alias, partition.Records) = (alias, alias.Apply(partition.Records));
             }
@@ -309,7 +313,7 @@ public sealed class ProduceOrder
                 (Producer, Sequence) = ((header.ProducerId, header.ProducerEpoch), header.BaseSequence);
 
                 // A transaction's coordinator knows only the producer's own id. A keyed producer has only one batch, so it cannot have left out any.
-                MayHaveAlias = key.IsPlainName && !header.IsTransactional && !KeyedProducer.Has(header.ProducerId);
+                MayHaveAlias = !header.IsTransactional && !KeyedProducer.Has(header.ProducerId);
             }
         }
 

@@ -32,6 +32,12 @@ internal static class BatchComparison
         return (null, skipped);
     }
 
+    /// <summary>The first batch of either log that is damaged; null if there is none.</summary>
+    public static LogDifference? FindDamaged(IReadOnlyList<BatchDigest> home, IReadOnlyList<BatchDigest> mirror) =>
+        home is [.., { IsDamaged: true } ours] ? new(DifferenceKind.DamagedInHome, ours.BaseOffset)
+        : mirror is [.., { IsDamaged: true } theirs] ? new(DifferenceKind.DamagedInMirror, theirs.BaseOffset)
+        : null;
+
     private static DifferenceKind? KindOf(BatchDigest? home, BatchDigest? mirror) =>
         home is { IsDamaged: true } ? DifferenceKind.DamagedInHome
         : mirror is { IsDamaged: true } ? DifferenceKind.DamagedInMirror

@@ -17,6 +17,15 @@ internal sealed class KeyComparison
         .Select(static key => key.Home > key.Mirror ? new LogDifference(DifferenceKind.MissingInMirror, key.Home) : new(DifferenceKind.MissingInHome, key.Mirror))
         .MinBy(static difference => difference.Offset);
 
+    /// <summary>For logs that are not compacted: the first offset before <paramref name="to"/> at which they do not have the same record; null if there is none.</summary>
+    public static LogDifference? FirstDifference(IReadOnlyList<RecordDigest> home, IReadOnlyList<RecordDigest> mirror, long to)
+    {
+        var same = home.Zip(mirror).TakeWhile(static pair => pair.First == pair.Second).Count();
+        var (ours, theirs) = (same < home.Count ? home[same].Offset : long.MaxValue, same < mirror.Count ? mirror[same].Offset : long.MaxValue);
+        return Math.Min(ours, theirs) >= to ? null
+            : new(ours == theirs ? DifferenceKind.OtherRecords : ours < theirs ? DifferenceKind.MissingInMirror : DifferenceKind.MissingInHome, Math.Min(ours, theirs));
+    }
+
     /// <summary>Takes the next records of both logs before an offset. Returns the difference if they have other records at one offset.</summary>
     /// <param name="isComplete">False if only one log has a record without a key. Apache Kafka removes such records.</param>
     public LogDifference? Add(IReadOnlyList<RecordDigest> home, IReadOnlyList<RecordDigest> mirror, long to, out bool isComplete)

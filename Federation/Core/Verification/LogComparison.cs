@@ -42,12 +42,15 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         Done,
     }
 
+    /// <summary>The logs may have the same records in other batches, because one is on Apache Kafka or has been. So only records are compared.</summary>
+    public bool ComparesRecords { get; init => field = _listsBatches = _listsRecords = value; }
+
     /// <summary>What to ask next; null when the comparison has ended.</summary>
     public DigestRequest? Request => _step switch
     {
         Step.Done => null,
-        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches) { ListsRecords = _listsRecords },
-        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches) { ListsRecords = _listsRecords },
+        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches) { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
+        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches) { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
         Step.HomeLater or Step.MirrorLater => new(topic, partition, _laterFrom, long.MaxValue, rangeBytes) { ListsRecords = true },
         _ => new(topic, partition, 0, 0, rangeBytes),
     };
@@ -139,7 +142,23 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
 
     private void TakeRange(LogDigest home, LogDigest mirror)
     {
-        if (_listsBatches)
+        if (ComparesRecords)
+        {
+            var isCompacted = home.IsCompacted || mirror.IsCompacted;
+            var isListed = home.Records is not null && mirror.Records is not null;
+            var difference = BatchComparison.FindDamaged(home.Batches, mirror.Batches)
+                ?? (isCompacted ? CompareKeys(home, mirror, differing: 1) : isListed ? KeyComparison.FirstDifference(home.Records!, mirror.Records!, mirror.Next) : null);
+            Skipped += isListed || isCompacted ? 0 : 1;
+            if (difference is not null)
+            {
+                End(difference);
+            }
+            else
+            {
+                Advance(mirror.Next);
+            }
+        }
+        else if (_listsBatches)
         {
             // The mirror covers less than the home if it has reached its limit earlier.
             var isCompacted = home.IsCompacted || mirror.IsCompacted;

@@ -18,6 +18,9 @@ public sealed record DigestRequest(string Topic, int Partition, long From, long 
     /// <summary>Also return <see cref="LogDigest.Records"/>.</summary>
     public bool ListsRecords { get; init; }
 
+    /// <summary>The digests of records cover their headers too, because the batches cannot be compared.</summary>
+    public bool WithHeaders { get; init; }
+
     public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= MaxBytesLimit;
 }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Kernel;
@@ -12,6 +13,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
 {
     private const int BatchBytes = 24;
     private readonly List<BatchDigest> _batches = [];
+    private readonly ArrayBufferWriter<byte> _headers = new();
     private readonly long _to = Math.Min(request.To, end);
     private List<RecordDigest>? _records = request.ListsRecords ? [] : null;
     private long _readBytes;
@@ -96,7 +98,14 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
             if (record.Offset >= request.From)
             {
                 var key = record.Key.IsNull ? RecordDigest.NoKey : (ulong)SipHash.Of(record.Key.Span, secret: 0) | 1;
-                _records.Add(new(record.Offset, key, Crc32C.Compute(record.Value.Span) ^ unchecked((uint)record.Timestamp), record.Value.IsNull));
+                _headers.ResetWrittenCount();
+                if (request.WithHeaders)
+                {
+                    Mirroring.RecordComparison.WriteHeaders(record.Headers, _headers);
+                }
+
+                var value = Crc32C.Compute(record.Value.Span) ^ unchecked((uint)record.Timestamp) ^ Crc32C.Compute(_headers.WrittenSpan);
+                _records.Add(new(record.Offset, key, value, record.Value.IsNull));
             }
         }
 

@@ -62,6 +62,9 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <param name="broker">Null if no broker can be reached.</param>
     protected virtual bool Sends(GatewayRequest r, UpstreamBroker? broker, TRequest part) => true;
 
+    /// <summary>The part as it is sent, with the topic ids of the broker's cluster.</summary>
+    protected virtual TRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, TRequest part) => part;
+
     /// <summary>Removes the addresses of real brokers from a merged answer, which has the cluster's names.</summary>
     protected virtual void Clean(GatewayRequest r, TResponse response)
     {
@@ -86,7 +89,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
             Topics(request).RemoveAll(Topics(part).Contains);
             parts ??= [];
             r.ForwardedTo = remote;
-            parts.AddRange(SplitForHome(homes.Find(topics.Key!.Value, r.Connection.TenantName), part, r.Version));
+            parts.AddRange(SplitForHome(r, homes.Find(topics.Key!.Value, r.Connection.TenantName), part, r.Version));
         }
 
         return parts;
@@ -193,11 +196,12 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
 
     /// <summary>Splits a request by the brokers of a cluster.</summary>
     /// <param name="any">The broker for partitions without a known leader.</param>
-    protected List<(UpstreamBroker? Broker, TRequest Request)> Split(UpstreamCluster cluster, UpstreamBroker? any, TRequest request)
+    /// <param name="homes">Given if the cluster is another region's, which may have other topic ids.</param>
+    protected List<(UpstreamBroker? Broker, TRequest Request)> Split(UpstreamCluster cluster, UpstreamBroker? any, TRequest request, HomeClusters? homes = null)
     {
         var routes = cluster.Routes;
         var parts = LeaderSplit.ByLeader(
-            Topics(request), Partitions, (topic, partition) => Leader(Name(topic), Id(topic), Index(partition)), With);
+            Topics(request), Partitions, (topic, partition) => Leader(Name(topic), homes?.IdAtHome(Id(topic)) ?? Id(topic), Index(partition)), With);
         if (parts.Count == 0)
         {
             return [(any, request)];
@@ -220,15 +224,15 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     private bool Knows(GatewayRequest r, TTopic topic) => (r.Access is null || r.KnowsName(Id(topic))) && r.KnowsLeaders(Name(topic), Id(topic));
 
     /// <summary>Splits a request by the brokers of another region. If no broker can be reached, clients get NOT_LEADER_OR_FOLLOWER and try again.</summary>
-    private List<(UpstreamBroker? Broker, TRequest Request)> SplitForHome(UpstreamCluster? cluster, TRequest request, short version)
+    private List<(UpstreamBroker? Broker, TRequest Request)> SplitForHome(GatewayRequest r, UpstreamCluster? cluster, TRequest request, short version)
     {
         if (cluster?.Apis?.Serves((short)Key, version) != true || cluster.AnyBroker(null) is not { } any)
         {
             return [(null, request)];
         }
 
-        Topics(request).ForEach(topic => _ = cluster.Follow(Name(topic), Id(topic)));
-        return Split(cluster, any, request);
+        Topics(request).ForEach(topic => _ = cluster.Follow(Name(topic), r.Connection.Homes.IdAtHome(Id(topic))));
+        return Split(cluster, any, request, r.Connection.Homes);
     }
 
     private TResponse Refused(TRequest request, ErrorCode error)
@@ -246,7 +250,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     }
 
     private ValueTask<UpstreamReply<TResponse>?> SendAsync(GatewayRequest r, UpstreamBroker? broker, TRequest part) =>
-        Sends(r, broker, part) && broker is not null ? r.AskAsync<TResponse>(broker, part) : default;
+        Sends(r, broker, part) && broker is not null ? r.AskAsync<TResponse>(broker, WithIdsOf(r, broker, part)) : default;
 
     private async ValueTask<Answer> ServePartsAsync(GatewayRequest r, List<(UpstreamBroker? Broker, TRequest Request)> parts, List<TTopicAnswer>? refused)
     {

@@ -60,6 +60,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
             r.Tenant.Filter.Metadata(answer);
         }
 
+        HideFilling(r, answer);
         r.ToTenant(answer);
         r.Brokers.Spread(answer, r.ListedBrokers);
         if (internals is not null)
@@ -82,6 +83,16 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
         };
         r.Brokers.Spread(answer, r.ListedBrokers);
         return answer;
+    }
+
+    /// <summary>A new mirror on Apache Kafka has empty records until it has reached its home's log start.</summary>
+    private static void HideFilling(GatewayRequest r, MetadataResponse answer)
+    {
+        var (topics, region) = (r.Connection.Image?.Topics, r.Tenant.View.Region);
+        foreach (var topic in answer.Topics.Where(topic => topics?.GetValueOrDefault(topic.Name ?? "")?.KafkaReplicaIn(region) is { IsFilling: true }))
+        {
+            (topic.ErrorCode, topic.Partitions) = ((short)ErrorCode.LeaderNotAvailable, []);
+        }
     }
 
     private static ValueTask<UpstreamReply<MetadataResponse>?> AskClusterAsync(GatewayRequest r, MetadataRequest request, bool isAll) =>

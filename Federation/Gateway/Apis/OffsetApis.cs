@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
@@ -101,7 +102,15 @@ internal sealed class OffsetFetchApi : GroupsApi<OffsetFetchRequest, OffsetFetch
         });
     }
 
-    protected override void Clean(GatewayRequest r, OffsetFetchResponse response) => r.Tenant.Filter.Offsets(response);
+    protected override void Clean(GatewayRequest r, OffsetFetchResponse response)
+    {
+        // On Apache Kafka, another region's commit has its time in the metadata.
+        static string? Own(string? metadata) => metadata is null ? null : ImportedCommits.Read(metadata).Metadata;
+
+        r.Tenant.Filter.Offsets(response);
+        response.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata)));
+        response.Groups.ForEach(static group => group.Topics.ForEach(static topic => topic.Partitions.ForEach(static partition => partition.Metadata = Own(partition.Metadata))));
+    }
 
     protected override void Merge(OffsetFetchResponse into, OffsetFetchResponse part) => into.ThrottleTimeMs = Throttle(into.ThrottleTimeMs, part.ThrottleTimeMs);
 }

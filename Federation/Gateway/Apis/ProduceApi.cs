@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
@@ -65,19 +66,22 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     public override Answer? RefuseByPolicy(GatewayRequest r) =>
         r.Account?.WhyReadOnly() is { } why ? Refuse(r, (ProduceRequest)r.Message!, ErrorCode.NotEnoughReplicas, why) : null;
 
-    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, ProduceRequest request)
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ProduceRequest request)
     {
+        using var pass = r.Connection.Homes.Fence?.Enter(r.Tenant.Names.Tenant.Name) ?? default;
         var answer = request.Acks == 0 ? ServeUnansweredAsync(r, request) : base.ServeAsync(r, request);
 
         // The batches are in the queues to the brokers. Once they are sent, the next frame gets their memory, which is still in the processor's cache. If the frame waited
         // for the answer, each request in flight would need memory of its own.
         r.ReleaseFrame();
-        return answer;
+        return await answer.ConfigureAwait(false);
     }
 
     protected override List<TopicAnswer>? TakeRefused(GatewayRequest r, ProduceRequest request)
     {
         var refused = base.TakeRefused(r, request);
+        refused = KafkaHomeWrites.TakeFenced(r, request) is { } fenced ? [.. refused ?? [], .. fenced] : refused;
         return (TopicPolicies.Exist(r) || HasRefusedProducer(r, request)) && TopicPolicies.TakeRefused(r, request) is { } others ? [.. refused ?? [], .. others] : refused;
     }
 
@@ -131,9 +135,13 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         return sends;
     }
 
+    protected override ProduceRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, ProduceRequest part) =>
+        broker.Region != r.Tenant.View.Region && KafkaHomeWrites.WithHomeIds(r, part.TopicData) is { } topics ? With(part, topics) : part;
+
     protected override void Clean(GatewayRequest r, ProduceResponse response)
     {
         AnswerFilter.Endpoints(response);
+        KafkaHomeWrites.RestoreIds(r, response);
         Count(r, response);
         foreach (var topic in response.Responses)
         {
@@ -249,7 +257,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         foreach (var topic in request.TopicData)
         {
             var (name, id) = topic.TopicId == Guid.Empty ? (r.Connection.View.Names.TopicToCluster(topic.Name), Guid.Empty) : ("", r.Tenant.TopicIds.ToCluster(topic.TopicId));
-            if (remote.HomeOf(name, id) is { } home && homes.Find(home, r.Connection.TenantName)?.Follow(name, id) is { } lookUp)
+            if (remote.HomeOf(name, id) is { } home && homes.Find(home, r.Connection.TenantName)?.Follow(name, homes.IdAtHome(id)) is { } lookUp)
             {
                 (lookUps ??= []).Add(lookUp);
             }
@@ -275,7 +283,7 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
         }
 
         parts.ForEach(part => TrafficMeter.NoteSent(r.SentBatches, part.Request));
-        var told = parts.ConvertAll(part => part.Broker is null ? Task.FromResult(false) : r.TellAsync(part.Broker, part.Request).AsTask());
+        var told = parts.ConvertAll(part => part.Broker is null ? Task.FromResult(false) : r.TellAsync(part.Broker, WithIdsOf(r, part.Broker, part.Request)).AsTask());
         var isTaken = false;
         try
         {

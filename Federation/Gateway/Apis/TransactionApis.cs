@@ -20,17 +20,19 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
     protected override AddPartitionsToTxnResponse Refused(GatewayRequest r, AddPartitionsToTxnRequest request, ErrorCode error) =>
         new() { ResultsByTopicV3AndBelow = request.V3AndBelowTopics.ConvertAll(topic => Refused(topic, error)) };
 
-    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
+    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
     {
+        // The coordinator will write a marker to each of the partitions.
+        using var pass = r.Connection.Homes.Fence?.Enter(r.Tenant.Names.Tenant.Name) ?? default;
         var errors = request.V3AndBelowTopics.ConvertAll(topic => Refusal(r, request.V3AndBelowTransactionalId, topic.Name));
         if (errors.TrueForAll(static error => error == ErrorCode.None))
         {
-            return base.ServeAsync(r, request);
+            return await base.ServeAsync(r, request).ConfigureAwait(false);
         }
 
         EndTxnApi.NoteRefusal(r, request.V3AndBelowTransactionalId);
         var results = request.V3AndBelowTopics.Zip(errors, static (topic, error) => Refused(topic, error == ErrorCode.None ? ErrorCode.OperationNotAttempted : error));
-        return new(r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] }));
+        return r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] });
     }
 
     /// <summary>The answer has no field for the reason, so only the access log has it.</summary>
@@ -42,7 +44,9 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
             return error;
         }
 
-        return TenantNames.IsInternalTopic(topic) ? ErrorCode.InvalidTopicException : ErrorCode.None;
+        return TenantNames.IsInternalTopic(topic) ? ErrorCode.InvalidTopicException
+            : KafkaHomeWrites.IsFenced(r, topic, Guid.Empty) ? ErrorCode.ConcurrentTransactions
+            : ErrorCode.None;
     }
 
     private static AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult Refused(Topic topic, ErrorCode error) => new()

@@ -84,6 +84,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>The homes in other regions when a part of the request was forwarded to them; null if none was.</summary>
     public RemoteHomes? ForwardedTo { get; set; }
 
+    /// <summary>This region's topic ids, by the other ids with which they were forwarded; null if there are none.</summary>
+    public Dictionary<Guid, Guid>? OwnTopicIds { get; set; }
+
     /// <summary>The most bytes that the tenant's quota allows for the answer to a fetch; null: any number.</summary>
     public long? MaxAnswerBytes { get; set; }
 

@@ -37,6 +37,15 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
     /// <summary>Disconnects from clusters that were removed.</summary>
     public void CloseOutdated() => _connections.CloseOutdated();
 
+    /// <inheritdoc cref="GatewayOptions.Fence"/>
+    public WriteFence? Fence => options.Fence;
+
+    /// <summary>The id that a topic's home has for it, by its id in this region. On Apache Kafka, they differ.</summary>
+    public Guid IdAtHome(Guid id) => id != Guid.Empty && Topics.Find("", id) is { } topic ? topic.IdIn(topic.Home) ?? id : id;
+
+    /// <summary>See <see cref="FederatedTopic.IsRebuilt"/>. Finds the topic as <see cref="NameOf"/> does.</summary>
+    public bool IsRebuilt(string name, Guid id) => options.Directory?.Image.Topics.GetValueOrDefault(NameOf(name, id)) is { IsRebuilt: true };
+
     /// <summary>Whether the home of any topic is moving.</summary>
     public bool AreMoving => _moving.IsAny;
 
@@ -54,7 +63,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
         if (step.Move.To != options.Region)
         {
             // Connect to the new home in the meantime.
-            _ = Find(step.Move.To, tenant)?.Follow(name, id);
+            _ = Find(step.Move.To, tenant)?.Follow(name, id == Guid.Empty ? id : step.NextId ?? id);
         }
 
         return step.Ended;
@@ -69,7 +78,7 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
 
     /// <summary>A topic's name on the clusters: the given one or, if that is empty, that of the federated topic with the id. Empty if there is none.</summary>
     public string NameOf(string name, Guid id) =>
-        name.Length > 0 ? name : options.Directory?.Image.Topics.Values.FirstOrDefault(known => known.HomeId == id)?.ClusterName ?? "";
+        name.Length > 0 ? name : options.Directory?.Image.Topics.Values.FirstOrDefault(known => known.IdIn(options.Region) == id)?.ClusterName ?? "";
 
     /// <summary>Notes that a home has acknowledged a forwarded write. If the home is lost, this proves that it had the record.</summary>
     /// <param name="topic">The topic when the write was forwarded. It may have another home by now.</param>

@@ -68,7 +68,7 @@ internal sealed class MovingHomes : IDisposable
                 // The next step replaces the last one at once, so that no write passes between them.
                 if (topic is { Move: not null })
                 {
-                    Add(new(name, topic, _options.Clock));
+                    Add(new(name, topic, _options.Region, _options.Clock));
                 }
 
                 if (known is not null)
@@ -99,15 +99,19 @@ internal sealed class MovingHomes : IDisposable
         private readonly TaskCompletionSource _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <param name="name">The topic's name on the clusters.</param>
-        public Step(string name, FederatedTopic topic, Clock clock)
+        public Step(string name, FederatedTopic topic, Kernel.Ids.RegionId region, Clock clock)
         {
-            (Name, Id, Move) = (name, topic.HomeId, topic.Move!);
+            (Name, Id, NextId, Move) = (name, topic.IdIn(region), topic.IdIn(topic.Move!.To), topic.Move);
             Ended = Task.WhenAny(_end.Task, Task.Delay(StepLimit, clock.Provider));
         }
 
         public string Name { get; }
 
+        /// <summary>The topic's id in the gateway's region.</summary>
         public Guid? Id { get; }
+
+        /// <summary>Its id at the new home.</summary>
+        public Guid? NextId { get; }
 
         public TopicMove Move { get; }
 

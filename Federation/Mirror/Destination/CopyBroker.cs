@@ -11,18 +11,19 @@ using Protocol.Wire.Messages;
 namespace Federation.Mirror.Destination;
 
 /// <summary>
-/// Writes mirrored records to the local cluster: sends MirrorOpen and MirrorAppend to the partitions' leaders. The two have separate connections, because
+/// Writes mirrored records to Federation's brokers: sends MirrorOpen and MirrorAppend to the partitions' leaders. The two have separate connections, because
 /// MirrorOpen waits for the metadata log, and a broker answers in order. Owned by a <see cref="MirrorLoop"/>.
 /// </summary>
 /// <param name="secret">The federation's secret; empty if the brokers do not ask for it.</param>
 /// <param name="time">The clock for appends; null: the system's.</param>
 internal sealed class CopyBroker(
-    ClusterAddress cluster, string clientId, ReadOnlyMemory<byte> secret, Action<MirrorInput> post, TimeProvider? time = null) : IAsyncDisposable
+    ClusterAddress cluster, string clientId, ReadOnlyMemory<byte> secret, Action<MirrorInput> post, TimeProvider? time = null) : IMirrorDestination
 {
     private readonly ClusterClient _opens = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
     private readonly ConcurrentDictionary<DnsEndPoint, ClusterConnection> _appends = [];
     private readonly ConcurrentDictionary<(Guid Topic, int Partition), DnsEndPoint> _leaders = [];
     private readonly CancellationTokenSource _closing = new();
+    private readonly RebuiltAppends _rebuilt = new();
 
     /// <summary>Opens a copy; the answer arrives as an input.</summary>
     public async Task OpenAsync(MirrorEffect.OpenCopy open)
@@ -52,9 +53,7 @@ internal sealed class CopyBroker(
         catch (Exception e) when (BrokerFailure.Is(e))
         {
             _opens.AskAnother(broker.Broker);
-            answer = broker.HasEnded && !await CanHaveMirrorsAsync(broker).ConfigureAwait(false)
-                ? new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.UnsupportedVersion, MirrorSupport.Missing, [])
-                : new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.NetworkException, e.Message, []);
+            answer = new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.NetworkException, e.Message, []);
         }
 
         post(answer);
@@ -63,10 +62,12 @@ internal sealed class CopyBroker(
     /// <summary>Appends to a copy and gives the payloads back; the answer arrives as an input. Appends leave in the order of the calls.</summary>
     public async Task AppendAsync(MirrorEffect.Append append)
     {
-        using var joined = Join(append.Payloads);
+        using var joined = append.Target is { IsRebuilt: true } ? null : Join(append.Payloads);
         MirrorInput answer;
         try
         {
+            var records = append.Target is { IsRebuilt: true } ? new(await _rebuilt.FitAsync(append, LeaderOf(append)).ConfigureAwait(false))
+                : joined is not null ? new(joined.Memory) : append.Payloads is [var only] ? new(only.Bytes) : WireRecords.Empty;
             var request = new MirrorAppendRequest
             {
                 TopicId = append.TopicId,
@@ -79,7 +80,7 @@ internal sealed class CopyBroker(
                         Index = append.Partition,
                         SourceLogStartOffset = append.SourceLogStart,
                         CompleteFrom = append.CompleteFrom,
-                        Records = joined is not null ? new(joined.Memory) : append.Payloads is [var only] ? new(only.Bytes) : WireRecords.Empty,
+                        Records = records,
                     },
                 ],
             };
@@ -92,6 +93,10 @@ internal sealed class CopyBroker(
         catch (Exception e) when (BrokerFailure.Is(e))
         {
             answer = Failed(append, e.Message);
+        }
+        catch (InvalidDataException e)
+        {
+            answer = Failed(append, e.Message) with { Error = ErrorCode.CorruptMessage };
         }
 
         foreach (var payload in append.Payloads)
@@ -109,20 +114,6 @@ internal sealed class CopyBroker(
         foreach (var connection in _appends.Values)
         {
             await connection.DisposeAsync().ConfigureAwait(false);
-        }
-    }
-
-    /// <summary>Whether the cluster can have mirrors. Also true if the broker cannot be reached: the replica is then opened again soon.</summary>
-    private async Task<bool> CanHaveMirrorsAsync(ClusterConnection broker)
-    {
-        using var limit = new CancellationTokenSource(ClusterConnection.QueryLimit);
-        try
-        {
-            return await MirrorSupport.AskAsync(cluster, broker.Broker, clientId, limit.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (BrokerFailure.Is(e))
-        {
-            return true;
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private readonly LinkRoute _route;
     private readonly MirrorMachine _machine;
     private readonly ReactorLoop<MirrorInput, MirrorEffect> _loop;
-    private readonly CopyBroker _copies;
+    private readonly MirrorDestination _copies;
     private readonly TransactionSupport _transactions;
     private readonly Action<MirrorLoop> _failed;
     private readonly Lock _streamGate = new();
@@ -48,7 +48,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         _machine = new(options.Region, source, options.Settings, new Prng((ulong)Random.Shared.NextInt64()));
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
-        _copies = new(options.Cluster, $"federation-mirror-{source}", options.Secret, _loop.Post);
+        _copies = new(options, $"federation-mirror-{source}", _loop.Post, Fail);
         _transactions = new(options.Cluster, $"federation-mirror-{source}", options.Clock);
     }
 

@@ -1,3 +1,5 @@
+using Federation.Clusters;
+using Federation.Core.Homes;
 using Hosting;
 using Protocol.Transport.Clusters;
 using Protocol.Wire.Messages;
@@ -6,7 +8,7 @@ namespace Federation.Mirror.Destination;
 
 /// <summary>
 /// Finds out whether all brokers of the local cluster keep track of transactions. Until then, its mirrors must not get records of open or aborted transactions: an older
-/// broker would show them, also after its upgrade. Thread-safe.
+/// broker would show them, also after its upgrade. Mirrors on Apache Kafka never get them. Thread-safe.
 /// </summary>
 internal sealed class TransactionSupport(ClusterAddress cluster, string clientId, Clock clock) : IAsyncDisposable
 {
@@ -14,6 +16,7 @@ internal sealed class TransactionSupport(ClusterAddress cluster, string clientId
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(1);
 
     private readonly ClusterClient _client = new(cluster, clientId, limit: ClusterConnection.QueryLimit);
+    private readonly KindProbe _kind = new(cluster, clientId, clock.Provider);
     private volatile bool _isKnown;
 
     /// <summary>False also if the cluster does not answer. Once true, it stays true, because older brokers cannot join such a cluster.</summary>
@@ -26,6 +29,11 @@ internal sealed class TransactionSupport(ClusterAddress cluster, string clientId
 
         try
         {
+            if (await _kind.AskAsync(cancel).ConfigureAwait(false) == ClusterKind.ApacheKafka)
+            {
+                return false;
+            }
+
             var question = new ApiVersionsRequest { ClientSoftwareName = "federation-mirror", ClientSoftwareVersion = "1" };
             var answer = await _client.WithAnyBrokerAsync(() => _client.AskAsync<ApiVersionsRequest, ApiVersionsResponse>(question, short.MaxValue, cancel))
                 .ConfigureAwait(false);

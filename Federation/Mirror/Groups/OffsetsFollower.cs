@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Clusters;
 using Federation.Core.Bundles;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
@@ -38,10 +39,10 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly PendingCommits _pending = new();
     private readonly ClusterClient _cluster;
-    private readonly OffsetsImport _import;
+    private readonly KindProbe _kind;
     private readonly SavedProgress _saved;
     private readonly Task _loop;
-    private bool _canImport;
+    private (ClusterKind Kind, IOffsetsDestination Offsets)? _destination;
     private FollowProgress? _progress;
     private Instant _nextSave;
 
@@ -59,7 +60,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         {
             Limit = ClusterConnection.AppendLimit, LookUpLimit = ClusterConnection.QueryLimit, HasFixedVersions = true,
         }.Open();
-        _import = new(_cluster, _pending, LinkProof.Of(options.Secret.Span, ApiKey.ImportOffsets));
+        _kind = new(options.Cluster, ClientId, options.Clock.Provider);
         _saved = new(_cluster, route.Source.Cluster);
         _loop = Task.Run(RunAsync);
     }
@@ -71,6 +72,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         // This also ends a request that the loop waits for.
         await _cluster.DisposeAsync().ConfigureAwait(false);
         await _loop.ConfigureAwait(false);
+        await (_destination?.Offsets.DisposeAsync() ?? default).ConfigureAwait(false);
         _stop.Dispose();
     }
 
@@ -83,13 +85,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 LeaveOutRemovedRecords(_options.View.Image);
                 if (_options.LinkOf(_source) is { } address)
                 {
-                    if (!await CanImportAsync().ConfigureAwait(false))
-                    {
-                        _options.Logger.LogInformation("the cluster of {Region} cannot import the committed offsets of {Source}: only Federation's brokers can", _options.Region, _source);
-                        return;
-                    }
-
-                    await FollowAsync(address).ConfigureAwait(false);
+                    await FollowAsync(address, await FindDestinationAsync().ConfigureAwait(false)).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (e is RpcException || BrokerFailure.Is(e))
@@ -105,21 +101,20 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         }
     }
 
-    /// <summary>Whether this region's cluster can import offsets. Only brokers that can have mirrors can.</summary>
-    private async Task<bool> CanImportAsync()
+    private async Task<IOffsetsDestination> FindDestinationAsync()
     {
-        if (!_canImport)
+        var kind = await _kind.AskAsync(_stop.Token).ConfigureAwait(false);
+        if (_destination?.Kind != kind)
         {
-            using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-            limit.CancelAfter(ClusterConnection.QueryLimit);
-            await AskClusterAsync(async () => _canImport = await MirrorSupport.AskAsync(_cluster.Cluster, _cluster.Current, ClientId, limit.Token).ConfigureAwait(false))
-                .ConfigureAwait(false);
+            await (_destination?.Offsets.DisposeAsync() ?? default).ConfigureAwait(false);
+            _destination = (kind, kind == ClusterKind.ApacheKafka ? new KafkaOffsetsImport(_options, _cluster, _pending)
+                : new OffsetsImport(_cluster, _pending, LinkProof.Of(_options.Secret.Span, ApiKey.ImportOffsets)));
         }
 
-        return _canImport;
+        return _destination.Value.Offsets;
     }
 
-    private async Task FollowAsync(Uri address)
+    private async Task FollowAsync(Uri address, IOffsetsDestination destination)
     {
         if (_progress is not { } progress)
         {
@@ -159,7 +154,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
 
             if (message.ActiveGroups.Count > 0)
             {
-                await AskClusterAsync(() => _import.KeepAsync(message.ActiveGroups)).ConfigureAwait(false);
+                await AskClusterAsync(() => destination.KeepAsync(message.ActiveGroups)).ConfigureAwait(false);
             }
 
             if (message.Positions.Count > 0 || _pending.Count > MaxPending)
@@ -169,7 +164,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 _pending.Remove(commit => CommitRules.IsOfDeletedGroup(commit, image)
                     || (image.Topics.TryGetValue(commit.Topic, out var topic) && !_route.Serves(image, topic.Tenant)));
                 _pending.RemoveForOtherTopics(topic => image.Topics.GetValueOrDefault(topic)?.HomeId, OtherTopicTimeout, now);
-                await AskClusterAsync(() => _import.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
+                await AskClusterAsync(() => destination.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
 
             if (message.Positions.Count > 0 && now >= _nextSave)
@@ -210,7 +205,10 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private List<string> FindNewTopics(FollowProgress progress)
     {
         var image = _options.View.Image;
-        progress.NoteBundles(image.Topics.Where(topic => image.BundleOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => image.BundleOf(topic.Value)!.ChangedMs));
+
+        // A mirror on Apache Kafka that is created again has another id, and has lost its offsets.
+        long? VersionOf(FederatedTopic topic) => image.BundleOf(topic)?.ChangedMs ?? topic.KafkaReplicaIn(_options.Region)?.TopicId.GetHashCode();
+        progress.NoteBundles(image.Topics.Where(topic => VersionOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => VersionOf(topic.Value)!.Value));
         var shared = image.Topics.Where(topic => topic.Value.IsIn(_options.Region) && topic.Value.IsIn(_source) && _route.Serves(image, topic.Value.Tenant))
             .Select(topic => topic.Key).ToList();
         return [.. progress.FindNewTopics(shared).Take(MaxNewTopics)];

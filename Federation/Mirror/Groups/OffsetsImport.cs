@@ -6,16 +6,16 @@ using Protocol.Wire.Messages;
 namespace Federation.Mirror.Groups;
 
 /// <summary>
-/// Stores offsets that consumer groups committed in another region in this region's cluster. Methods throw the same exceptions as
+/// Stores offsets that consumer groups committed in another region in Federation's brokers. Methods throw the same exceptions as
 /// <see cref="ClusterConnection.CallAsync"/>. Only the loop of one follower uses it.
 /// </summary>
 /// <param name="proof">Shows the brokers that this process knows the federation's secret.</param>
-internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pending, byte[] proof)
+internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pending, byte[] proof) : IOffsetsDestination
 {
     private const int MaxImportsPerRequest = 1000;
 
-    /// <summary>Imports pending commits once. Those beyond the end of a replica stay pending.</summary>
-    /// <param name="canImport">Whether a commit can be imported now. The others stay pending.</param>
+    public ValueTask DisposeAsync() => default;
+
     public async Task ImportAsync(Func<GroupCommit, bool> canImport)
     {
         var unreached = new List<GroupCommit>();
@@ -43,7 +43,6 @@ internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pendin
         }
     }
 
-    /// <summary>Keeps the offsets of groups that have members in the other region from expiring here. Groups without offsets here are ignored.</summary>
     public async Task KeepAsync(IEnumerable<string> groups)
     {
         var moved = await ReportAsync(groups).ConfigureAwait(false);

@@ -59,6 +59,7 @@ internal sealed class GatewayPart : IRegionPart
             Tokens = role.Tokens,
             MaxSession = role.MaxSession,
             Directory = ledger,
+            Fence = context.Federation.Fence,
             Execute = command => ledger.ExecuteAsync(command),
             Cluster = context.Cluster,
             Clusters = context.Clusters,

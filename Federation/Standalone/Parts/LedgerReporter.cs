@@ -12,6 +12,9 @@ internal sealed class LedgerReporter : IRegionPart
     /// <summary>The report is repeated without a change too, for a control node that has started meanwhile.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
+    /// <summary>The same while a move waits for writes that are in flight.</summary>
+    private static readonly TimeSpan WritesInterval = TimeSpan.FromMilliseconds(10);
+
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
@@ -29,17 +32,17 @@ internal sealed class LedgerReporter : IRegionPart
     {
         while (!_stop.IsCancellationRequested)
         {
-            var version = context.Ledger.Image.Version;
+            var (version, settled) = (context.Ledger.Image.Version, context.Federation.Fence.SettledVersion);
             try
             {
-                await (context.Federation.Peers.Find(context.Region)?.NoteLedgerAsync(node, version, _stop.Token) ?? Task.CompletedTask).ConfigureAwait(false);
+                await (context.Federation.Peers.Find(context.Region)?.NoteLedgerAsync(node, settled, _stop.Token) ?? Task.CompletedTask).ConfigureAwait(false);
             }
             catch (Exception)
             {
                 // The control node is down, or has an older version. The next report replaces this one.
             }
 
-            using var due = new CancellationTokenSource(Interval, context.Clock.Provider);
+            using var due = new CancellationTokenSource(settled < version ? WritesInterval : Interval, context.Clock.Provider);
             using var both = CancellationTokenSource.CreateLinkedTokenSource(due.Token, _stop.Token);
             await context.Ledger.UntilAsync(image => image.Version != version, both.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -202,13 +202,14 @@ internal sealed class RegistryPart : IRegionPart
 
     private ISchemaLog OpenLog(string tenant)
     {
-        var log = new PlacedSchemaLog(_context.Clusters, tenant, cluster => new KafkaSchemaLog(new KafkaSchemaLogOptions
+        var stored = new PlacedSchemaLog(_context.Clusters, tenant, cluster => new KafkaSchemaLog(new KafkaSchemaLogOptions
         {
             Cluster = cluster.Address,
             Topic = SchemaLogs.ClusterTopicOf(tenant),
             MakesTopic = false,
             Clock = _context.Clock,
         }));
+        var log = new FencedSchemaLog(stored, _context.Federation.Fence, _logs, tenant);
         return _context.Federation.Tenants.Names.Contains(tenant) ? log : new FirstUseLog(log, _logs, tenant);
     }
 

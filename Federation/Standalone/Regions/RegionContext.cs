@@ -23,6 +23,9 @@ public sealed record FederationContext
     /// <summary>The federation's ledger, stored by this process or replicated from a control node.</summary>
     public required IControlLedger Ledger { get; init; }
 
+    /// <summary>Stops the writes of this process while a home on Apache Kafka changes.</summary>
+    public required WriteFence Fence { get; init; }
+
     /// <summary>The federation's secret, the same on all machines.</summary>
     public required byte[] Secret { get; init; }
 

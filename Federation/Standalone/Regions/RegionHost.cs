@@ -35,6 +35,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
     public string? Node => _context.Federation.Node;
 
+    public long? SettledVersion => _context.Federation.Fence.SettledVersion;
+
     /// <summary>Whether the process has started, and all parts can serve requests.</summary>
     public bool IsReady => NotReadyReason is null;
 

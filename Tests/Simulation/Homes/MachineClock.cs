@@ -20,7 +20,7 @@ internal sealed class MachineClock(RegionProcess process, double speed) : TimePr
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new MachineTimer(process, () => callback(state));
+        var timer = new SimulatedTimer((delay, action) => process.After(DelayMs(delay), action), () => callback(state));
         timer.Change(dueTime, period);
         return timer;
     }
@@ -30,35 +30,4 @@ internal sealed class MachineClock(RegionProcess process, double speed) : TimePr
 
     /// <summary>How long a time on this machine takes in the simulation. At least one millisecond, so that time goes on.</summary>
     public int DelayMs(TimeSpan time) => (int)Math.Clamp(Math.Ceiling(time.TotalMilliseconds / speed), 1, LongestDelayMs);
-
-    /// <summary>Elapses once. The production code that runs here uses no periodic timers.</summary>
-    private sealed class MachineTimer(RegionProcess process, Action elapsed) : ITimer
-    {
-        private int _changes;
-
-        public bool Change(TimeSpan dueTime, TimeSpan period)
-        {
-            var change = ++_changes;
-            if (dueTime != Timeout.InfiniteTimeSpan)
-            {
-                process.After(process.Machine.DelayMs(dueTime), () =>
-                {
-                    if (change == _changes)
-                    {
-                        elapsed();
-                    }
-                });
-            }
-
-            return true;
-        }
-
-        public void Dispose() => _changes++;
-
-        public ValueTask DisposeAsync()
-        {
-            Dispose();
-            return default;
-        }
-    }
 }

@@ -1,0 +1,62 @@
+using System.Globalization;
+using Federation.Core.Groups;
+
+namespace Federation.Core.ApacheKafka;
+
+/// <summary>
+/// Decides which commits of other regions are stored on Apache Kafka. Kafka gives each commit the present time, so a copied one would return to its region as the newest.
+/// Therefore its metadata begins with its original time, which readers of the log and gateways take out again. Pure; not thread-safe.
+/// </summary>
+public sealed class ImportedCommits
+{
+    private const string Mark = "federation@";
+
+    // Kafka's default for offset.metadata.max.bytes.
+    private const int MaxMetadataChars = 4096;
+
+    // The cluster's last commit of each group and partition.
+    private readonly Dictionary<string, Dictionary<(string Topic, int Partition), GroupCommit>> _stored = new(StringComparer.Ordinal);
+
+    /// <summary>The metadata with which a commit is stored. If the client's own leaves no room, it is left out: without the time, groups could go back.</summary>
+    public static string MetadataOf(GroupCommit commit) =>
+        string.Create(CultureInfo.InvariantCulture, $"{Mark}{commit.CommittedMs};") is var mark && mark.Length + commit.Metadata.Length > MaxMetadataChars ? mark : mark + commit.Metadata;
+
+    /// <summary>The metadata as the client has committed it, and the original time if it is that of a copied commit.</summary>
+    public static (string Metadata, long? CommittedMs) Read(string metadata) =>
+        metadata.StartsWith(Mark, StringComparison.Ordinal) && metadata.IndexOf(';', StringComparison.Ordinal) is > 0 and var end
+        && long.TryParse(metadata.AsSpan(Mark.Length..end), NumberStyles.None, CultureInfo.InvariantCulture, out var time) ? (metadata[(end + 1)..], time) : (metadata, null);
+
+    /// <summary>Takes a commit or a removal that the cluster has stored.</summary>
+    public void Note(GroupCommit commit)
+    {
+        if (!commit.IsRemoval)
+        {
+            _stored.TryAdd(commit.Group, []);
+            _stored[commit.Group][(commit.Topic, commit.Partition)] = commit;
+        }
+        else if (_stored.TryGetValue(commit.Group, out var group) && group.Remove((commit.Topic, commit.Partition)) && group.Count == 0)
+        {
+            _stored.Remove(commit.Group);
+        }
+    }
+
+    /// <summary>The stored commits of a group.</summary>
+    public IEnumerable<GroupCommit> Of(string group) => _stored.GetValueOrDefault(group)?.Values ?? Enumerable.Empty<GroupCommit>();
+
+    /// <summary>What to do with another region's commit.</summary>
+    /// <param name="end">The end of the local replica; -1 if it is not known.</param>
+    /// <returns>The commit to store now, or null; and whether to ask again later, because the replica is still shorter.</returns>
+    public (GroupCommit? Store, bool IsPending) Decide(GroupCommit commit, long end)
+    {
+        var stored = _stored.GetValueOrDefault(commit.Group)?.GetValueOrDefault((commit.Topic, commit.Partition));
+        if (stored is null ? commit.IsStored : (stored.CommittedMs, stored.Offset).CompareTo((commit.CommittedMs, commit.Offset)) >= 0)
+        {
+            // The group was deleted here after a lower offset had been stored, or it has a later commit.
+            return (null, false);
+        }
+
+        var lowered = commit with { Offset = Math.Min(commit.Offset, end) };
+        var isSame = stored is not null && (stored.CommittedMs, stored.Offset) == (lowered.CommittedMs, lowered.Offset);
+        return (end < 0 || isSame ? null : lowered, end < commit.Offset);
+    }
+}

@@ -1,0 +1,34 @@
+using System.Net;
+using Federation.Core.RegionControl;
+using Protocol.Wire.Codec;
+
+namespace Federation.Core.ApacheKafka;
+
+/// <summary>One request of the public Kafka protocol. It is the only effect that procedures have on Apache Kafka. It may take effect also if it fails, and even later.</summary>
+/// <param name="Broker">Null for any broker.</param>
+/// <param name="MaxVersion">The highest version that the procedure understands.</param>
+public abstract record KafkaCall(DnsEndPoint? Broker, short MaxVersion) : RegionCall.Of<object>
+{
+    /// <summary>Passes the call, with the types of its messages, to a host.</summary>
+    public abstract T SendWith<T>(IKafkaSender<T> sender);
+}
+
+/// <inheritdoc/>
+public sealed record KafkaCall<TRequest, TResponse>(DnsEndPoint? Broker, TRequest Request, short MaxVersion) : KafkaCall(Broker, MaxVersion)
+    where TRequest : IWireMessage<TRequest>, new()
+    where TResponse : class, IWireMessage<TResponse>, new()
+{
+    /// <summary>Valid once the procedure continues without a failure.</summary>
+    public TResponse Answer => (TResponse)Result;
+
+    public override T SendWith<T>(IKafkaSender<T> sender) => sender.Send(this);
+}
+
+/// <summary>Sends requests to a cluster.</summary>
+/// <typeparam name="T">How the host gets an answer.</typeparam>
+public interface IKafkaSender<out T>
+{
+    T Send<TRequest, TResponse>(KafkaCall<TRequest, TResponse> request)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : class, IWireMessage<TResponse>, new();
+}

@@ -1,0 +1,219 @@
+using Federation.Core.Clusters;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using Protocol.Wire;
+using Protocol.Wire.Records;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.ApacheKafka;
+
+/// <summary>
+/// Carries out one call of the region's procedures on Apache Kafka. Federation's brokers store each replica's home and fencing epoch, and refuse writes by them. Kafka
+/// does neither. So the ledger stands in for that state, and gateways refuse the writes. Create one for each call. Pure.
+/// </summary>
+/// <param name="machine">Runs the procedure.</param>
+/// <param name="find">Returns the ledger's topic with a <see cref="FederatedTopic.HomeId"/>; null if there is none.</param>
+public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid, FederatedTopic?> find)
+{
+    // The task is repeated. Meanwhile, other topics need the machine's calls.
+    private static readonly TimeSpan GatewayLimit = TimeSpan.FromSeconds(2);
+    private const int PartitionsAtOnce = 8;
+
+    /// <summary>The call's result, once the procedure has ended.</summary>
+    public object? Result { get; private set; }
+
+    /// <summary>Whether a call is carried out in another way on Apache Kafka.</summary>
+    public static bool Serves(RegionCall call) => call is CountPartitions or AlterHome or ReadReplicas { Region: null } or OpenReplica or AppendRecords or KeepFork or DiscardFork;
+
+    /// <summary>The procedure for a call that it serves. It makes none of these calls itself.</summary>
+    public IEnumerable<RegionCall> CarryOut(RegionCall call) => call switch
+    {
+        CountPartitions count => Count(find(count.TopicId)),
+        AlterHome alter => Alter(find(alter.TopicId), alter.Task),
+        ReadReplicas read => Read([.. read.Topics.Select(find).OfType<FederatedTopic>()]),
+        OpenReplica open => Open(open.Topic, open.Partitions),
+        AppendRecords append => Append(append),
+        DiscardFork discard => Discard(discard.Topic, discard.Fork),
+        _ => [new Fail(ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNot(Guarantee.Forks)!)],
+    };
+
+    private IEnumerable<RegionCall> Count(FederatedTopic? topic)
+    {
+        Result = 0;
+        if (topic is not null)
+        {
+            var kafka = new KafkaTopic(topic.ClusterName);
+            yield return kafka.Find();
+            Result = kafka.Id == topic.IdIn(region) ? kafka.Leaders.Count : 0;
+        }
+    }
+
+    private IEnumerable<RegionCall> Read(List<FederatedTopic> topics)
+    {
+        // During an upgrade, the ledger cannot note the replicas yet. The rules for repairs would then take the cluster for one of Federation's.
+        if (!topics.Exists(topic => topic.IsOnKafka(region)) && topics.Exists(topic => topic.Home == region))
+        {
+            yield break;
+        }
+
+        var replicas = topics.Where(topic => topic.KafkaReplicaIn(region) is not { IsFilling: true }).Select(static topic => (Topic: topic, Kafka: new KafkaTopic(topic.ClusterName))).ToList();
+        yield return All.One(KafkaTopic.Find(replicas.Select(static replica => replica.Kafka)));
+        replicas.RemoveAll(replica => replica.Kafka.Id != replica.Topic.IdIn(region));
+        var ends = replicas.ToDictionary(static replica => replica.Kafka, static replica => replica.Kafka.Leaders.Select(static _ => -1L).ToArray());
+        yield return KafkaTopic.ReadOffsets(ends.SelectMany(static log => log.Value.Select((_, i) => (log.Key, i))), LogPlace.Committed, (kafka, i, end) => ends[kafka][i] = end);
+        Result = replicas.ConvertAll(replica => new ReplicaState(replica.Topic.HomeId!.Value, SourceOf(replica.Topic), replica.Topic.FencingEpoch, ends[replica.Kafka]));
+    }
+
+    /// <summary>What Federation's brokers would say after the topic's task.</summary>
+    private string? SourceOf(FederatedTopic topic) =>
+        topic.Home != region || topic.IsStartUnknown ? topic.Home.Name : topic.IsHandingOver ? topic.Move!.To.Name : null;
+
+    private IEnumerable<RegionCall> Alter(FederatedTopic? topic, HomeTask task)
+    {
+        Result = new AlterAnswer(ErrorCode.UnknownTopicId, "it does not have the topic", [], []);
+        if (topic is null)
+        {
+            yield break;
+        }
+
+        if (topic.FencingEpoch != task.FencingEpoch || task.NeedsLease || (task.DeletesMirror && topic.IsIn(region)))
+        {
+            var why = task.NeedsLease ? ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNot(Guarantee.AutomaticFailover) : "the topic has changed";
+            Result = new AlterAnswer(ErrorCode.FencedLeaderEpoch, why, [], []);
+            yield break;
+        }
+
+        var kafka = new KafkaTopic(topic.ClusterName);
+        yield return All.One(kafka.FindSurely());
+        if (kafka.Id != topic.IdIn(region) || task.DeletesMirror)
+        {
+            yield return All.One(kafka.Id == topic.IdIn(region) ? kafka.Delete() : []);
+            yield break;
+        }
+
+        long[] ends = [];
+        if (task.Step is HomeStep.Fenced or HomeStep.Rejoined)
+        {
+            yield return All.One(Fence(topic, kafka));
+            yield return All.One(topic.KafkaBug == KafkaBug.TransactionsNotEnded ? [kafka.ReadOffsets(LogPlace.Stable, out ends)] : kafka.ReadFinalEnds(read => ends = read));
+        }
+        else if (task.Step != HomeStep.None)
+        {
+            yield return kafka.ReadOffsets(LogPlace.Committed, out ends);
+        }
+
+        if (Array.IndexOf(ends, -1) is >= 0 and var leaderless)
+        {
+            yield return new Fail($"partition {leaderless} has no leader");
+        }
+
+        if (task.Step == HomeStep.Promoted && topic.IsPromoting)
+        {
+            yield return All.One(new KafkaSettings(kafka, MirroredConfigs.Choose(topic.Configs)).Apply());
+
+            // A late batch of the lost home would follow newer records. But producers must not wait for a cluster that refuses markers.
+            var fences = Enumerable.Range(0, topic.Move!.IsFailover ? ends.Length : 0).Select(i => new[] { All.One(new KafkaLog(machine, kafka, i).FenceLinks()) with { MayFail = true } });
+            yield return new All(fences, PartitionsAtOnce);
+        }
+
+        Result = new AlterAnswer(ErrorCode.None, null, ends, []);
+    }
+
+    /// <summary>Returns when no gateway and no coordinator writes to the replica any more.</summary>
+    private IEnumerable<RegionCall> Fence(FederatedTopic topic, KafkaTopic kafka)
+    {
+        if (!topic.IsOnKafka(region))
+        {
+            // Gateways refuse writes only if the ledger says that the home is on Kafka.
+            yield return All.One(KafkaReplicas.Note(topic, region, kafka.Id, isFilling: false));
+        }
+
+        // A mirror that becomes the home has had no writes. After a failover, other regions may be lost, and what their gateways still write becomes a fork.
+        if (topic.Home == region && topic.Move is { IsFailover: true, IsRestore: false })
+        {
+            yield break;
+        }
+
+        var isPlanned = topic.Home == region && topic.IsHandingOver;
+        var waits = (isPlanned ? topic.Mirrors.Add(region) : [region]).Where(_ => topic.KafkaBug != KafkaBug.GatewaysNotAwaited)
+            .Select(other => new AwaitGateways(other, machine.Image.Version) { Limit = GatewayLimit, MayFail = true }).ToList();
+        yield return All.Calls(waits);
+        if (isPlanned && waits.Find(static wait => wait is not { Failure: null, Result: [] }) is { } silent)
+        {
+            yield return new Fail($"only gateways can stop writes to Apache Kafka, and not all in {silent.Region} have confirmed that. "
+                + "Start the processes that `fed status` names, or remove them with `fed region forget`");
+        }
+
+        if (topic.KafkaBug != KafkaBug.TransactionsNotEnded)
+        {
+            yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName));
+        }
+    }
+
+    private IEnumerable<RegionCall> Open(FederatedTopic topic, int partitions)
+    {
+        var kafka = new KafkaTopic(topic.ClusterName);
+        yield return All.One(kafka.FindSurely());
+        if (kafka.Id != topic.IdIn(region))
+        {
+            yield return All.One(KafkaReplicas.Create(topic, kafka));
+            yield return All.One(KafkaReplicas.Note(topic, region, kafka.Id, isFilling: false));
+        }
+
+        yield return All.One(kafka.Grow(partitions));
+    }
+
+    /// <summary>The other replica has open and aborted transactions too. So the copy ends before the first transaction, as if the replicas differed there.</summary>
+    private IEnumerable<RegionCall> Append(AppendRecords append)
+    {
+        var (topic, kafka) = (find(append.Topic.HomeId!.Value), new KafkaTopic(append.Topic.ClusterName));
+        yield return kafka.Find();
+        if (topic is null || topic.FencingEpoch != append.Topic.FencingEpoch || !topic.IsStartUnknown || kafka.Id != topic.IdIn(region))
+        {
+            yield return new Fail("the topic has changed");
+        }
+
+        var batches = RebuiltBatches.Split([append.Records]);
+        var plain = batches.TakeWhile(static batch => new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
+        var log = new KafkaLog(machine, kafka, append.Partition) { Bug = topic!.KafkaBug };
+        var isCompacted = ForkSearch.IsCompacted(topic);
+        yield return All.One(new KafkaSettings(kafka, KafkaSettings.OfMirror(MirroredConfigs.Choose(topic.Configs))).Apply());
+        var attempt = All.One(log.Append(new(plain, append.CompleteFrom, append.LogStart) { IsCompacted = isCompacted, IsHidden = !isCompacted })) with { MayFail = true };
+        yield return attempt;
+        var ends = log.Error is ErrorCode.CorruptMessage or ErrorCode.PolicyViolation || (log.Error == ErrorCode.None && plain.Count < batches.Count);
+        Result = new AppendAnswer(ends ? ErrorCode.CorruptMessage : log.Error, attempt.Failure?.Message, log.End);
+    }
+
+    /// <summary>Deletes the replica that has the fork's records, but only if the home has all its other records.</summary>
+    private IEnumerable<RegionCall> Discard(FederatedTopic topic, TopicFork fork)
+    {
+        var kafka = new KafkaTopic(topic.ClusterName);
+        yield return All.One(kafka.FindSurely());
+        if (fork.InTopic is null || kafka.Id != topic.IdIn(region) || topic.CutOf(region) is not { } cut)
+        {
+            yield break;
+        }
+
+        long[] ends = [];
+        yield return All.One(kafka.ReadFinalEnds(read => ends = read));
+        var kept = ends.Select((end, i) => fork.Ranges.FirstOrDefault(range => range.Partition == i) ?? new(i, Math.Min(end, cut.At(i)), Math.Min(end, cut.At(i)))).ToList();
+        if (cut.FencingEpoch != fork.FencingEpoch || topic.Move is not null || kept.Exists(range => ends[range.Partition] > range.To))
+        {
+            Result = "the replica may have further records that the home lacks";
+            yield break;
+        }
+
+        var home = new ReadReplicas(topic.Home, [topic.HomeId!.Value]);
+        yield return home;
+        if (home.Result is not [var replica] || kept.Exists(range => replica.Ends.ElementAtOrDefault(range.Partition) < range.From)
+            || !ReferenceEquals(machine.Image.Topics.GetValueOrDefault(topic.ClusterName), topic))
+        {
+            Result = $"{topic.Home} does not confirm that it has the replica's other records";
+            yield break;
+        }
+
+        yield return All.One(kafka.Delete());
+    }
+}

@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using System.Net;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.ApacheKafka;
+
+/// <summary>The procedure that gives a topic on Apache Kafka its settings. Create one for each change. Pure.</summary>
+/// <param name="wanted">The topic's own settings afterwards. Those that the cluster does not know or refuses are left out.</param>
+public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<string, string> wanted)
+{
+    internal const string TimestampType = "message.timestamp.type";
+    internal const string CreateTime = "CreateTime";
+
+    private const short DescribeVersion = 4;
+    private const short AlterVersion = 1;
+    private const sbyte TopicResource = 2;
+    private const sbyte OwnSetting = 1;
+    private const string NoLimit = "9223372036854775807";
+    private const int MaxLooks = 40;
+    private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(50);
+
+    // Unlike MirrorAppend, Produce applies the topic's rules for new records. These records have passed them at the home.
+    private static readonly ImmutableSortedDictionary<string, string> ForMirrors = new Dictionary<string, string>
+    {
+        [TimestampType] = CreateTime,
+        ["message.timestamp.before.max.ms"] = NoLimit,
+        ["message.timestamp.after.max.ms"] = NoLimit,
+        ["message.timestamp.difference.max.ms"] = NoLimit,
+        ["compression.type"] = "producer",
+        ["max.message.bytes"] = "104857600",
+        ["unclean.leader.election.enable"] = "false",
+    }.ToImmutableSortedDictionary(StringComparer.Ordinal);
+
+    private readonly List<string> _leftOut = [];
+
+    /// <summary>The settings that the topic has not got, for operators; null if there are none.</summary>
+    public string? Remark => _leftOut.Count == 0 ? null : $"Apache Kafka does not accept {string.Join(", ", _leftOut)}";
+
+    /// <summary>The settings of a mirror whose home has these.</summary>
+    public static ImmutableSortedDictionary<string, string> OfMirror(ImmutableSortedDictionary<string, string> home) => home.SetItems(ForMirrors);
+
+    /// <summary>Changes what differs, and waits until the partitions' leaders apply it. Fails if the timestamp type is refused.</summary>
+    public IEnumerable<RegionCall> Apply()
+    {
+        var describe = Describe(null);
+        yield return describe;
+        var present = SettingsIn(describe).Where(static setting => MirroredConfigs.IsMirrored(setting.Name)).ToList();
+        _leftOut.AddRange(wanted.Keys.Where(name => !ForMirrors.ContainsKey(name) && !present.Exists(setting => setting.Name == name)));
+        var changes = present.Where(setting => Own(setting) != wanted.GetValueOrDefault(setting.Name)).Select(static setting => setting.Name).ToList();
+        if (changes.Count > 0)
+        {
+            var all = Alter(changes);
+            yield return all;
+
+            // One setting, such as that for tiered storage, must not keep the topic from getting the others.
+            foreach (var name in IsRefused(all) ? changes : [])
+            {
+                var one = Alter([name]);
+                yield return one;
+                if (IsRefused(one))
+                {
+                    _leftOut.Add(name);
+                }
+            }
+        }
+
+        // Another process may have made the change a moment ago. A record that gets the broker's time cannot be corrected.
+        if (wanted.GetValueOrDefault(TimestampType) is { } type)
+        {
+            yield return _leftOut.Contains(TimestampType) ? new Fail($"Apache Kafka does not accept {TimestampType}={type} for {topic.Name}")
+                : new All(topic.Leaders.OfType<DnsEndPoint>().Distinct().Select(leader => AwaitBroker(leader, type)));
+        }
+    }
+
+    private static string? Own(DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult setting) => setting.ConfigSource == OwnSetting ? setting.Value : null;
+
+    private List<DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult> SettingsIn(KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> describe) =>
+        describe.Answer.Results[0] is { ErrorCode: 0 } result ? result.Configs
+            : throw new IOException($"Apache Kafka does not describe the settings of {topic.Name}: {(ErrorCode)describe.Answer.Results[0].ErrorCode}");
+
+    private bool IsRefused(KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> alter) => (ErrorCode)alter.Answer.Responses[0].ErrorCode switch
+    {
+        ErrorCode.None => false,
+        ErrorCode.InvalidConfig or ErrorCode.InvalidRequest or ErrorCode.PolicyViolation => true,
+        var error => throw new IOException($"Apache Kafka does not change the settings of {topic.Name}: {error}"),
+    };
+
+    /// <summary>A broker that does not answer is not waited for, because its partitions get no records either.</summary>
+    private IEnumerable<RegionCall> AwaitBroker(DnsEndPoint broker, string timestampType)
+    {
+        for (var looks = 0; looks < MaxLooks; looks++)
+        {
+            var describe = Describe(broker) with { MayFail = true };
+            yield return describe;
+            if (describe.Failure is not null || describe.Answer.Results[0].Configs.Exists(setting => setting.Name == TimestampType && Own(setting) == timestampType))
+            {
+                yield break;
+            }
+
+            yield return new Pause(LookAgainAfter);
+        }
+
+        yield return new Fail($"{broker.Host}:{broker.Port} does not apply the settings of {topic.Name} yet");
+    }
+
+    private KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> Describe(DnsEndPoint? broker) =>
+        new(broker, new() { Resources = [new() { ResourceType = TopicResource, ResourceName = topic.Name, ConfigurationKeys = null }] }, DescribeVersion);
+
+    private KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> Alter(List<string> names)
+    {
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = TopicResource, ResourceName = topic.Name };
+        foreach (var name in names)
+        {
+            // 0 sets a value, and 1 deletes it.
+            resource.Configs.Add(new() { Name = name, Value = wanted.GetValueOrDefault(name), ConfigOperation = (sbyte)(wanted.ContainsKey(name) ? 0 : 1) });
+        }
+
+        return new(null, new() { Resources = [resource] }, AlterVersion);
+    }
+}

@@ -1,0 +1,48 @@
+using Federation.Core.Homes;
+
+namespace Federation.Core.Clusters;
+
+/// <summary>A guarantee that needs the help of a cluster's brokers.</summary>
+public enum Guarantee
+{
+    EqualBytes,
+    FencingAtBroker,
+    Forks,
+    ConsistentCut,
+    BoundedLoss,
+    AutomaticFailover,
+    ProducerSequences,
+}
+
+/// <summary>What a kind of cluster can do. Commands read it before they act. docs/apache-kafka.md has the same as a table. Immutable.</summary>
+public sealed class ClusterAbilities
+{
+    private static readonly ClusterAbilities Own = new([]);
+
+    private static readonly ClusterAbilities OfKafka = new(new()
+    {
+        [Guarantee.EqualBytes] = "Apache Kafka gets the same committed records at the same offsets, but in other batches, and without open and aborted transactions",
+        [Guarantee.FencingAtBroker] = "Apache Kafka cannot refuse writes to a mirror or a former home, so all clients must write through gateways",
+        [Guarantee.Forks] = "Apache Kafka cannot truncate a log, so a region with records that the home lacks follows again only after `fed moves discard`",
+        [Guarantee.ConsistentCut] = "bundles need Federation's own brokers, because Apache Kafka cannot cut several logs at the same transaction",
+        [Guarantee.BoundedLoss] = "rpo.max needs Federation's own brokers, because Apache Kafka cannot let producers wait for other regions",
+        [Guarantee.AutomaticFailover] = "automatic failover needs Federation's own brokers, because Apache Kafka accepts writes without a lease",
+        [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so a batch whose acknowledgement was lost during a move may be stored twice",
+    });
+
+    private readonly Dictionary<Guarantee, string> _missing;
+
+    private ClusterAbilities(Dictionary<Guarantee, string> missing) => _missing = missing;
+
+    public static ClusterAbilities Of(ClusterKind kind) => kind == ClusterKind.ApacheKafka ? OfKafka : Own;
+
+    /// <summary>Why the cluster cannot give a guarantee, for operators; null if it can.</summary>
+    public string? WhyNot(Guarantee guarantee) => _missing.GetValueOrDefault(guarantee);
+
+    /// <summary>Why the cluster can be neither the home nor a mirror of a topic; null if it can.</summary>
+    /// <param name="isInBundle">Whether the topic belongs to a bundle.</param>
+    public string? WhyNoReplica(FederatedTopic topic, bool isInBundle) =>
+        (isInBundle || topic.IsCommitLog ? WhyNot(Guarantee.ConsistentCut) : null)
+        ?? (topic.Failover == FailoverMode.Auto ? WhyNot(Guarantee.AutomaticFailover) : null)
+        ?? (RpoRules.Applies(topic.Configs) ? WhyNot(Guarantee.BoundedLoss) : null);
+}

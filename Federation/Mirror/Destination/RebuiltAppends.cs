@@ -1,0 +1,61 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Protocol.Transport.Clusters;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
+
+namespace Federation.Mirror.Destination;
+
+/// <summary>Prepares appends to Federation's brokers for topics whose home has other batches than the mirror: see <see cref="RebuiltBatches"/>. Thread-safe.</summary>
+internal sealed class RebuiltAppends
+{
+    private const short FetchVersion = 12;
+
+    // The leader epoch of each mirror's last batch, and whether its open transactions were checked.
+    private readonly ConcurrentDictionary<(Guid Topic, int Partition), (int Epoch, bool IsChecked)> _logs = [];
+
+    /// <summary>The batches to append. Throws <see cref="InvalidDataException"/> if the mirror cannot continue with them.</summary>
+    public async Task<ReadOnlyMemory<byte>> FitAsync(MirrorEffect.Append append, ClusterConnection leader)
+    {
+        var (topic, end, key) = (append.Target!, append.CompleteFrom, (append.TopicId, append.Partition));
+        var batches = RebuiltBatches.Split(append.Payloads.Select(static payload => payload.Bytes));
+        var (epoch, isChecked) = _logs.GetValueOrDefault(key);
+        var overlaps = batches.Count > 0 && new RecordBatchHeader(batches[0].Span).BaseOffset < end;
+
+        // In a log on Apache Kafka, the transactions from before its home's start have no markers.
+        var homeStart = topic.IsOnKafka(topic.Home) && topic.Move is null ? topic.HomeStart.ElementAtOrDefault(append.Partition) : 0;
+        var checks = homeStart > 0 && end >= homeStart;
+        var (last, stable) = overlaps || (checks && !isChecked) ? await ReadLastAsync(append, leader).ConfigureAwait(false) : ([], -1);
+        if (checks && stable >= 0 && stable < homeStart)
+        {
+            throw new InvalidDataException($"the mirror has a transaction from offset {stable} on, whose end the home on Apache Kafka does not have");
+        }
+
+        var fitted = new ArrayBufferWriter<byte>(1 + batches.Sum(static batch => batch.Length));
+        if (!RebuiltBatches.TryFit(batches, last, end, ForkSearch.IsCompacted(topic), RebuiltBatches.FirstEpochOf(topic), ref epoch, fitted))
+        {
+            throw new InvalidDataException($"the mirror has another record at offset {end - 1}");
+        }
+
+        _logs[key] = (epoch, checks);
+        return fitted.WrittenMemory;
+    }
+
+    /// <summary>The mirror's last batch, or none if it was deleted, and its last stable offset.</summary>
+    private static async Task<(byte[] Batch, long Stable)> ReadLastAsync(MirrorEffect.Append append, ClusterConnection leader)
+    {
+        var request = new FetchRequest
+        {
+            MinBytes = 1,
+            MaxBytes = 1,
+            Topics = [new() { Topic = append.Topic, Partitions = [new() { Partition = append.Partition, FetchOffset = append.CompleteFrom - 1, PartitionMaxBytes = 1 }] }],
+        };
+        using var reply = await leader.CallAsync<FetchRequest, FetchResponse>(request, maxVersion: FetchVersion).ConfigureAwait(false);
+        return reply.Message.Responses is [{ Partitions: [var fetched] }] && (ErrorCode)fetched.ErrorCode is ErrorCode.None or ErrorCode.OffsetOutOfRange
+            ? (fetched.Records.Memory.ToArray(), fetched.ErrorCode == 0 ? fetched.LastStableOffset : -1)
+            : throw new IOException("the mirror's last batch cannot be read");
+    }
+}

@@ -1,0 +1,217 @@
+using System.Net;
+using Federation.Core.ApacheKafka;
+using Federation.Core.Groups;
+using Federation.Core.Homes;
+using Protocol.Transport.Clusters;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using CommitTopic = Protocol.Wire.Messages.OffsetCommitRequest.OffsetCommitRequestTopic;
+
+namespace Federation.Mirror.Groups;
+
+/// <summary>
+/// Stores other regions' commits in Apache Kafka with OffsetCommit. Kafka does not say when a stored offset was committed, so this reads its __consumer_offsets in the
+/// background. <see cref="ImportedCommits"/> decides. The start offsets of share groups are not stored.
+/// </summary>
+internal sealed class KafkaOffsetsImport : IOffsetsDestination
+{
+    private const string ClientId = "federation-offsets";
+    private const int MaxImportsAtOnce = 1000;
+    private const short ListOffsetsVersion = 7;
+
+    // Later versions have topic ids instead of names.
+    private const short CommitVersion = 9;
+
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
+
+    private readonly MirrorOptions _options;
+    private readonly ClusterClient _cluster;
+    private readonly PendingCommits _pending;
+    private readonly Lock _gate = new();
+    private readonly ImportedCommits _stored = new();
+    private readonly CancellationTokenSource _stop = new();
+    private readonly OffsetsLog _log;
+    private readonly Task _reading;
+    private volatile bool _isCurrent;
+
+    /// <param name="cluster">Owned by the caller.</param>
+    public KafkaOffsetsImport(MirrorOptions options, ClusterClient cluster, PendingCommits pending)
+    {
+        (_options, _cluster, _pending, _log) = (options, cluster, pending, new(options.Cluster, ClientId));
+        _reading = Task.Run(ReadAsync);
+    }
+
+    public async Task ImportAsync(Func<GroupCommit, bool> canImport)
+    {
+        _pending.Remove(static commit => commit.IsShare);
+        var (image, unreached) = (_options.View.Image, new List<GroupCommit>());
+        try
+        {
+            while (_isCurrent && _pending.Take(MaxImportsAtOnce, commit => canImport(commit) && HasReplica(image, commit.Topic)) is { Count: > 0 } groups)
+            {
+                var done = 0;
+                try
+                {
+                    var ends = await ReadEndsAsync(image, [.. groups.SelectMany(static group => group).Select(static commit => commit.Topic).Distinct()]).ConfigureAwait(false);
+                    for (; done < groups.Count; done++)
+                    {
+                        unreached.AddRange(await ImportAsync(groups[done], ends).ConfigureAwait(false));
+                    }
+                }
+                finally
+                {
+                    unreached.AddRange(groups.Skip(done).SelectMany(static group => group));
+                }
+            }
+        }
+        finally
+        {
+            unreached.ForEach(_pending.Add);
+        }
+    }
+
+    /// <summary>Kafka counts the retention time from the last commit, so the offsets are committed again.</summary>
+    public async Task KeepAsync(IEnumerable<string> groups)
+    {
+        var image = _options.View.Image;
+        foreach (var group in groups)
+        {
+            List<GroupCommit> stored;
+            lock (_gate)
+            {
+                stored = [.. _stored.Of(group).Where(commit => _isCurrent && HasReplica(image, commit.Topic))];
+            }
+
+            await CommitAsync(group, stored).ConfigureAwait(false);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
+        await _log.DisposeAsync().ConfigureAwait(false);
+        await _reading.ConfigureAwait(false);
+        _stop.Dispose();
+    }
+
+    private bool HasReplica(FederationImage image, string topic) => image.Topics.GetValueOrDefault(topic)?.KafkaReplicaIn(_options.Region) is { IsFilling: false };
+
+    private async Task ReadAsync()
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            try
+            {
+                // A cluster has the topic only after its first commit.
+                var isFound = await _log.FindAsync().ConfigureAwait(false);
+                _isCurrent = !isFound && _log.TopicId == Guid.Empty;
+                while (isFound && !_stop.IsCancellationRequested)
+                {
+                    (var commits, isFound) = await _log.ReadAsync().ConfigureAwait(false);
+                    lock (_gate)
+                    {
+                        commits.ForEach(_stored.Note);
+                    }
+
+                    _isCurrent = _log.IsFinished;
+                }
+            }
+            catch (Exception e) when (BrokerFailure.Is(e))
+            {
+                // Imports wait, because they could replace newer commits.
+                _isCurrent = false;
+            }
+
+            await Task.Delay(RetryAfter, _options.Clock.Provider, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Returns the commits that stay pending.</summary>
+    private async Task<IEnumerable<GroupCommit>> ImportAsync(IGrouping<string, GroupCommit> group, Dictionary<(string, int), long> ends)
+    {
+        List<(GroupCommit Commit, GroupCommit? Store, bool IsPending)> decided;
+        lock (_gate)
+        {
+            decided = [.. group.Select(commit => _stored.Decide(commit, ends.GetValueOrDefault((commit.Topic, commit.Partition), -1)) is var (store, isPending) ? (commit, store, isPending) : default)];
+        }
+
+        return await CommitAsync(group.Key, [.. decided.Select(static one => one.Store).OfType<GroupCommit>()]).ConfigureAwait(false) switch
+        {
+            ErrorCode.None => decided.Where(static one => one.IsPending).Select(static one => one.Commit with { IsStored = one.Commit.IsStored || one.Store is not null }),
+
+            // The group has members here, or is a share group.
+            ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.RebalanceInProgress or ErrorCode.GroupIdNotFound => [],
+            _ => group,
+        };
+    }
+
+    private async Task<ErrorCode> CommitAsync(string group, List<GroupCommit> commits)
+    {
+        if (commits.Count == 0)
+        {
+            return ErrorCode.None;
+        }
+
+        var request = new OffsetCommitRequest { GroupId = group, Topics = [.. commits.GroupBy(static commit => commit.Topic).Select(ToMessage)] };
+        var error = await SendAsync().ConfigureAwait(false);
+        if (error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable && await _cluster.FindCoordinatorAsync(group, CancellationToken.None).ConfigureAwait(false) is not null)
+        {
+            error = await SendAsync().ConfigureAwait(false);
+        }
+
+        lock (_gate)
+        {
+            // The log shows them a moment later.
+            commits.ForEach(error == ErrorCode.None ? _stored.Note : static _ => { });
+        }
+
+        return error;
+
+        async Task<ErrorCode> SendAsync()
+        {
+            using var reply = await _cluster.CoordinatorOf(group).CallAsync<OffsetCommitRequest, OffsetCommitResponse>(request, maxVersion: CommitVersion).ConfigureAwait(false);
+            return (ErrorCode)reply.Message.Topics.SelectMany(static topic => topic.Partitions).Select(static partition => partition.ErrorCode).FirstOrDefault(static code => code != 0);
+        }
+    }
+
+    private static CommitTopic ToMessage(IGrouping<string, GroupCommit> topic) => new()
+    {
+        Name = topic.Key,
+        Partitions =
+        [
+            .. topic.Select(static commit => new CommitTopic.OffsetCommitRequestPartition
+            {
+                PartitionIndex = commit.Partition, CommittedOffset = commit.Offset, CommittedMetadata = ImportedCommits.MetadataOf(commit),
+            }),
+        ],
+    };
+
+    /// <summary>The high watermarks of those of the topics that are the ledger's replicas.</summary>
+    private async Task<Dictionary<(string, int), long>> ReadEndsAsync(FederationImage image, List<string> topics)
+    {
+        var metadata = await _cluster.MetadataAsync(topics, CancellationToken.None).ConfigureAwait(false);
+        metadata.Topics.RemoveAll(topic => topic.TopicId != image.Topics.GetValueOrDefault(topic.Name ?? "")?.IdIn(_options.Region));
+        var ends = new Dictionary<(string, int), long>();
+        foreach (var led in ClusterLayout.Of(metadata).Leaders.GroupBy(static leader => leader.Value, static leader => leader.Key))
+        {
+            await ReadEndsAsync(led, ends).ConfigureAwait(false);
+        }
+
+        return ends;
+    }
+
+    private async Task ReadEndsAsync(IGrouping<DnsEndPoint, (string Topic, int Partition)> led, Dictionary<(string, int), long> ends)
+    {
+        var request = new ListOffsetsRequest { ReplicaId = -1 };
+        foreach (var topic in led.GroupBy(static one => one.Topic))
+        {
+            request.Topics.Add(new() { Name = topic.Key, Partitions = [.. topic.Select(static one => new ListOffsetsRequest.ListOffsetsTopic.ListOffsetsPartition { PartitionIndex = one.Partition, Timestamp = -1 })] });
+        }
+
+        using var reply = await _cluster.CallAsync<ListOffsetsRequest, ListOffsetsResponse>(led.Key, request, ListOffsetsVersion, CancellationToken.None).ConfigureAwait(false);
+        foreach (var topic in reply.Message.Topics)
+        {
+            topic.Partitions.FindAll(static partition => partition.ErrorCode == 0).ForEach(partition => ends[(topic.Name, partition.PartitionIndex)] = partition.Offset);
+        }
+    }
+}

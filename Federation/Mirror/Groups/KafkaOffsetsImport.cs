@@ -189,10 +189,10 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
     /// <summary>The high watermarks of those of the topics that are the ledger's replicas.</summary>
     private async Task<Dictionary<(string, int), long>> ReadEndsAsync(FederationImage image, List<string> topics)
     {
-        var metadata = await _cluster.MetadataAsync(topics, CancellationToken.None).ConfigureAwait(false);
-        metadata.Topics.RemoveAll(topic => topic.TopicId != image.Topics.GetValueOrDefault(topic.Name ?? "")?.IdIn(_options.Region));
+        var layout = await _cluster.LayoutAsync(topics, CancellationToken.None).ConfigureAwait(false);
+        var replicas = layout.Topics.Where(topic => topic.TopicId == image.Topics.GetValueOrDefault(topic.Name ?? "")?.IdIn(_options.Region)).Select(static topic => topic.Name).ToHashSet();
         var ends = new Dictionary<(string, int), long>();
-        foreach (var led in ClusterLayout.Of(metadata).Leaders.GroupBy(static leader => leader.Value, static leader => leader.Key))
+        foreach (var led in layout.Leaders.Where(leader => replicas.Contains(leader.Key.Topic)).GroupBy(static leader => leader.Value, static leader => leader.Key))
         {
             await ReadEndsAsync(led, ends).ConfigureAwait(false);
         }

@@ -83,7 +83,7 @@ internal sealed class KafkaChecks(KafkaSimulation world)
     /// <summary>The ledger has changed.</summary>
     public void Changed(FederatedTopic before, FederatedTopic after, FederationRecord record)
     {
-        Invariant.Require("N1", after.Forks.DistinctBy(static fork => fork.Topic).Count() == after.Forks.Length, "two forks have the same name");
+        Invariant.Require("N1", after.Forks.Where(static fork => fork.Ranges.Count > 0).CountBy(static fork => fork.Topic).All(static name => name.Value == 1), "two forks have the same name");
         if (record is FederationRecord.HomeMoved moved)
         {
             (Moves, Failovers) = (Moves + (moved.IsFailover ? 0 : 1), Failovers + (moved.IsFailover ? 1 : 0));

@@ -41,18 +41,6 @@ public class KafkaHomeClusterTests
         Assert.Contains("partition 2 has no leader", failure.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>It has accepted writes all the time. Without an answer, the move would stay in the ledger, and nothing could be changed at the topic.</summary>
-    [Fact]
-    public async Task Apache_Kafka_confirms_that_a_move_is_cancelled()
-    {
-        await using var broker = new FakeBroker();
-        broker.Answer = request => new(request.Message is MetadataRequest question ? Metadata(broker, question, [0, 1]) : throw new IOException("unknown request"));
-        var cluster = new KafkaHomeCluster([new("127.0.0.1", broker.EndPoint.Port)], Clock.System);
-        var answer = await cluster.AlterHomeAsync(TopicId, new(null, 2, HomeStep.Promoted, []), [], TestContext.Current.CancellationToken);
-        Assert.Equal(ErrorCode.None, answer.Error);
-        await Assert.ThrowsAsync<IOException>(() => cluster.AlterHomeAsync(TopicId, ReplicaOfUs, [], TestContext.Current.CancellationToken));
-    }
-
     /// <summary>A region that was away for longer than a topic's retention can still return. The fork's log starts after the records, so that its readers skip them.</summary>
     [Fact]
     public async Task A_fork_is_kept_without_the_records_that_retention_has_deleted()

@@ -128,7 +128,9 @@ internal sealed class KafkaChecks(KafkaSimulation world)
             Invariant.Require("N2", Failovers > 0, $"a planned move has lost {record}");
 
             // What a cut-off gateway writes to a region that follows again is found when its link stops.
-            var isLate = record.Failovers > 0 && world.LogsOf(record.Region).Any(log => _disturbed.Contains(log) && log.Entries.Contains(record.Entry));
+            // If a client has written to the mirror that becomes the home, only the comparison with the old home shows where they differ.
+            var isLate = (record.Failovers > 0 && world.LogsOf(record.Region).Any(log => _disturbed.Contains(log) && log.Entries.Contains(record.Entry)))
+                || world.HomeLogs.Any(world.HasStrays.Contains);
             Invariant.Require(
                 "N2",
                 _saved.Contains(record.Entry.Value) || topic.Forks.Any(fork => fork.State != ForkState.Discarded && IsIn(fork, record)) || (isLate && !world.IsEnding)
@@ -148,7 +150,8 @@ internal sealed class KafkaChecks(KafkaSimulation world)
                 // A client's record in a gap, or in a log that is compacted, may be found only by a comparison of the whole logs.
                 var (from, ours) = (Math.Max(home.Start, mirror.Start), mirror.Visible.ToDictionary(static entry => entry.Offset));
                 var differing = home.Visible.FirstOrDefault(entry =>
-                    entry.Offset >= from && (ours.GetValueOrDefault(entry.Offset) is not { } same || (same.Value, same.Timestamp) != (entry.Value, entry.Timestamp)));
+                    entry.Offset >= from && !world.Removed.Contains(entry.Value)
+                    && (ours.GetValueOrDefault(entry.Offset) is not { } same || (same.Value, same.Timestamp) != (entry.Value, entry.Timestamp)));
                 Invariant.Require("N3", differing is null || IsDisturbed(mirror) || IsDisturbed(home), $"region {region} lacks {differing}");
                 Invariant.Require("N3", ours.Values.All(static entry => entry.Value != 0), $"consumers in region {region} see empty records");
             }

@@ -49,7 +49,7 @@ internal sealed class KafkaSimulation : SimulatedWorld, ILogger
         : base(seed)
     {
         (Loss, MaxDelayMs, MaxLinkDelayMs) = (Random.Chance(0.25) ? Random.NextDouble() * 0.01 : 0, 1 + Random.Next(Random.Chance(0.2) ? 40 : 6), 1 + Random.Next(Random.Chance(0.3) ? 400 : 30));
-        (IsLossy, MaxPauseMs, _lateRequests) = (Loss > 0, 300 + Random.Next(1_200), Random.Chance(0.6) ? Random.NextDouble() * 0.15 : 0);
+        (IsLossy, MaxPauseMs, _lateRequests) = (Loss > 0, 600 + Random.Next(2_400), Random.Chance(0.6) ? Random.NextDouble() * 0.15 : 0);
         (HasTransactions, _isCompacted, _hasFailovers) = (Random.Chance(0.6), Random.Chance(0.25), Random.Chance(0.5));
         Checks = new(this);
         Nodes = [.. Enumerable.Range(0, 2 * Regions.Length).Select(address => new KafkaNode(this, address % Regions.Length, address) { HasLinks = address < Regions.Length || Random.Chance(0.15) })];

@@ -160,7 +160,6 @@ public sealed class FederationHost : IAsyncDisposable
         var context = new FederationContext
         {
             Ledger = ledger.Ledger,
-            Fence = new(ledger.Ledger),
             Secret = ledger.Secret,
             Regions = () => addresses.Regions,
             Peers = peers,

@@ -21,10 +21,10 @@ namespace Federation.Standalone.Regions;
 public sealed record FederationContext
 {
     /// <summary>The federation's ledger, stored by this process or replicated from a control node.</summary>
-    public required IControlLedger Ledger { get; init; }
+    public required IControlLedger Ledger { get; init => (field, Fence) = (value, Fence ?? new(value)); }
 
-    /// <summary>Stops the writes of this process while a home on Apache Kafka changes.</summary>
-    public required WriteFence Fence { get; init; }
+    /// <summary>Stops the writes of this process while a home on Apache Kafka changes. A copy with one cluster's view of the ledger shares it.</summary>
+    public WriteFence Fence { get; private init; } = null!;
 
     /// <summary>The federation's secret, the same on all machines.</summary>
     public required byte[] Secret { get; init; }

@@ -17,6 +17,7 @@ internal sealed class KafkaChecks(KafkaSimulation world)
     // The records of forks that an operator has saved, and the logs that have had other writers than links and their home's producers.
     private readonly HashSet<long> _saved = [];
     private readonly HashSet<ModelLog> _disturbed = [];
+    private readonly HashSet<(long Value, long Offset)> _shifted = [];
     private long _values;
     private (int Region, long AtMs, long[] Ends)[] _mirrors = [];
 
@@ -59,7 +60,16 @@ internal sealed class KafkaChecks(KafkaSimulation world)
         {
             var original = _stored[entry.Value].Entry;
             Invariant.Require("N3", original.IsVisible && original.Transaction is not { IsCommitted: null }, $"record {entry.Value} is copied, but not committed");
-            Invariant.Require("N3", entry.Offset == original.Offset || IsDisturbed(log), $"record {entry.Value} of offset {original.Offset} has got offset {entry.Offset}");
+            if (entry.Offset != original.Offset && !IsDisturbed(log))
+            {
+                // A client's write has shifted the record in a mirror that has become the home since.
+                Invariant.Require(
+                    "N3", _shifted.Contains((entry.Value, entry.Offset)), $"record {entry.Value} of offset {original.Offset} has got offset {entry.Offset}");
+            }
+            else if (entry.Offset != original.Offset)
+            {
+                _shifted.Add((entry.Value, entry.Offset));
+            }
         }
     }
 

@@ -33,7 +33,7 @@ public sealed class ImportTests : IAsyncDisposable
 
         // The region us has to ask eu, which alone reaches the cluster.
         var credentials = Path.Combine(_folder, "credentials");
-        Task<Ended> ImportAsync(params string[] options) => Run.AsyncToEnd(
+        Task<Run.Ended> ImportAsync(params string[] options) => Run.AsyncToEnd(
             "dotnet", [Run.Fed, "tenant", "import", "legacy", "--region", "eu", "--cluster", "old", "--credentials", credentials, "--url", federation.Url("us"), .. options], Wait.Limit, null, null);
         var denial = Binding("federation", ResourceType.Broker, "kafka-cluster", AclOperation.DescribeConfigs, AclPermissionType.Deny);
         await admin.CreateAclsAsync([denial]);

@@ -3,6 +3,7 @@ using Federation.Core.Fetching;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Kernel;
+using Kernel.Machines;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Reply = Federation.Gateway.Connections.UpstreamReply<Protocol.Wire.Messages.FetchResponse>;
@@ -15,7 +16,13 @@ namespace Federation.Gateway.Apis;
 /// </summary>
 internal sealed class FetchGather(ClientFetches fetches) : IDisposable
 {
+    /// <summary>
+    /// A broker answers in order, so after a seek the next request waits for the open one. Longer waits are therefore divided. This is the default of fetch.max.wait.ms.
+    /// </summary>
+    private const int MaxOpenMs = 500;
+
     private readonly Dictionary<BrokerFetches, OpenRequest> _open = [];
+    private Instant _began;
 
     public ClientFetches Fetches => fetches;
 
@@ -25,8 +32,10 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
     {
         Begin(r, request);
         var response = new FetchResponse();
-        var (hasNews, answered, refused) = (false, 0, 0);
-        while (Arrived() is var arrived && (arrived is not null || (!hasNews && IsWaiting())))
+        var (hasNews, answered, refused, bytes) = (false, 0, 0, 0L);
+
+        // Only the first batch of a response may exceed MaxBytes (KIP-74), but each broker returns one. An answer that does not fit waits for the next fetch.
+        while (Arrived(room: bytes == 0 ? long.MaxValue : request.MaxBytes - bytes) is var arrived && (arrived is not null || (!hasNews && IsWaiting())))
         {
             if (arrived is null)
             {
@@ -37,8 +46,9 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
             _open.Remove(arrived, out var open);
             var (outcome, reply) = await TakeAsync(arrived, open).ConfigureAwait(false);
 
-            // A request of an earlier fetch has used up that fetch's MaxWaitMs. A broker that throttles answers at once (KIP-219), and the client has to learn that.
-            if (outcome == FetchOutcome.AskAgain || (outcome == FetchOutcome.Nothing && open.IsTakenOver && reply?.Message.ThrottleTimeMs is null or 0))
+            // A broker that throttles answers at once (KIP-219), and the client has to learn that.
+            var hasWaitLeft = open.IsTakenOver || (open.IsDivided && (r.Connection.Clock.Monotonic - open.Sent).TotalMilliseconds >= MaxOpenMs / 2);
+            if (outcome == FetchOutcome.AskAgain || (outcome == FetchOutcome.Nothing && hasWaitLeft && reply?.Message.ThrottleTimeMs is null or 0))
             {
                 reply?.Dispose();
                 Ask(r, arrived, request);
@@ -50,6 +60,7 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
             if (reply is not null)
             {
                 replies.Add(reply);
+                bytes += outcome == FetchOutcome.News ? RecordBytes(reply) : 0;
                 refused += reply.Message.ErrorCode == 0 ? 0 : 1;
                 response.ThrottleTimeMs = Math.Max(response.ThrottleTimeMs, reply.Message.ThrottleTimeMs);
                 response.NodeEndpoints.AddRange(reply.Message.NodeEndpoints);
@@ -88,6 +99,8 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
 
     private static UpstreamBroker? Find(GatewayRequest r, BrokerFetches broker) => r.Cluster.Broker(broker.Address.NodeId) is { } found && found.Address == broker.Address ? found : null;
 
+    private static long RecordBytes(Reply? reply) => reply?.Message.Responses.Sum(static topic => topic.Partitions.Sum(static p => (long)p.Records.LengthBytes)) ?? 0;
+
     private static async Task DropAsync(Task<Reply?> answer)
     {
         try
@@ -103,6 +116,7 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
     // When it returns, all requests are in the queues to their brokers.
     private void Begin(GatewayRequest r, FetchRequest request)
     {
+        _began = r.Connection.Clock.Monotonic;
         fetches.Update(request, request.SessionEpoch == 0 ? RandomNumberGenerator.GetInt32(1, int.MaxValue) : 0);
         foreach (var ended in fetches.Route(r.Cluster.Routes, r.Connection.AnyBroker()?.Address ?? new(-1, "", 0)))
         {
@@ -135,8 +149,14 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
         var part = fetches.NextRequest(broker, request);
         part.MaxBytes = Math.Min(request.MaxBytes / asked, Limits.MaxHeldAnswerBytes / Math.Max(asked, r.Cluster.Routes.Brokers.Count));
         part.MinBytes = request.MinBytes <= 0 ? request.MinBytes : Math.Max(1, request.MinBytes / asked);
+        var now = r.Connection.Clock.Monotonic;
+        var leftMs = (int)Math.Max(0, request.MaxWaitMs - Math.Floor((now - _began).TotalMilliseconds));
+
+        // After a shorter wait, a broker would return fewer than MinBytes.
+        var isDivided = leftMs > MaxOpenMs && request.MinBytes == 1 && asked > 1;
+        part.MaxWaitMs = isDivided ? MaxOpenMs : leftMs;
         var answer = Find(r, broker) is { } upstream ? r.AskAsync<FetchResponse>(upstream, part, Math.Clamp(part.MaxBytes, 0, Limits.MaxFetchBytes)) : default;
-        _open.Add(broker, new(answer.AsTask(), IsTakenOver: false));
+        _open.Add(broker, new(answer.AsTask(), now, isDivided));
     }
 
     private async ValueTask<(FetchOutcome Outcome, Reply? Reply)> TakeAsync(BrokerFetches broker, OpenRequest open)
@@ -167,21 +187,25 @@ internal sealed class FetchGather(ClientFetches fetches) : IDisposable
         }
     }
 
-    private BrokerFetches? Arrived()
+    /// <summary>The broker with the oldest request whose answer has arrived and fits. So all brokers get their turn.</summary>
+    private BrokerFetches? Arrived(long room)
     {
+        (BrokerFetches? Broker, Instant Sent) oldest = default;
         foreach (var (broker, open) in _open)
         {
-            if (open.Answer.IsCompleted)
+            if (open.Answer.IsCompleted && (oldest.Broker is null || open.Sent < oldest.Sent)
+                && (room == long.MaxValue || !open.Answer.IsCompletedSuccessfully || RecordBytes(open.Answer.Result) <= room))
             {
-                return broker;
+                oldest = (broker, open.Sent);
             }
         }
 
-        return null;
+        return oldest.Broker;
     }
 
     private bool IsWaiting() => _open.Keys.Any(static broker => !broker.IsEmpty);
 
-    /// <param name="IsTakenOver">It was sent for an earlier fetch of the client.</param>
-    private readonly record struct OpenRequest(Task<Reply?> Answer, bool IsTakenOver);
+    /// <param name="IsDivided">It has only a part of the client's wait. It is repeated, unless the broker answers long before that part is over.</param>
+    /// <param name="IsTakenOver">It was sent for an earlier fetch of the client, and has used that fetch's wait.</param>
+    private readonly record struct OpenRequest(Task<Reply?> Answer, Instant Sent, bool IsDivided, bool IsTakenOver = false);
 }

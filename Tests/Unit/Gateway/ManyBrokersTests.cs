@@ -262,6 +262,39 @@ public class ManyBrokersTests
         Assert.Equal((150, 300), (part.MinBytes, part.MaxBytes));
     }
 
+    /// <summary>librdkafka closes the connection if a response is much longer than it has asked for.</summary>
+    [Fact]
+    public async Task Only_the_first_batch_exceeds_the_limit_although_each_broker_returns_one()
+    {
+        await using var cluster = new Cluster(2);
+        cluster.AnswerAll(r => new(Fetched((FetchRequest)r.Message, 900)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        var offsets = new long[2];
+        while (offsets.Min() < 20)
+        {
+            var fetch = Fetch(offsets[0], offsets[1]);
+            fetch.MaxBytes = 1000;
+            var answer = await Door.CallAsync<FetchResponse>(client, 12, fetch);
+            offsets[Assert.Single(answer.Responses.SelectMany(t => t.Partitions), p => p.Records.LengthBytes > 0).PartitionIndex]++;
+        }
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(300, false)]
+    public async Task A_long_wait_is_divided_so_that_a_seek_need_not_wait_for_it(int minBytes, bool isDivided)
+    {
+        await using var cluster = new Cluster(2);
+        cluster.AnswerAll(r => new(Fetched((FetchRequest)r.Message, 0)));
+        await using var door = await Door.OpenAsync(cluster.Brokers[0]);
+        await using var client = await cluster.ClientAsync(door);
+        var fetch = Fetch(0, 0);
+        (fetch.MinBytes, fetch.MaxWaitMs) = (minBytes, 600_000);
+        await Door.CallAsync<FetchResponse>(client, 12, fetch);
+        Assert.All(cluster.Brokers, broker => Assert.Equal(isDivided, ((FetchRequest)broker.RequestsOf(ApiKey.Fetch).First().Message).MaxWaitMs <= 500));
+    }
+
     [Fact]
     public async Task An_error_of_one_brokers_whole_answer_costs_its_partitions_and_no_others()
     {

@@ -92,7 +92,8 @@ internal static class TenantImportCommand
             var file = new FileInfo(Path.Combine(folder, $"{import.Tenant}.{credential.Name}.json"));
             if (credential.Exists && file is not { Exists: true, Length: 0 })
             {
-                Say(parsed, file.Exists ? [] : [$"fed: {folder} has no file for {credential.Name}, which exists. `fed credential rotate {credential.Name} --tenant {import.Tenant} -o json` gives a password"]);
+                var rotate = $"`fed credential rotate {credential.Name} --tenant {import.Tenant} -o json` gives it a new password";
+                Say(parsed, file.Exists ? [] : [$"fed: credential {credential.Name} exists, but {folder} has no file for it. {rotate}"]);
                 continue;
             }
 

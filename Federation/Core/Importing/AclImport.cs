@@ -73,7 +73,9 @@ internal sealed class AclImport(string tenant, AuthorizerSettings settings, Impo
     {
         if (!Types.Contains(acl.Resource))
         {
-            notes.Add(Text(acl), "Not imported: gateways have no delegation tokens, and check only topics, groups, transactional ids and the cluster.", "Give clients that use such tokens a credential.");
+            notes.Add(
+                Text(acl), "Not imported: gateways have no delegation tokens, and check only topics, groups, transactional ids and the cluster.",
+                "Give clients that use such tokens a credential.");
             return;
         }
 

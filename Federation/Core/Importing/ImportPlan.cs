@@ -114,7 +114,7 @@ public sealed record ImportPlan(
         }
 
         notes.Add(
-            null, $"Passwords and certificates are not imported, because Kafka does not reveal passwords. Clients sign in at the gateways as {command.Tenant}.CREDENTIAL, with a new password.",
+            null, $"Passwords are not imported, because Kafka does not reveal them. Clients sign in at the gateways as {command.Tenant}.CREDENTIAL, with a new password.",
             "`fed client-config` turns a credential's file into the configuration of a client.");
         return planned;
     }

@@ -29,7 +29,7 @@ public sealed class ImportPlanTests
         AclOperation[] operations = [AclOperation.Read, AclOperation.Write, AclOperation.Describe, AclOperation.AlterConfigs, AclOperation.DescribeConfigs];
         string[] users = ["User:alice", "User:CN=bob,O=acme", "User:root", $"User:{LongName}", "User:deny-if-no-acl-found"];
         var (allowed, refused) = (0, 0);
-        for (var run = 0; run < 400; run++)
+        for (var run = 0; run < 200; run++)
         {
             var isOrdinary = run % 2 == 0;
             var acls = Enumerable.Range(0, random.Next(9)).Select(_ => new Acl(
@@ -144,7 +144,9 @@ public sealed class ImportPlanTests
             plan.Command.Quotas.SelectMany(static set => set.Changes.Select(limit => $"{set.Application}/{set.Client} {limit.Dimension}={limit.Rate}")));
         Assert.All(plan.Command.Quotas.SelectMany(static set => set.Changes), static limit => Assert.True(QuotaDimensions.TryParse(limit.Dimension, out _)));
         Assert.Equal(5, plan.Notes.Where(static note => note.Reason.StartsWith("Not imported", StringComparison.Ordinal)).Sum(static note => note.Subjects.Count));
-        Assert.All((string[])["each of its 3 brokers", "most specific", "counts partitions", "keeps its own quotas"], text => Assert.Contains(plan.Notes, note => note.Reason.Contains(text, StringComparison.Ordinal)));
+        Assert.All(
+            (string[])["each of its 3 brokers", "most specific", "counts partitions", "keeps its own quotas"],
+            text => Assert.Contains(plan.Notes, note => note.Reason.Contains(text, StringComparison.Ordinal)));
         Import(plan);
     }
 

@@ -53,11 +53,12 @@ public sealed class ImportTests : IAsyncDisposable
         Assert.DoesNotContain("allow.everyone", imported.Errors, StringComparison.Ordinal);
         Assert.Equal(["admin", "billing", "federation", "reports", "shop"], Directory.GetFiles(credentials).Select(static file => Path.GetFileName(file).Split('.')[1]).Order());
         Assert.Contains("1MiB/s", await federation.FedAsync("eu", "export", "--tenant", "legacy"), StringComparison.Ordinal);
+        Assert.Equal(before, await DescribeAsync(admin, kafka));
         await Wait.UntilAsync(
             async () => (await Run.AsyncToEnd("dotnet", [Run.Fed, "topic", "create", "*", "--tenant", "legacy", "--adopt", "--mirror", "us", "--url", federation.Url("us")], Wait.Limit, null, null))
                 .ExitCode == 0,
             () => federation.Output);
-        Assert.Equal(before, await DescribeAsync(admin, kafka));
+        Assert.Equal(before, await WithoutLinkAsync());
         Assert.Equal(member, Assert.Single((await admin.DescribeConsumerGroupsAsync(["billing"])).ConsumerGroupDescriptions[0].Members).ConsumerId);
         running.Close();
 
@@ -79,10 +80,13 @@ public sealed class ImportTests : IAsyncDisposable
             consumer.Close();
         }
 
-        before = await DescribeAsync(admin, kafka);
+        before = await WithoutLinkAsync();
         await federation.FedAsync("us", "tenant", "delete", "legacy", "--yes");
         await federation.FedAsync("us", "cluster", "remove", "old");
-        Assert.Equal(before, await DescribeAsync(admin, kafka));
+        Assert.Equal(before, await WithoutLinkAsync());
+
+        // With mirrors, the link stores its progress in a group of its own.
+        async Task<string[]> WithoutLinkAsync() => Array.FindAll(await DescribeAsync(admin, kafka), static line => line != Protocol.Wire.InternalGroups.FollowerOf("us"));
     }
 
     public async ValueTask DisposeAsync()

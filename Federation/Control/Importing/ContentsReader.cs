@@ -99,12 +99,12 @@ internal sealed class ContentsReader
         };
     }
 
-    /// <summary>Each broker lists only the groups that it coordinates.</summary>
+    /// <summary>Each broker lists only the groups that it coordinates. Those of links are left from an earlier import.</summary>
     private async Task<List<string>> GroupsAsync(DnsEndPoint broker)
     {
         using var listed = await _calls.CallAsync<ListGroupsRequest, ListGroupsResponse>(broker, new(), maxVersion: 5, _cancel).ConfigureAwait(false);
         Check(listed.Message.ErrorCode, null, "groups", AclOperation.Describe);
-        return listed.Message.Groups.ConvertAll(static group => group.GroupId);
+        return [.. listed.Message.Groups.Select(static group => group.GroupId).Where(static group => !InternalGroups.Contains(group))];
     }
 
     /// <summary>Null if the cluster has no authorizer.</summary>

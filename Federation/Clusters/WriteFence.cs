@@ -1,11 +1,13 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
 
 namespace Federation.Clusters;
 
 /// <summary>
-/// Stops the writes of one process to topics whose brokers cannot refuse them: see <see cref="FederatedTopic.IsFencedByGateways"/>. A writer calls <see cref="Enter"/>, then
+/// Stops the writes of one process to topics whose brokers cannot refuse them: see <see cref="FederatedTopic.IsFencedByGateways"/> and <see cref="TenantMove.IsHeld"/>.
+/// A writer calls <see cref="Enter"/>, then
 /// asks <see cref="IsFenced"/>, and leaves when the broker has answered. So once <see cref="SettledVersion"/> has reached a fence, no further write of this process is
 /// acknowledged, and the topic's end offsets cover all earlier ones. Thread-safe.
 /// </summary>
@@ -16,7 +18,7 @@ public sealed class WriteFence(IFederationView ledger)
 
     // The writers that had entered before a fence, with the last version without it.
     private readonly List<(Writers Writers, long Version)> _earlier = [];
-    private volatile Fences _fences = new(FederationImage.Empty, [], []);
+    private volatile Fences _fences = new(FederationImage.Empty, [], [], []);
 
     /// <summary>The highest version of the ledger whose fences no write in flight can pass.</summary>
     public long SettledVersion
@@ -34,13 +36,13 @@ public sealed class WriteFence(IFederationView ledger)
     }
 
     /// <summary>Whether any topic is fenced.</summary>
-    public bool IsAny => !Present.Names.IsEmpty;
+    public bool IsAny => Present is not { Names.IsEmpty: true, Held.IsEmpty: true };
 
     private Fences Present
     {
         get
         {
-            if (_fences is var fences && ReferenceEquals(fences.Image.Topics, ledger.Image.Topics))
+            if ((_fences, ledger.Image) is var (fences, image) && ReferenceEquals(fences.Image.Topics, image.Topics) && ReferenceEquals(fences.Image.MovedTenants, image.MovedTenants))
             {
                 return fences;
             }
@@ -70,11 +72,12 @@ public sealed class WriteFence(IFederationView ledger)
     }
 
     /// <summary>Whether writes to a topic must be refused now. Finds it by its qualified name or, if that is empty, by its id on any cluster.</summary>
-    public bool IsFenced(string name, Guid id = default) => name.Length > 0 ? Present.Names.Contains(name) : Present.Ids.Contains(id);
+    public bool IsFenced(string name, Guid id = default) => Present is var (_, names, ids, held)
+        && ((name.Length > 0 ? names.Contains(name) : ids.Contains(id)) || held.Contains(name.Length > 0 ? (name, default) : ("", id)));
 
     private Fences Update(FederationImage image)
     {
-        var (seen, names, ids) = _fences;
+        var (seen, names, ids, held) = _fences;
         foreach (var (name, before, after) in image.TopicsChangedSince(seen))
         {
             if (names.Contains(name))
@@ -85,14 +88,28 @@ public sealed class WriteFence(IFederationView ledger)
             if (after?.IsFencedByGateways() == true)
             {
                 (names, ids) = (names.Add(name), ids.Union(after.Ids));
-                if (_present.TryRemove(after.Tenant.Name, out var writers))
-                {
-                    _earlier.Add((writers, seen.Version));
-                }
+                AwaitWriters(after.Tenant.Name);
             }
         }
 
-        return _fences = new(image, names, ids);
+        if (!ReferenceEquals(seen.MovedTenants, image.MovedTenants))
+        {
+            // The hold may have ended and begun again between two images.
+            var switching = image.MovedTenants.Values.Where(static known => known.Move?.IsHeld() == true).ToList();
+            switching.FindAll(known => seen.MoveOf(known.Region, known.Tenant.Name)?.Step != known.Move!.Step).ForEach(known => AwaitWriters(known.Tenant.Name));
+            var homes = switching.SelectMany(known => image.TopicsOf(known.Tenant).Where(topic => topic.Home == known.Region));
+            held = [.. homes.SelectMany(static topic => topic.Ids.Select(static id => ("", id)).Append((topic.ClusterName, default)))];
+        }
+
+        return _fences = new(image, names, ids, held);
+
+        void AwaitWriters(string tenant)
+        {
+            if (_present.TryRemove(tenant, out var writers))
+            {
+                _earlier.Add((writers, seen.Version));
+            }
+        }
     }
 
     /// <summary>One write in flight.</summary>
@@ -114,5 +131,6 @@ public sealed class WriteFence(IFederationView ledger)
         public void Add(int count) => Interlocked.Add(ref _count, count);
     }
 
-    private sealed record Fences(FederationImage Image, ImmutableHashSet<string> Names, ImmutableHashSet<Guid> Ids);
+    /// <param name="Held">The federated topics whose homes hold their tenants' writes, each by its name and by its ids. Other regions forward writes to them.</param>
+    private sealed record Fences(FederationImage Image, ImmutableHashSet<string> Names, ImmutableHashSet<Guid> Ids, ImmutableHashSet<(string Name, Guid Id)> Held);
 }

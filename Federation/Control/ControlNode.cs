@@ -83,6 +83,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     /// <summary>Adds and removes clusters.</summary>
     internal Clusters.ClusterMembership Membership { get; } = new(ledger, options);
 
+    /// <summary>Moves tenants between clusters.</summary>
+    internal TenantMoves.TenantMoveAdmin TenantMoveAdmin => field ??= new(ledger, Membership);
+
     /// <summary>Compares mirrors with their homes.</summary>
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 

@@ -78,14 +78,14 @@ public sealed class ClusterMirror : IAsyncDisposable
         var service = new LinkService(sending, others: null);
         var server = await LinkServer.StartAsync(sending, service, processes: null, cancel).ConfigureAwait(false);
         var address = new Uri($"http://{server.EndPoint}");
-        var receiving = sending with { Region = options.Region, Cluster = options.To, LinkOf = _ => address, HomeOf = topics.HomeOf };
+        var receiving = sending with { Region = options.Region, Cluster = options.To, LinkOf = _ => address, Adjust = topics.Adjust };
         return new(sending.Region, receiving, topics, service, server);
     }
 
     /// <summary>Mirrors these topics from now on, and no others. What the destination has of other topics stays there.</summary>
     /// <param name="topics">
     /// Their mirrors are ignored. The destination stores a topic's home and fencing epoch as the source of its mirror, so the real home's link can continue it later. The mirror
-    /// finds further partitions by itself.
+    /// finds further partitions by itself. Their settings count where the source's topic has none of its own.
     /// </param>
     public void SetTopics(IReadOnlyCollection<FederatedTopic> topics)
     {
@@ -139,6 +139,7 @@ public sealed class ClusterMirror : IAsyncDisposable
 
         public FederationImage Image => _state.Image;
 
-        public RegionId? HomeOf(string topic) => _state.Topics.GetValueOrDefault(topic)?.Home;
+        public MirrorEffect.OpenCopy Adjust(MirrorEffect.OpenCopy open) =>
+            _state.Topics.GetValueOrDefault(open.Topic) is { } topic ? open with { Source = topic.Home, Configs = topic.Configs.SetItems(open.Configs) } : open;
     }
 }

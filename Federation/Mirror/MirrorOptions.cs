@@ -67,8 +67,8 @@ public sealed record MirrorOptions
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 
-    /// <summary>The region that the brokers store as the source of a topic's mirror, if that is not the one that sends it.</summary>
-    internal Func<string, RegionId?>? HomeOf { get; init; }
+    /// <summary>Changes what the destination stores about a mirror; null leaves it as it is.</summary>
+    internal Func<MirrorEffect.OpenCopy, MirrorEffect.OpenCopy>? Adjust { get; init; }
 
     /// <summary>The name of this process in routes.</summary>
     internal string Process => Node ?? Region.Name;

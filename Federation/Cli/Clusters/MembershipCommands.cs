@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Federation.Cli.Records;
+using Federation.Cli.Tenants;
 using Protocol.Contracts.Control;
 
 namespace Federation.Cli.Clusters;
@@ -56,10 +57,23 @@ internal static class MembershipCommands
     public static Command BuildDrain()
     {
         var undo = new Option<bool>("--cancel") { Description = "Give the cluster new tenants again" };
-        return new Command("drain", "Gives a cluster no new tenants, and lists those that are left on it") { Name, undo }.Does(async (client, parsed, format, cancel) =>
+        var move = new Option<bool>("--move") { Description = "Also move its tenants to the region's least loaded clusters, one after the other" };
+        var drain = new Command("drain", "Gives a cluster no new tenants, and lists those that are left on it") { Name, undo, move };
+        return TenantMoveCommands.WithOptions(drain).Does(async (client, parsed, format, cancel) =>
         {
+            if (parsed.GetValue(move) ? parsed.GetValue(undo) : TenantMoveCommands.HasOptions(parsed))
+            {
+                throw new CliException(parsed.GetValue(move) ? "--move and --cancel exclude each other" : "the options of moves need --move", ExitCode.Usage);
+            }
+
             var (path, json) = ($"{PathOf(parsed)}/drain", ClusterJson.Default.ClusterChange);
             var (change, code) = await (parsed.GetValue(undo) ? client.DeleteAsync(path, json, cancel) : client.PostAsync(path, json, cancel)).ConfigureAwait(false);
+            if (parsed.GetValue(move))
+            {
+                code = await TenantMoveCommands.MoveAllAsync(client, parsed, change.Cluster.Name, change.Tenants, cancel).ConfigureAwait(false);
+                (change, _) = await client.PostAsync(path, json, cancel).ConfigureAwait(false);
+            }
+
             Output.Print(change, json, format, ["TENANT", "CLUSTER"], change.Tenants.Select(tenant => new[] { tenant, change.Cluster.Name }), parsed.InvocationConfiguration.Output);
             Say(parsed, change.Cluster.State switch
             {

@@ -27,6 +27,9 @@ internal static class TenantCommands
         tenant.Add(Change("resume", "Ends a suspension, and accepts writes again after an interrupted `fed tenant delete`"));
         tenant.Add(RemovalCommands.BuildAddTenantRegion());
         tenant.Add(RemovalCommands.BuildTenantRegion());
+        tenant.Add(TenantMoveCommands.BuildMove());
+        tenant.Add(TenantMoveCommands.BuildList());
+        tenant.Add(TenantMoveCommands.BuildCleanUp());
         tenant.Add(Delete());
         return tenant;
     }

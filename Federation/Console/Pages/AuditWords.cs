@@ -53,6 +53,9 @@ internal static class AuditWords
         ("POST", "clusters/*/drain", "Drain a cluster"),
         ("DELETE", "clusters/*/drain", "Stop draining a cluster"),
         ("DELETE", "clusters/*", "Remove a cluster"),
+        ("POST", "tenants/*/moves", "Move a tenant to another cluster"),
+        ("DELETE", "tenants/*/moves", "Cancel a tenant's move"),
+        ("DELETE", "tenants/*/old-copies/*", "Delete what a tenant has left on a cluster"),
         ("DELETE", "nodes/*/*", "Remove a process"),
         ("DELETE", "regions/*", "Remove a region"),
     ];

@@ -20,6 +20,7 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
         "application", "limits", "rules", "resourceType", "principal", "operation", "permission", "activeActive", "adopt", "bundle",
         "partition", "offset", "positions", "topics", "value", "deadLetterTopic", "earlier", "dryRun", "records", "seconds",
         "cluster", "clusters", "bootstrap", "securityProtocol", "username", "drain", "update", "superUsers", "allowEveryoneIfNoAclFound",
+        "replace", "keepOld", "abortTransactions",
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.

@@ -191,7 +191,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
     }
 
     /// <summary>If the region does not answer, the answer has the reason.</summary>
-    private async Task<MeasureAnswer> TryAskAsync(RegionId region, MeasureCall.OfClusters call, CancellationToken cancel)
+    internal async Task<MeasureAnswer> TryAskAsync(RegionId region, MeasureCall call, CancellationToken cancel)
     {
         try
         {

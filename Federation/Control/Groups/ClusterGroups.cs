@@ -152,7 +152,8 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
             var question = new OffsetFetchRequest { Groups = [.. part.Select(static group => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group.Name, Topics = null })] };
             using var reply = await calls.CallAsync<OffsetFetchRequest, OffsetFetchResponse>(coordinator, question, OffsetFetchVersion, cancel).ConfigureAwait(false);
             offsets.AddRange(reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Topics.SelectMany(
-                topic => topic.Partitions.Select(p => (group.GroupId, new TopicPartition(topic.Name, p.PartitionIndex), new SampledOffset(p.CommittedOffset))))));
+                topic => topic.Partitions.Select(p => (
+                    group.GroupId, new TopicPartition(topic.Name, p.PartitionIndex), new SampledOffset(p.CommittedOffset) { Metadata = p.Metadata is { Length: > 0 } text ? text : null })))));
         }
 
         foreach (var part in groups.Where(static group => group.Type == GroupType.Share).Chunk(MaxGroupsPerRequest))

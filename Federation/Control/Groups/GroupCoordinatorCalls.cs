@@ -71,7 +71,7 @@ internal sealed class GroupCoordinatorCalls(ClusterClient calls, DnsEndPoint coo
         foreach (var topic in topics)
         {
             commit.Topics.Add(new() { Name = topic.Key });
-            topic.ToList().ForEach(at => commit.Topics[^1].Partitions.Add(new() { PartitionIndex = at.Partition.Partition, CommittedOffset = at.Offset }));
+            topic.ToList().ForEach(at => commit.Topics[^1].Partitions.Add(new() { PartitionIndex = at.Partition.Partition, CommittedOffset = at.Offset, CommittedMetadata = at.Metadata ?? "" }));
         }
 
         using var committed = await calls.CallAsync<OffsetCommitRequest, OffsetCommitResponse>(coordinator, commit, OffsetCommitVersion, cancel).ConfigureAwait(false);
@@ -89,4 +89,8 @@ internal sealed class GroupCoordinatorCalls(ClusterClient calls, DnsEndPoint coo
 }
 
 /// <summary>An offset in a partition.</summary>
-public sealed record PartitionOffset(TopicPartition Partition, long Offset);
+public sealed record PartitionOffset(TopicPartition Partition, long Offset)
+{
+    /// <inheritdoc cref="SampledOffset.Metadata"/>
+    internal string? Metadata { get; init; }
+}

@@ -48,6 +48,7 @@ public sealed class RegionHttp : IAsyncDisposable
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, BundleJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ApplyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, ClusterJson.Default);
+            json.SerializerOptions.TypeInfoResolverChain.Insert(1, TenantMoveJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, VerifyJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, RestoreJson.Default);
             json.SerializerOptions.TypeInfoResolverChain.Insert(1, GroupJson.Default);
@@ -97,6 +98,7 @@ public sealed class RegionHttp : IAsyncDisposable
         Quorum.QuorumEndpoint.Map(app, options.Quorum);
         Clusters.ClusterEndpoints.Map(app, options);
         Clusters.MembershipEndpoints.Map(app, options);
+        TenantMoves.TenantMoveEndpoints.Map(app, options);
         try
         {
             await app.StartAsync(cancel).ConfigureAwait(false);

@@ -46,6 +46,7 @@ internal static class ControlEntry
         ("removal", typeof(FederationRecord.OfRemoval)),
         ("bundleSet", typeof(FederationRecord.BundleSet)),
         ("cluster", typeof(FederationRecord.OfCluster)),
+        ("tenantMove", typeof(FederationRecord.OfTenantMove)),
     ];
 
     private static ReadOnlySpan<byte> ImageStart => """{"image":"""u8;
@@ -162,4 +163,5 @@ internal static class ControlEntry
 [JsonSerializable(typeof(FederationRecord.OfRemoval))]
 [JsonSerializable(typeof(FederationRecord.BundleSet))]
 [JsonSerializable(typeof(FederationRecord.OfCluster))]
+[JsonSerializable(typeof(FederationRecord.OfTenantMove))]
 internal sealed partial class ControlEntryJson : JsonSerializerContext;

@@ -78,6 +78,9 @@ internal static class ImageReader
                 case nameof(FederationImage.LinkLimits):
                     image = image with { LinkLimits = ReadPart(ref reader, image.LinkLimits) };
                     break;
+                case nameof(FederationImage.MovedTenants):
+                    image = image with { MovedTenants = ReadPart(ref reader, image.MovedTenants) };
+                    break;
                 case nameof(FederationImage.Leaving):
                     image = image with { Leaving = ReadPart(ref reader, image.Leaving) };
                     break;

@@ -3,6 +3,7 @@ using Federation.Control.Clusters;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Measurements;
+using Federation.Core.TenantMoves;
 using Federation.Core.Usage;
 using Protocol.Contracts.Control;
 
@@ -27,6 +28,8 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(ReadClusters), "readClusters")]
 [JsonDerivedType(typeof(CheckCluster), "checkCluster")]
 [JsonDerivedType(typeof(ReadContents), "readContents")]
+[JsonDerivedType(typeof(PlanTenantMove), "planTenantMove")]
+[JsonDerivedType(typeof(ReadTenantMoves), "readTenantMoves")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -78,6 +81,15 @@ public abstract record MeasureCall
 
     /// <summary>Returns <see cref="MeasureAnswer.Contents"/> instead: what a cluster has that is to become a tenant.</summary>
     public sealed record ReadContents(FederatedCluster Cluster, string Tenant) : OfClusters;
+
+    /// <summary>About the moves of tenants between the region's clusters.</summary>
+    public abstract record OfTenantMoves : MeasureCall;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Outlook"/>, or the problem if a cluster does not answer.</summary>
+    public sealed record PlanTenantMove(string Tenant, string Cluster) : OfTenantMoves;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Moves"/> and <see cref="MeasureAnswer.OldCopies"/>.</summary>
+    public sealed record ReadTenantMoves : OfTenantMoves;
 }
 
 /// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>
@@ -102,6 +114,12 @@ public sealed record MeasureAnswer
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
 
     public Core.Importing.ClusterContents? Contents { get; init; }
+
+    public MoveOutlook? Outlook { get; init; }
+
+    public IReadOnlyList<MoveProgress> Moves { get; init; } = [];
+
+    public IReadOnlyList<OldCopyProblem> OldCopies { get; init; } = [];
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
 

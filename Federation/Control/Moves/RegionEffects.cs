@@ -41,6 +41,9 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>Returns another region; null if no process of it is known.</summary>
     public Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;
 
+    /// <summary>Carries out some calls instead of this, and returns null for the others.</summary>
+    public Func<RegionCall, CancellationToken, Task<object?>?>? Divert { get; init; }
+
     /// <summary>The regions' mirrors.</summary>
     public IMirrorView Mirrors { get; init; } = null!;
 
@@ -52,6 +55,7 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
     /// <summary>Returns the result of a call. Throws if it fails.</summary>
     public async Task<object?> CarryOutAsync(RegionCall call, CancellationToken cancel) => call switch
     {
+        _ when Divert?.Invoke(call, cancel) is { } diverted => await diverted.ConfigureAwait(false),
         RegionCall.ReadKind => await Cluster.KindAsync(cancel).ConfigureAwait(false),
         KafkaCall kafka => await SendAsync(kafka, cancel).ConfigureAwait(false),
         _ when KafkaHomes.Serves(call) && await Cluster.KindAsync(cancel).ConfigureAwait(false) == ClusterKind.ApacheKafka => await OnKafkaAsync(call, cancel).ConfigureAwait(false),

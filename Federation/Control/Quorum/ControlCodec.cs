@@ -48,7 +48,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.BundleSet => Bundles,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
-        FederationRecord.OfCluster => SeveralClusters,
+        FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,
 
         // Version 0.2.0 has level 6, and reads all other records.
         _ => 1,

@@ -119,6 +119,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     /// <summary>Has the region's measurements while this process is its active control node.</summary>
     internal RegionMonitor? Monitor { get; set; }
 
+    /// <summary>Moves tenants while this process is the region's active control node.</summary>
+    internal TenantMoves.TenantMoveHost? Moves { get; set; }
+
     internal IRegionLink Link => _link;
 
     public RegionReport Latest => Report();
@@ -236,8 +239,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task<MeasureAnswer> MeasureAsync(MeasureCall call, CancellationToken cancel) =>
         call is MeasureCall.OfClusters question ? ClusterQuestions.AnswerAsync(Clusters, question, cancel)
+        : call is MeasureCall.OfTenantMoves about && Moves is { } moves ? moves.AnswerAsync(about, cancel)
         : Usage is { } usage && UsageCopies.Answer(usage, call) is { } sheets ? Task.FromResult(sheets with { Problem = WhyUsageIsIncomplete() })
-        : Monitor?.AnswerAsync(call, cancel) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
+        : (call is MeasureCall.OfTenantMoves ? null : Monitor?.AnswerAsync(call, cancel)) ?? Task.FromException<MeasureAnswer>(new IOException("none of its control nodes is active"));
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel)
     {

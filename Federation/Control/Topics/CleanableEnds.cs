@@ -3,6 +3,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
 using Hosting;
 using Kernel.Ids;
 
@@ -30,6 +31,12 @@ public sealed class CleanableEnds(RegionId region, IControlLedger ledger, IHomeC
     /// <param name="name">The topic's name on the clusters.</param>
     public long Of(Guid topicId, string name, int partition)
     {
+        // The copy of a tenant that moves must get every deletion marker, like a mirror.
+        if (ledger.Image.MoveOf(region, QualifiedName.Parse(name).Tenant) is not null)
+        {
+            return 0;
+        }
+
         var topic = ledger.Image.Topics.GetValueOrDefault(name);
         if (CleaningRules.FixedEnd(topicId, topic) is { } end)
         {

@@ -70,11 +70,13 @@ public static class ClusterRules
                 }),
                 fresh.Region),
             FederationRecord.ClusterStateChanged { State: ClusterState.Removed } => TenantPlacements.Recount(
-                TenantPlacements.Without(With(image, fresh with { State = ClusterState.Removed, Kind = cluster.Kind, ClusterId = cluster.ClusterId, Slot = cluster.Slot }), cluster),
+                TenantPlacements.Without(
+                    With(TenantMoves.TenantMoveRules.Without(image, cluster.Name), fresh with { State = ClusterState.Removed, Kind = cluster.Kind, ClusterId = cluster.ClusterId, Slot = cluster.Slot }),
+                    cluster),
                 fresh.Region),
             FederationRecord.ClusterStateChanged changed => With(image, cluster with { State = changed.State }),
             FederationRecord.ClusterImported imported => With(image, cluster with { Owner = imported.Tenant, State = ClusterState.Active }),
-            FederationRecord.ClusterReleased => With(image, cluster with { Owner = null, State = ClusterState.Draining }),
+            FederationRecord.ClusterReleased => With(TenantMoves.TenantMoveRules.Without(image, cluster.Name), cluster with { Owner = null, State = ClusterState.Draining }),
             FederationRecord.ClusterNoted noted => With(image, cluster with { Kind = noted.ClusterKind, ClusterId = noted.ClusterId, Load = noted.Load }),
             FederationRecord.TenantPlaced placed => TenantPlacements.Apply(image, placed),
             _ => image,

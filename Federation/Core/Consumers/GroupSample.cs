@@ -22,7 +22,11 @@ public sealed record GroupMember(string Id, string? InstanceId, string ClientId,
 
 /// <summary>A group's committed offset in a partition, or the start offset of a share group.</summary>
 /// <param name="Lag">The records that a share group has not completed; -1 if the cluster does not say.</param>
-public readonly record struct SampledOffset(long Offset, long Lag = -1);
+public readonly record struct SampledOffset(long Offset, long Lag = -1)
+{
+    /// <summary>What the consumer has committed with the offset; null for nothing.</summary>
+    public string? Metadata { get; init; }
+}
 
 /// <summary>A group as its coordinator describes it at one moment. Names are the cluster's.</summary>
 /// <param name="State">Kafka's name for it: Stable, Empty and so on.</param>

@@ -117,6 +117,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     // Tenants and quotas.
     public static readonly FindingKind OnboardingStuck = new(
         "onboarding-stuck", Severity.Warning, "Remove the cause. The set-up then continues by itself within a minute. If the tenant is not needed, use `fed tenant delete`.");
+    public static readonly FindingKind TenantMoveStuck = new(
+        "tenant-move-stuck", Severity.Warning, "Remove the cause. The work then continues by itself. `fed tenant move --cancel` leaves the tenant where it is.");
+    public static readonly FindingKind OldCopyInUse = new(
+        "old-copy-in-use", Severity.Critical, "Connect the client to the gateways, and save what it has written to the old cluster. Then run `fed tenant clean-up --accept-loss`.");
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
     public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");
     public static readonly FindingKind StorageNotMeasured = new(

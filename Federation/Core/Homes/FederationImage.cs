@@ -59,6 +59,9 @@ public sealed record FederationImage
     /// <summary>The bandwidth limits of links, in bytes per second, by source/destination.</summary>
     public ImmutableSortedDictionary<string, long> LinkLimits { get; init; } = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
 
+    /// <summary>The tenants that move between the clusters of a region, or have done so, by region/tenant.</summary>
+    public ImmutableSortedDictionary<string, TenantMoves.MovedTenant> MovedTenants { get; init; } = ImmutableSortedDictionary.Create<string, TenantMoves.MovedTenant>(StringComparer.Ordinal);
+
     /// <summary>Topics that were given up and may still stand on some cluster, by the name that they have there. A name is free again when it is in neither list.</summary>
     public ImmutableSortedDictionary<string, FederatedTopic> Leaving { get; init; } = ImmutableSortedDictionary.Create<string, FederatedTopic>(StringComparer.Ordinal);
 

@@ -5,6 +5,7 @@ using Federation.Core.Regions;
 using Federation.Core.Removal;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Kernel;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -48,7 +49,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
         // Commands about homes, leases, uses and events are harmless when repeated. If the ledger remembered them, it would soon forget all other commands.
         if (command is FederationCommand.OfMove or FederationCommand.RenewLease or FederationCommand.ClaimRoles or FederationCommand.NoteUses or FederationCommand.OfEvents
-                or FederationCommand.NoteCluster
+                or FederationCommand.NoteCluster or FederationCommand.OfTenantMoveStep
             || command.CommandId is not { } id || decision is { Records.Count: 0, Reply.Error: FederationError.None })
         {
             return decision;
@@ -71,6 +72,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Decides a command as if it were sent for the first time.</summary>
     private Decision<FederationRecord, FederationReply> DecideOnce(FederationCommand command, Now now) => command switch
     {
+        _ when MoveConflicts.WhyRefused(Image, command) is { } why => Refuse(FederationError.Conflict, why),
+        FederationCommand.OfTenantMove move => TenantMoveRules.Decide(Image, move, now),
         FederationCommand.JoinRegion join => Join(join),
         FederationCommand.CreateTopic create => Create(create, now),
         FederationCommand.NoteHome home => Note(home),
@@ -132,6 +135,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.WriterRemoved removed => ActiveActiveRules.Apply(image, removed),
             FederationRecord.ClusterLostData lost => ClusterRules.Apply(image, lost),
             FederationRecord.OfCluster cluster => ClusterRules.Apply(image, cluster),
+            FederationRecord.OfTenantMove move => TenantMoveRules.Apply(image, move),
             FederationRecord.TopicCreated created => image.WithTopic(TopicOf(created)),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving => Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)),

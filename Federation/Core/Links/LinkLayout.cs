@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 
 namespace Federation.Core.Links;
@@ -27,7 +28,8 @@ public sealed class LinkLayout
 
     /// <summary>Whether <see cref="Follow"/> would return this layout.</summary>
     public bool Describes(FederationImage image) =>
-        ReferenceEquals(image.LinkProcesses, _image.LinkProcesses) && ReferenceEquals(image.Nodes, _image.Nodes) && ReferenceEquals(image.Placements, _image.Placements);
+        ReferenceEquals(image.LinkProcesses, _image.LinkProcesses) && ReferenceEquals(image.Nodes, _image.Nodes) && ReferenceEquals(image.Placements, _image.Placements)
+        && ReferenceEquals(image.MovedTenants, _image.MovedTenants);
 
     /// <summary>The processes that share a region's mirrors. Empty if its active control node does all the work.</summary>
     public ImmutableArray<string> ProcessesOf(RegionId region) => _processes.GetValueOrDefault(region.Name, []);
@@ -39,7 +41,8 @@ public sealed class LinkLayout
     /// <summary>The partitions that take a route, if the topic is mirrored between its regions.</summary>
     public PartitionShare ShareOf(LinkRoute route, FederatedTopic topic)
     {
-        if (!route.Serves(_image, topic.Tenant))
+        // While a tenant switches to another cluster, its mirrors must stand still, so that their copies can reach them.
+        if (!route.Serves(_image, topic.Tenant) || _image.IsHeld(route.Destination.Region, topic.Tenant))
         {
             return PartitionShare.None;
         }

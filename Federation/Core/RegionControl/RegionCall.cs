@@ -20,6 +20,11 @@ public abstract record RegionCall
     /// <summary>The call fails after this time; null: after the time limits of the connections that it uses.</summary>
     public TimeSpan? Limit { get; init; }
 
+    /// <summary>
+    /// The cluster to which the call goes, in a machine that works with several ones; null for that of the calling procedure. The procedures of an <see cref="All"/> inherit it.
+    /// </summary>
+    public string? Cluster { get; internal set; }
+
     /// <summary>Why the call has failed; null if it has not.</summary>
     public RegionFailure? Failure { get; internal set; }
 

@@ -38,6 +38,9 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     /// <summary>The time of the present step.</summary>
     public Instant Now { get; private set; }
 
+    /// <summary>The same in milliseconds since the Unix epoch, for comparisons with the ledger and with brokers.</summary>
+    public long WallMs { get; private set; }
+
     /// <summary>Whether all procedures have ended.</summary>
     public bool IsIdle => _running == 0;
 
@@ -61,7 +64,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 
     public void Step(RegionInput input, Now now, Outbox<RegionCall> outbox)
     {
-        (Image, LeadingEpoch, Now) = (input.Image, input.LeadingEpoch, now.Monotonic);
+        (Image, LeadingEpoch, Now, WallMs) = (input.Image, input.LeadingEpoch, now.Monotonic, now.WallMs);
         if (input.Call is { } call && _calling.Remove(call, out var caller))
         {
             call.Complete(input.Result);
@@ -150,6 +153,11 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
             // For example, another region has sent bytes that are not batches. The other procedures must continue.
             Finish(job, new(e.Message));
             return;
+        }
+
+        if (job.Call is { Cluster: null } call)
+        {
+            call.Cluster = job.Group?.Owner.Call?.Cluster;
         }
 
         switch (job.Call)

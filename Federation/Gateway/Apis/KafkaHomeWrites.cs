@@ -9,7 +9,7 @@ namespace Federation.Gateway.Apis;
 /// <summary>What the gateway does for writes because a topic is on Apache Kafka, which has its own topic ids, and accepts writes while the home changes.</summary>
 internal static class KafkaHomeWrites
 {
-    private const string Reason = "the topic's home is moving to another region";
+    private const string Reason = "the topic's home is moving to another region or cluster";
 
     /// <summary>Whether writes to a topic are refused now. Finds it by the tenant's id or, if that is empty, by the tenant's name.</summary>
     public static bool IsFenced(GatewayRequest r, string name, Guid id) => r.Connection.Homes.Fence is { IsAny: true } fence

@@ -30,7 +30,7 @@ internal sealed class MetadataApi : GatewayApi<MetadataRequest, MetadataResponse
 
         // A prefix that the client has sent is never passed on.
         request.TopicPrefix = isAll ? r.Tenant.Names.Prefix : null;
-        request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r);
+        request.AllowAutoTopicCreation &= !TopicPolicies.LimitNewTopics(r) && !r.Connection.Moves.IsHeld;
         var internals = TakeInternal(request);
 
         // If no topic is left, a request of version 0 asks for all topics.

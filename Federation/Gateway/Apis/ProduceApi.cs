@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Federation.Core.Routing;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
@@ -66,16 +65,14 @@ internal sealed class ProduceApi : LeaderApi<ProduceRequest, ProduceResponse, To
     public override Answer? RefuseByPolicy(GatewayRequest r) =>
         r.Account?.WhyReadOnly() is { } why ? Refuse(r, (ProduceRequest)r.Message!, ErrorCode.NotEnoughReplicas, why) : null;
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ProduceRequest request)
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, ProduceRequest request)
     {
-        using var pass = r.Connection.Homes.Fence?.Enter(r.Tenant.Names.Tenant.Name) ?? default;
         var answer = request.Acks == 0 ? ServeUnansweredAsync(r, request) : base.ServeAsync(r, request);
 
         // The batches are in the queues to the brokers. Once they are sent, the next frame gets their memory, which is still in the processor's cache. If the frame waited
         // for the answer, each request in flight would need memory of its own.
         r.ReleaseFrame();
-        return await answer.ConfigureAwait(false);
+        return answer;
     }
 
     protected override List<TopicAnswer>? TakeRefused(GatewayRequest r, ProduceRequest request)

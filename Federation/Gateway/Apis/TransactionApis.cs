@@ -20,19 +20,17 @@ internal sealed class AddPartitionsToTxnApi : CoordinatorApi<AddPartitionsToTxnR
     protected override AddPartitionsToTxnResponse Refused(GatewayRequest r, AddPartitionsToTxnRequest request, ErrorCode error) =>
         new() { ResultsByTopicV3AndBelow = request.V3AndBelowTopics.ConvertAll(topic => Refused(topic, error)) };
 
-    protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
+    protected override ValueTask<Answer> ServeAsync(GatewayRequest r, AddPartitionsToTxnRequest request)
     {
-        // The coordinator will write a marker to each of the partitions.
-        using var pass = r.Connection.Homes.Fence?.Enter(r.Tenant.Names.Tenant.Name) ?? default;
         var errors = request.V3AndBelowTopics.ConvertAll(topic => Refusal(r, request.V3AndBelowTransactionalId, topic.Name));
         if (errors.TrueForAll(static error => error == ErrorCode.None))
         {
-            return await base.ServeAsync(r, request).ConfigureAwait(false);
+            return base.ServeAsync(r, request);
         }
 
         EndTxnApi.NoteRefusal(r, request.V3AndBelowTransactionalId);
         var results = request.V3AndBelowTopics.Zip(errors, static (topic, error) => Refused(topic, error == ErrorCode.None ? ErrorCode.OperationNotAttempted : error));
-        return r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] });
+        return new(r.Write(new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = [.. results] }));
     }
 
     /// <summary>The answer has no field for the reason, so only the access log has it.</summary>
@@ -111,6 +109,7 @@ internal sealed class EndTxnApi : CoordinatorApi<EndTxnRequest, EndTxnResponse>
         }
 
         r.Connection.RefusedTransaction = null;
+        r.HasEndedTransaction = response.ErrorCode == 0;
         if (response.ErrorCode == (short)ErrorCode.InvalidProducerIdMapping && r.Tenant.Names.Owns(request.TransactionalId)
             && BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(request.TransactionalId)) is not null)
         {

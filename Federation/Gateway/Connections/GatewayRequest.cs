@@ -93,6 +93,9 @@ internal sealed class GatewayRequest(TenantConnection connection, IGatewayApi ap
     /// <summary>Why a quota or a policy refuses a part of the request; null if none does. ACLs have their own (<see cref="RequestAccess.Refusal"/>).</summary>
     public string? Refusal { get; set; }
 
+    /// <summary>Whether the coordinator has accepted this EndTxn request.</summary>
+    public bool HasEndedTransaction { get; set; }
+
     /// <summary>Cancelled when the client's connection is closed.</summary>
     public CancellationToken Closed { get; init; }
 

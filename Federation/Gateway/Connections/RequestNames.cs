@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.Tenancy;
+using Federation.Core.TenantMoves;
 using Protocol.Wire.Codec;
 
 namespace Federation.Gateway.Connections;
@@ -10,14 +11,20 @@ internal static class RequestNames
     /// <summary>Translates a request to the cluster's names and ids.</summary>
     /// <param name="nodeId">The real broker's id, for requests that name the virtual broker.</param>
     /// <param name="protocolType">The group's protocol type, if the request does not have it.</param>
-    public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null) =>
+    public static void ToCluster(this GatewayRequest r, IWireMessage request, int nodeId = ToClusterVisitor.NoBroker, string? protocolType = null)
+    {
+        MovedEpochs.ToCluster(r.Connection.Moves.Arrival, request);
         request.Visit(new ToClusterVisitor(r.Connection.View, r.Key, nodeId, r.Tenant.TopicIds.ToCluster, protocolType, r.UnknownBrokers, r.Brokers, r.Cluster.Routes), r.Version);
+    }
 
     /// <summary>Translates the cluster's answer to the tenant's names and ids. Resources of other tenants must have been removed before.</summary>
     /// <param name="protocolType">The group's protocol type, if the answer does not have it.</param>
     /// <param name="said">Whether the request has this word. Error messages may then repeat it.</param>
-    public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null) =>
+    public static void ToTenant(this GatewayRequest r, IWireMessage answer, string? protocolType = null, Func<string, bool>? said = null)
+    {
+        MovedEpochs.ToTenant(r.Connection.Moves.Arrival, answer);
         answer.Visit(new ToTenantVisitor(r.Connection.View, r.Tenant.TopicIds.ToTenant, protocolType, said, r.UnknownBrokers), r.Version);
+    }
 
     /// <summary>Whether the gateway knows the name of a topic, by the tenant's id. ACLs need it. The id is zero if the request has the name itself.</summary>
     public static bool KnowsName(this GatewayRequest r, Guid id) => id == Guid.Empty || r.Tenant.TopicIds.NameOf(id) is not null;

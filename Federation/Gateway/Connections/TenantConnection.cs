@@ -83,6 +83,9 @@ internal sealed class TenantConnection(
     /// <summary>The tenant's cluster when the client connected. If that changes, the connection is closed: all its state is about this cluster's brokers.</summary>
     public UpstreamCluster Cluster { get; } = services.Clusters.Of(tenant.Names.Tenant.Name);
 
+    /// <summary>The tenant's moves between clusters. They are read after <see cref="Cluster"/>, so they are not older.</summary>
+    public ConnectionMoves Moves { get; } = new(services.Options, tenant.Names.Tenant.Name);
+
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
     public HomeClusters Homes => services.Homes;
 

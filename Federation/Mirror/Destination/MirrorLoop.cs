@@ -144,7 +144,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
                 _stream?.Send(new() { Pause = partitions });
                 break;
             case MirrorEffect.OpenCopy open:
-                _ = _copies.OpenAsync(open with { Source = _options.HomeOf?.Invoke(open.Topic) ?? open.Source });
+                _ = _copies.OpenAsync(_options.Adjust?.Invoke(open) ?? open);
                 break;
             case MirrorEffect.OpenStream open:
                 // Whoever ends the loop may come between, and would not see a stream that is only being made.

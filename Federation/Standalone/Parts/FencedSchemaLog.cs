@@ -4,13 +4,13 @@ using SchemaRegistry.Service.Log;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>A tenant's schema log that takes no appends while its home on Apache Kafka changes, or afterwards. Registries write to the brokers, not through a gateway.</summary>
+/// <summary>A tenant's schema log that takes no appends while its home on Apache Kafka or its cluster changes. Registries write to the brokers, not through a gateway.</summary>
 internal sealed class FencedSchemaLog(ISchemaLog log, WriteFence fence, SchemaLogs logs, string tenant) : ISchemaLog
 {
     public async Task<long> AppendAsync(IReadOnlyList<SchemaLogEntry> entries, long expectedOffset, CancellationToken cancel)
     {
         using var pass = fence.Enter(tenant);
-        return fence.IsFenced(SchemaLogs.ClusterTopicOf(tenant)) || (logs.Exists(tenant) && !logs.IsHome(tenant)) ? throw new IOException("its home is moving to another region")
+        return fence.IsFenced(SchemaLogs.ClusterTopicOf(tenant)) || (logs.Exists(tenant) && !logs.IsHome(tenant)) ? throw new IOException("its home is moving to another region or cluster")
             : await log.AppendAsync(entries, expectedOffset, cancel).ConfigureAwait(false);
     }
 

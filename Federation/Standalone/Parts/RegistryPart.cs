@@ -207,6 +207,7 @@ internal sealed class RegistryPart : IRegionPart
             Cluster = cluster.Address,
             Topic = SchemaLogs.ClusterTopicOf(tenant),
             MakesTopic = false,
+            Identity = id => _context.Ledger.Image.Topics.GetValueOrDefault(SchemaLogs.ClusterTopicOf(tenant)) is { HomeId: { } home } topic && topic.IdIn(_context.Region) == id ? home : id,
             Clock = _context.Clock,
         }));
         var log = new FencedSchemaLog(stored, _context.Federation.Fence, _logs, tenant);

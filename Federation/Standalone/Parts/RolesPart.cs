@@ -16,6 +16,7 @@ internal sealed class RolesPart : IRegionPart
 
     private volatile ClusterWorkers<ReconcilersPart>? _active;
     private volatile MonitorsPart? _monitors;
+    private volatile TenantMovesPart? _moves;
 
     /// <param name="region">The region as this process reports it; null without the role control.</param>
     /// <param name="quotas">Has the allocator that this process uses while it is active.</param>
@@ -31,7 +32,8 @@ internal sealed class RolesPart : IRegionPart
             region is null ? null : () => _monitors = new(context, region, onStopped: () => _monitors = null));
     }
 
-    public IReadOnlyList<Finding> Findings() => [.. _active?.All.SelectMany(static cluster => cluster.Worker.Findings()) ?? [], .. _monitors?.Findings() ?? []];
+    public IReadOnlyList<Finding> Findings() =>
+        [.. _active?.All.SelectMany(static cluster => cluster.Worker.Findings()) ?? [], .. _moves?.Findings() ?? [], .. _monitors?.Findings() ?? []];
 
     public void WriteMetrics(TextWriter writer, string labels)
     {
@@ -51,21 +53,23 @@ internal sealed class RolesPart : IRegionPart
         private readonly RolesPart _part;
         private readonly LocalRegion _region;
         private readonly ClusterWorkers<ReconcilersPart> _clusters;
+        private readonly TenantMovesPart _moves;
 
         /// <param name="clock">Refuses calls to the clusters after the lease has ended.</param>
         public Reconcilers(RolesPart part, LocalRegion region, Clock clock)
         {
             (_part, _region) = (part, region);
             part._active = _clusters = new(part._context.Clusters, cluster => new(part._context, cluster, region, clock));
+            part._moves = _moves = new(part._context, region, clock);
             region.Activate(cluster => _clusters.Find(cluster)?.Topics);
             part._quotas?.RestartAllocator();
         }
 
-        public ValueTask DisposeAsync()
+        public async ValueTask DisposeAsync()
         {
-            _part._active = null;
+            (_part._active, _part._moves) = (null, null);
             _region.Deactivate();
-            return _clusters.DisposeAsync();
+            await Task.WhenAll(_moves.DisposeAsync().AsTask(), _clusters.DisposeAsync().AsTask()).ConfigureAwait(false);
         }
     }
 }

@@ -52,7 +52,7 @@ public sealed class KafkaSchemaLog(KafkaSchemaLogOptions options) : ISchemaLog
     {
         await CloseAsync();
         var (id, connect) = await _topic.FindAsync(cancel);
-        var session = new Session(id, connect(), connect());
+        var session = new Session(options.Identity(id), connect(), connect());
         _session = session;
         _pollMs = options.PollMs;
         var start = await OffsetAsync(session, EarliestTimestamp, cancel);

@@ -37,6 +37,9 @@ public sealed record KafkaSchemaLogOptions
     /// <summary>A missing topic is made. Not where somebody else makes it: a topic made in one region could not become another region's copy.</summary>
     public bool MakesTopic { get; init; } = true;
 
+    /// <summary>Gets the cluster's id for the topic, and returns the one by which records name it. They differ if the log was copied to Apache Kafka.</summary>
+    public Func<Guid, Guid> Identity { get; init; } = static id => id;
+
     /// <summary>Replicas of a topic that is made; -1 leaves it to the cluster (default.replication.factor).</summary>
     public short ReplicationFactor { get; init; } = -1;
 

@@ -1,0 +1,267 @@
+using System.Collections.Immutable;
+using System.Net;
+using Federation.Clusters;
+using Federation.Control.Clusters;
+using Federation.Control.Groups;
+using Federation.Control.Ledger;
+using Federation.Control.Moves;
+using Federation.Core.Consumers;
+using Federation.Core.RegionControl;
+using Federation.Core.Tenancy;
+using Federation.Core.TenantMoves;
+using Hosting;
+using Kernel.Ids;
+using Protocol.Transport.Clusters;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Control.TenantMoves;
+
+/// <summary>Carries out the calls of moves on one cluster of either kind. It keeps its connections, because producers wait for some of these calls. Thread-safe.</summary>
+internal sealed class TenantCalls : IAsyncDisposable
+{
+    private const int PerRequest = 100;
+    private const sbyte GroupSetting = 8;
+    private const int MaxAttempts = 100;
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
+
+    // Another region waits 10 s for a plan, and should learn which cluster does not answer.
+    private static readonly TimeSpan LookUpLimit = TimeSpan.FromSeconds(5);
+
+    private readonly string _name;
+    private readonly ClusterClient _client;
+    private readonly RegionEffects _effects;
+
+    public TenantCalls(MemberCluster cluster, IControlLedger ledger, ReadOnlyMemory<byte> secret, Clock clock)
+    {
+        var connector = new ClusterConnector(cluster.Address, ControlClients.ClientId, clock.Provider) { LookUpLimit = LookUpLimit };
+        (_name, _client) = (cluster.Name, connector.Open());
+        _effects = new(ledger, clock) { Region = cluster.Region, Cluster = new KafkaHomeCluster(cluster.Address, clock, secret), Kafka = new KafkaBrokers(connector) };
+    }
+
+    /// <summary>Returns the result of a call. Throws <see cref="IOException"/> if it fails.</summary>
+    public async Task<object?> CarryOutAsync(RegionCall call, CancellationToken cancel)
+    {
+        try
+        {
+            return call switch
+            {
+                ReadGroups read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                SetOffsets set => await ChangeAsync(
+                    set.Group, group => group.SetOffsetsAsync(set.IsShare, set.Offsets.Select(static at => new PartitionOffset(at.Key, at.Value.Offset) { Metadata = at.Value.Metadata }), cancel), cancel)
+                    .ConfigureAwait(false),
+                DeleteGroup delete => await ChangeAsync(delete.Group.Name, group => DeleteAsync(group, delete.Group, cancel), cancel).ConfigureAwait(false),
+                ReadGroupSettings read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                AlterGroup alter => await AlterAsync(alter, cancel).ConfigureAwait(false),
+                ReadTransactions read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                InitProducer init => await InitAsync(init, cancel).ConfigureAwait(false),
+                ReadProducers read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                TryTopics topics => await TryAsync(topics, cancel).ConfigureAwait(false),
+                ReadDisks read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                _ => await _effects.CarryOutAsync(call, cancel).ConfigureAwait(false),
+            };
+        }
+        catch (IOException e)
+        {
+            throw new IOException($"cluster {_name}: {e.Message}", e);
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _client.DisposeAsync().ConfigureAwait(false);
+        await _effects.Kafka!.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private static void Require(short error, string what)
+    {
+        if (error != 0)
+        {
+            throw new IOException($"{what}: {(ErrorCode)error}");
+        }
+    }
+
+    private static async Task<ErrorCode> DeleteAsync(GroupCoordinatorCalls calls, GroupSample group, CancellationToken cancel)
+    {
+        await calls.RemoveAsync(group.Members, cancel).ConfigureAwait(false);
+        return await calls.DeleteAsync(cancel).ConfigureAwait(false) is var error && error == ErrorCode.GroupIdNotFound ? ErrorCode.None : error;
+    }
+
+    /// <summary>A new cluster creates its coordinators at their first use.</summary>
+    private static bool IsTemporary(ErrorCode error) =>
+        error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions;
+
+    private async Task<TResponse> AskAsync<TRequest, TResponse>(DnsEndPoint? broker, TRequest request, short maxVersion, CancellationToken cancel)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : class, IWireMessage<TResponse>, new() =>
+        (TResponse)await _effects.Kafka!.SendAsync(new Core.ApacheKafka.KafkaCall<TRequest, TResponse>(broker, request, maxVersion), cancel).ConfigureAwait(false);
+
+    /// <summary>Fails if a partition of the topics has no leader: what it has would be missing in the brokers' answers.</summary>
+    private async Task<ClusterLayout> LayoutAsync(IReadOnlyList<string> topics, CancellationToken cancel)
+    {
+        var layout = await _client.WithAnyBrokerAsync(() => _client.LayoutAsync(topics, cancel)).ConfigureAwait(false);
+        return layout.Partitions.FirstOrDefault(partition => !layout.Leaders.ContainsKey((partition.Topic, partition.Partition))) is { Topic: not null } lost
+            ? throw new IOException($"{lost.Topic}-{lost.Partition} has no leader") : layout;
+    }
+
+    private async Task RepeatAsync(string what, Func<Task<ErrorCode>> attempt, CancellationToken cancel)
+    {
+        var error = await attempt().ConfigureAwait(false);
+        for (var attempts = 1; IsTemporary(error) && attempts < MaxAttempts; attempts++)
+        {
+            await Task.Delay(RetryAfter, _client.Time, cancel).ConfigureAwait(false);
+            error = await attempt().ConfigureAwait(false);
+        }
+
+        Require((short)error, what);
+    }
+
+    private async Task<object> ReadAsync(ReadGroups read, CancellationToken cancel)
+    {
+        var layout = await LayoutAsync(["__consumer_offsets"], cancel).ConfigureAwait(false);
+        var (groups, unreadable) = await ClusterGroups.ReadAsync(_client, layout.Brokers, name => QualifiedName.IsOf(name, read.Tenant), cancel).ConfigureAwait(false);
+        return unreadable.FirstOrDefault(static group => group.Value != ErrorCode.GroupIdNotFound) is { Key: not null } first
+            ? throw new IOException($"group {first.Key} cannot be read: {first.Value}") : groups;
+    }
+
+    private async Task<object?> ChangeAsync(string group, Func<GroupCoordinatorCalls, Task<ErrorCode>> change, CancellationToken cancel)
+    {
+        async Task<ErrorCode> AttemptAsync() => await _client.FindCoordinatorsAsync([group], cancel).ConfigureAwait(false) is [var found] && found.Broker is { } broker
+            ? await change(new(_client, broker, group)).ConfigureAwait(false) : ErrorCode.CoordinatorNotAvailable;
+
+        await RepeatAsync($"group {group} cannot be changed", AttemptAsync, cancel).ConfigureAwait(false);
+        return null;
+    }
+
+    /// <summary>Groups have no settings on brokers that cannot list them.</summary>
+    private async Task<object> ReadAsync(ReadGroupSettings read, CancellationToken cancel)
+    {
+        var settings = new Dictionary<string, ImmutableSortedDictionary<string, string>>(StringComparer.Ordinal);
+        var versions = await AskAsync<ApiVersionsRequest, ApiVersionsResponse>(null, new(), 0, cancel).ConfigureAwait(false);
+        var listed = !versions.ApiKeys.Exists(static api => api is { ApiKey: (short)ApiKey.ListConfigResources, MaxVersion: >= 1 }) ? new()
+            : await AskAsync<ListConfigResourcesRequest, ListConfigResourcesResponse>(null, new() { ResourceTypes = [ResourceTypes.Group] }, 1, cancel).ConfigureAwait(false);
+        Require(listed.ErrorCode, "the settings of groups are not listed");
+        foreach (var some in listed.ConfigResources.Where(group => QualifiedName.IsOf(group.ResourceName, read.Tenant)).Chunk(PerRequest))
+        {
+            var request = new DescribeConfigsRequest();
+            Array.ForEach(some, group => request.Resources.Add(new() { ResourceType = ResourceTypes.Group, ResourceName = group.ResourceName, ConfigurationKeys = null }));
+            foreach (var group in (await AskAsync<DescribeConfigsRequest, DescribeConfigsResponse>(null, request, 4, cancel).ConfigureAwait(false)).Results)
+            {
+                Require(group.ErrorCode, $"the settings of group {group.ResourceName} cannot be read");
+                settings[group.ResourceName] = group.Configs.Where(static setting => setting is { ConfigSource: GroupSetting, Value: not null })
+                    .ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting.Value!, StringComparer.Ordinal);
+            }
+        }
+
+        return settings;
+    }
+
+    private async Task<string?> AlterAsync(AlterGroup alter, CancellationToken cancel)
+    {
+        // 0 sets a value, and 1 deletes it.
+        var request = new IncrementalAlterConfigsRequest { ValidateOnly = alter.ValidateOnly, Resources = [new() { ResourceType = ResourceTypes.Group, ResourceName = alter.Group }] };
+        request.Resources[0].Configs.Add(new() { Name = alter.Setting, Value = alter.NewValue, ConfigOperation = (sbyte)(alter.NewValue is null ? 1 : 0) });
+        var result = (await AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(null, request, 1, cancel).ConfigureAwait(false)).Responses[0];
+        if ((ErrorCode)result.ErrorCode is ErrorCode.InvalidConfig or ErrorCode.InvalidRequest or ErrorCode.PolicyViolation)
+        {
+            return result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
+        }
+
+        Require(result.ErrorCode, $"the settings of group {alter.Group} cannot be changed");
+        return null;
+    }
+
+    private async Task<object> ReadAsync(ReadTransactions read, CancellationToken cancel)
+    {
+        var all = new List<TransactionSample>();
+        foreach (var broker in (await LayoutAsync(["__transaction_state"], cancel).ConfigureAwait(false)).Brokers)
+        {
+            var listed = await AskAsync<ListTransactionsRequest, ListTransactionsResponse>(broker, new(), 0, cancel).ConfigureAwait(false);
+            Require(listed.ErrorCode, "transactions are not listed");
+            foreach (var some in listed.TransactionStates.Select(static one => one.TransactionalId).Where(id => QualifiedName.IsOf(id, read.Tenant)).Chunk(10 * PerRequest))
+            {
+                var described = await AskAsync<DescribeTransactionsRequest, DescribeTransactionsResponse>(broker, new() { TransactionalIds = [.. some] }, 0, cancel).ConfigureAwait(false);
+                foreach (var one in described.TransactionStates.Where(static one => one.ErrorCode != (short)ErrorCode.TransactionalIdNotFound))
+                {
+                    Require(one.ErrorCode, $"the transaction of {one.TransactionalId} cannot be read");
+                    all.Add(new(one.TransactionalId, one.TransactionState, one.ProducerId, one.ProducerEpoch, one.TransactionTimeoutMs, one.TransactionStartTimeMs));
+                }
+            }
+        }
+
+        return all.DistinctBy(static one => one.Id).ToList();
+    }
+
+    private async Task<object> InitAsync(InitProducer init, CancellationToken cancel)
+    {
+        var answer = new InitProducerIdResponse();
+        async Task<ErrorCode> AttemptAsync()
+        {
+            var (_, error, broker) = (await _client.FindCoordinatorsAsync([init.TransactionalId], cancel, isTransaction: true).ConfigureAwait(false))[0];
+            var request = new InitProducerIdRequest { TransactionalId = init.TransactionalId, TransactionTimeoutMs = init.TimeoutMs };
+            return broker is null ? error : (ErrorCode)(answer = await AskAsync<InitProducerIdRequest, InitProducerIdResponse>(broker, request, 4, cancel).ConfigureAwait(false)).ErrorCode;
+        }
+
+        await RepeatAsync($"{init.TransactionalId} gets no producer id", AttemptAsync, cancel).ConfigureAwait(false);
+        return (answer.ProducerId, answer.ProducerEpoch);
+    }
+
+    private async Task<object> ReadAsync(ReadProducers read, CancellationToken cancel)
+    {
+        var producers = new List<ProducerSample>();
+        foreach (var some in read.Topics.Chunk(PerRequest))
+        {
+            foreach (var led in (await LayoutAsync(some, cancel).ConfigureAwait(false)).Leaders.GroupBy(static leader => leader.Value, static leader => leader.Key))
+            {
+                var request = new DescribeProducersRequest();
+                request.Topics.AddRange(led.GroupBy(static one => one.Topic, static one => one.Partition)
+                    .Select(static topic => new DescribeProducersRequest.TopicRequest { Name = topic.Key, PartitionIndexes = [.. topic] }));
+                var answer = await AskAsync<DescribeProducersRequest, DescribeProducersResponse>(led.Key, request, 0, cancel).ConfigureAwait(false);
+                producers.AddRange(answer.Topics.SelectMany(static topic => topic.Partitions.SelectMany(static partition => partition.ActiveProducers)
+                    .Where(static one => one is { CoordinatorEpoch: < 0, CurrentTxnStartOffset: < 0 }).Select(one => new ProducerSample(topic.Name, one.ProducerId, one.LastTimestamp))));
+            }
+        }
+
+        return producers;
+    }
+
+    private async Task<object> TryAsync(TryTopics topics, CancellationToken cancel)
+    {
+        var trials = new List<TopicTrial>();
+        foreach (var some in topics.Topics.Chunk(PerRequest / 10))
+        {
+            var request = new CreateTopicsRequest { ValidateOnly = true, TimeoutMs = (int)LookUpLimit.TotalMilliseconds };
+            foreach (var topic in some)
+            {
+                request.Topics.Add(new() { Name = topic.Name, NumPartitions = topic.Partitions, ReplicationFactor = -1 });
+                topic.Settings.ToList().ForEach(setting => request.Topics[^1].Configs.Add(new() { Name = setting.Key, Value = setting.Value }));
+            }
+
+            var results = (await AskAsync<CreateTopicsRequest, CreateTopicsResponse>(null, request, 7, cancel).ConfigureAwait(false)).Topics;
+            trials.AddRange(some.Select(topic => results.Find(result => result.Name == topic.Name) ?? throw new IOException($"it does not answer about {topic.Name}")).Select(static result =>
+                new TopicTrial(result.Name, (ErrorCode)result.ErrorCode, result.ErrorMessage, result.ReplicationFactor, (result.Configs ?? [])
+                    .Where(static setting => setting.Value is not null).ToDictionary(static setting => setting.Name, static setting => setting.Value!))));
+        }
+
+        return trials;
+    }
+
+    private async Task<object> ReadAsync(ReadDisks read, CancellationToken cancel)
+    {
+        var folders = new List<DescribeLogDirsResponse.DescribeLogDirsResult>();
+        foreach (var broker in (await LayoutAsync([], cancel).ConfigureAwait(false)).Brokers)
+        {
+            var answer = await AskAsync<DescribeLogDirsRequest, DescribeLogDirsResponse>(broker, new() { Topics = null }, 4, cancel).ConfigureAwait(false);
+            Require(answer.ErrorCode, "its disks are not described");
+            folders.AddRange(answer.Results.Where(static folder => folder.ErrorCode == 0));
+        }
+
+        var sizes = folders.SelectMany(static folder => folder.Topics).Where(topic => QualifiedName.IsOf(topic.Name, read.Tenant))
+            .SelectMany(static topic => topic.Partitions.Select(partition => (Key: (topic.Name, partition.PartitionIndex), partition.PartitionSize)));
+        return new DiskSample(
+            sizes.GroupBy(static replica => replica.Key).Sum(static replicas => replicas.Max(static replica => replica.PartitionSize)),
+            folders.Count == 0 || folders.Exists(static folder => folder.UsableBytes < 0) ? null : folders.Sum(static folder => folder.UsableBytes));
+    }
+}

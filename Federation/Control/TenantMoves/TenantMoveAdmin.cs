@@ -1,0 +1,140 @@
+using Federation.Control.Clusters;
+using Federation.Control.Groups;
+using Federation.Control.Ledger;
+using Federation.Control.Measurements;
+using Federation.Core.Clusters;
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.TenantMoves;
+
+/// <summary>
+/// Begins, lists and cancels the moves of tenants in all regions. The regions carry them out. Each method throws <see cref="RefusedException"/>, or <see cref="IOException"/> if
+/// the ledger does not answer. Thread-safe; keeps no state.
+/// </summary>
+internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership regions)
+{
+    /// <param name="tenant">Null for all tenants.</param>
+    public async Task<TenantMoveList> ListAsync(string? tenant, CancellationToken cancel)
+    {
+        var image = ledger.Image;
+        if (tenant is not null && image.Tenants.Find(tenant) is null)
+        {
+            throw RefusedException.NotFound($"there is no tenant {tenant}");
+        }
+
+        var all = image.MovedTenants.Values.Where(known => tenant is null || known.Tenant.Name == tenant).ToList();
+        var asked = all.Where(static known => known is not { Move: null, OldCopies.IsEmpty: true }).Select(static known => known.Region).Distinct().ToList();
+        var answers = asked.Zip(await Task.WhenAll(asked.Select(region => regions.TryAskAsync(region, new MeasureCall.ReadTenantMoves(), cancel))).ConfigureAwait(false)).ToDictionary();
+        return new(
+            [.. all.Select(known => Describe(known, answers.GetValueOrDefault(known.Region)))],
+            [.. all.SelectMany(known => known.OldCopies.Select(old => Describe(known, old, answers[known.Region])))]);
+    }
+
+    /// <summary>Has the region check both clusters, and then begins the move. If the tenant is moving there already, this only returns that move.</summary>
+    public async Task<TenantMoveResource> BeginAsync(string tenant, MoveTenantBody body, CancellationToken cancel)
+    {
+        var (image, usual) = (ledger.Image, new TenantMoveOptions());
+        var options = new TenantMoveOptions(body.CommitWaitMs ?? usual.CommitWaitMs, body.MaxPauseMs ?? usual.MaxPauseMs, body.WatchMs ?? usual.WatchMs)
+        {
+            AbortsTransactions = body.AbortTransactions, KeepsOld = body.KeepOld, Replaces = body.Replace,
+        };
+        var to = body switch
+        {
+            { Cluster: { } named, From: null } => named,
+            { Cluster: null, From: { } from } => Choose(image, tenant, from),
+            _ => throw RefusedException.Invalid("name either the cluster to move to, or the one to leave"),
+        };
+        if (TenantMoveRules.WhyRefused(image, tenant, to, options) is { } refusal)
+        {
+            throw RefusedException.Of(refusal);
+        }
+
+        var region = image.FindCluster(to)!.Region;
+        if (image.MovesOf(region, tenant) is { Move: not null } running)
+        {
+            return Describe(running, answer: null) with { Notes = ["this move has begun before, and keeps the options that it got then"] };
+        }
+
+        var answer = await regions.TryAskAsync(region, new MeasureCall.PlanTenantMove(tenant, to), cancel).ConfigureAwait(false);
+        if (answer.Outlook is not { Refusal: null } outlook)
+        {
+            throw answer.Outlook is { Refusal: { } why } ? RefusedException.Conflict(why) : RefusedException.Unavailable($"{region} cannot check the move: {answer.Problem}");
+        }
+
+        var move = new TenantMoveResource(tenant, region.Name, image.PlacementOf(region, tenant), to, "planned");
+        if (!body.DryRun)
+        {
+            await ExecuteAsync(new FederationCommand.BeginTenantMove(tenant, to, outlook.SourceKind, outlook.TargetKind, options), cancel).ConfigureAwait(false);
+            move = Describe(ledger.Image.MovesOf(region, tenant)!, answer: null);
+        }
+
+        var replaced = image.OldCopyOn(image.FindCluster(to)!, tenant) is { } old ? $"the {old.Topics.Count} topic(s) that the tenant has left on {to} are deleted first" : null;
+        var left = outlook.SourceKind == ClusterKind.ApacheKafka || body.KeepOld ? $"stay on {move.From} until `fed tenant clean-up {tenant} --cluster {move.From}`" : $"are deleted from {move.From}";
+        return move with { Topics = outlook.Topics, Records = outlook.Records, Notes = [.. outlook.Notes.Append(replaced).OfType<string>(), $"after the switch, the old topics and groups {left}"] };
+    }
+
+    /// <param name="cluster">The target; null if the tenant moves in only one region.</param>
+    public async Task<TenantMoveResource> CancelAsync(string tenant, string? cluster, CancellationToken cancel)
+    {
+        var running = ledger.Image.MovedTenants.Values.Where(known => known.Tenant.Name == tenant && known.Move is { } move && (cluster ?? move.To) == move.To).ToList();
+        if (running is not [var only])
+        {
+            throw running.Count == 0 ? RefusedException.Conflict($"tenant {tenant} is not moving{(cluster is null ? "" : $" to {cluster}")}")
+                : RefusedException.Invalid($"tenant {tenant} is moving to {string.Join(" and ", running.Select(static known => known.Move!.To))}; name one with --to-cluster");
+        }
+
+        await ExecuteAsync(new FederationCommand.CancelTenantMove(tenant, only.Region), cancel).ConfigureAwait(false);
+        return Describe(ledger.Image.MovesOf(only.Region, tenant)!, answer: null);
+    }
+
+    /// <summary>Has the region delete an old copy, and does not wait for that.</summary>
+    public async Task<TenantMoveList> CleanUpAsync(string tenant, string cluster, bool acceptsLoss, CancellationToken cancel)
+    {
+        await ExecuteAsync(new FederationCommand.DeleteOldCopy(tenant, cluster, acceptsLoss), cancel).ConfigureAwait(false);
+        return await ListAsync(tenant, cancel).ConfigureAwait(false);
+    }
+
+    private static string Choose(FederationImage image, string tenant, string from)
+    {
+        var region = (image.FindCluster(from) ?? throw RefusedException.NotFound(ClusterRules.Unknown(image, from))).Region;
+        return image.PlacementOf(region, tenant) != from ? throw RefusedException.Conflict($"tenant {tenant} is not on cluster {from}")
+            : image.MoveOf(region, tenant)?.To ?? TenantPlacements.LeastLoaded(image.ClustersOf(region).Where(cluster => cluster.Name != from && cluster.TakesTenants))?.Name
+                ?? throw RefusedException.Conflict($"no other cluster of {region} takes tenants");
+    }
+
+    /// <param name="answer">Null if the region was not asked.</param>
+    private static TenantMoveResource Describe(MovedTenant known, MeasureAnswer? answer)
+    {
+        var move = known.Move ?? known.Last!;
+        var state = known.Move is not null ? $"{move.Phase}".ToLowerInvariant() : move.Phase == TenantMovePhase.Rejoining ? "done" : "cancelled";
+        var progress = known.Move is null ? null : answer?.Moves.FirstOrDefault(one => one.Number == move.Number);
+        var counted = progress is { Topics: > 0 } ? progress : null;
+        return new(known.Tenant.Name, known.Region.Name, move.From, move.To, state)
+        {
+            Number = move.Number, Topics = counted?.Topics, Records = counted?.Records, LeftRecords = counted?.LeftRecords,
+            HeldMs = move.Phase == TenantMovePhase.Rejoining ? move.HeldMs : null,
+            Problem = (known.Move is null ? null : progress?.Problem ?? Silence(known, answer)) ?? move.Reason,
+        };
+    }
+
+    private static OldCopyResource Describe(MovedTenant known, OldCopy old, MeasureAnswer answer)
+    {
+        var problem = answer.OldCopies.FirstOrDefault(one => one.Number == old.Number && !(one.IsInUse && old.AcceptsLoss));
+        return new(known.Tenant.Name, known.Region.Name, old.Cluster, old.Topics.Count, problem is { IsInUse: true } ? "in-use" : old.IsGivenUp ? "deleting" : "kept")
+        {
+            Problem = problem?.Text ?? Silence(known, answer),
+        };
+    }
+
+    private static string? Silence(MovedTenant known, MeasureAnswer? answer) => answer?.Problem is { } problem ? $"{known.Region} does not answer: {problem}" : null;
+
+    private async Task ExecuteAsync(FederationCommand command, CancellationToken cancel)
+    {
+        if (await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false) is { Error: not FederationError.None } refusal)
+        {
+            throw RefusedException.Of(refusal);
+        }
+    }
+}

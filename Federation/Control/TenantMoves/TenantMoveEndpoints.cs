@@ -1,0 +1,26 @@
+using Federation.Control.Access;
+using Federation.Control.Http;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Protocol.Contracts.Control;
+
+namespace Federation.Control.TenantMoves;
+
+/// <summary>The routes for moves of tenants between clusters. Any region answers for all of them.</summary>
+internal static class TenantMoveEndpoints
+{
+    public static void Map(WebApplication app, RegionHttpOptions options)
+    {
+        var (moves, json) = (options.Control.TenantMoveAdmin, TenantMoveJson.Default);
+        app.MapMethods("/v1/tenant-moves", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
+            Results.Json(await moves.ListAsync(tenant, cancel).ConfigureAwait(false), json.TenantMoveList)).Produces<TenantMoveList>().For(Scope.Federation);
+        app.MapPost("/v1/tenants/{tenant}/moves", async (string tenant, MoveTenantBody body, CancellationToken cancel) => Results.Json(
+            await moves.BeginAsync(tenant, body, cancel).ConfigureAwait(false), json.TenantMoveResource, statusCode: body.DryRun ? StatusCodes.Status200OK : StatusCodes.Status201Created))
+            .Produces<TenantMoveResource>(StatusCodes.Status201Created).Produces<TenantMoveResource>().For(Scope.Federation);
+        app.MapDelete("/v1/tenants/{tenant}/moves", async (string tenant, string? cluster, CancellationToken cancel) =>
+            Results.Json(await moves.CancelAsync(tenant, cluster, cancel).ConfigureAwait(false), json.TenantMoveResource)).Produces<TenantMoveResource>().For(Scope.Federation);
+        app.MapDelete("/v1/tenants/{tenant}/old-copies/{cluster}", async (string tenant, string cluster, bool? acceptLoss, CancellationToken cancel) =>
+            Results.Json(await moves.CleanUpAsync(tenant, cluster, acceptLoss == true, cancel).ConfigureAwait(false), json.TenantMoveList))
+            .Produces<TenantMoveList>().For(Scope.Federation);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Collections.Concurrent;
+using Federation.Clusters;
+using Federation.Control.Ledger;
+using Federation.Control.Measurements;
+using Federation.Control.Moves;
+using Federation.Control.Regions;
+using Federation.Core.Health;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
+using Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Federation.Control.TenantMoves;
+
+/// <summary>Mirrors topics from one cluster of a region to another one. Disposing it stops it.</summary>
+public interface IClusterMirror : IAsyncDisposable
+{
+    /// <summary>Mirrors these topics from now on, and returns the progress of each partition.</summary>
+    IReadOnlyList<PartitionMirrorStatus> Follow(IReadOnlyList<FederatedTopic> topics);
+}
+
+/// <summary>Runs the moves of a region's tenants, and watches their old copies. Only the region's active control node runs it. Thread-safe.</summary>
+public sealed class TenantMoveHost : IAsyncDisposable
+{
+    // A cluster that hangs takes some of them for the time limit of a call.
+    private const int MaxCalls = 128;
+
+    private readonly LocalRegion _region;
+    private readonly ClusterWorkers<TenantCalls> _clusters;
+    private readonly Func<string, MemberCluster, MemberCluster, Task<IClusterMirror>> _startMirror;
+    private readonly ConcurrentDictionary<string, (IClusterMirror Mirror, MemberCluster From, MemberCluster To)> _mirrors = new(StringComparer.Ordinal);
+    private readonly RegionEffects _effects;
+    private readonly TenantMover _mover;
+    private readonly OldCopies _oldCopies;
+    private readonly RegionDriver _driver;
+
+    /// <param name="peerOf">Returns a region, also this one; null if no process of it is known.</param>
+    /// <param name="startMirror">Starts a mirror with a name from one cluster to another.</param>
+    /// <param name="secret">The federation's secret.</param>
+    public TenantMoveHost(
+        LocalRegion region, IControlLedger ledger, Func<Kernel.Ids.RegionId, IRegionPeer?> peerOf, Func<string, MemberCluster, MemberCluster, Task<IClusterMirror>> startMirror,
+        ReadOnlyMemory<byte> secret, Clock clock, ILogger logger)
+    {
+        (_region, _startMirror) = (region, startMirror);
+        _clusters = new(region.Clusters.Members, cluster => new(cluster, ledger, secret, clock));
+        _effects = new(ledger, clock)
+        {
+            Region = region.Region, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), AwaitLedger = region.AwaitWritersAsync, Logger = logger, Divert = Divert,
+        };
+        var machine = new RegionMachine(region.Region, MaxCalls);
+        (_mover, _oldCopies) = (new(machine), new(machine));
+        _driver = new(machine, _effects, clock);
+        region.Moves = this;
+    }
+
+    public IEnumerable<Finding> Findings() => _mover.Progress.Where(static move => move.Problem is not null)
+        .Select(static move => FindingKind.TenantMoveStuck.About(FindingSubject.Tenant(move.Tenant), $"move of tenant {move.Tenant}: {move.Problem}"))
+        .Concat(_oldCopies.Problems.Select(static old => (old.IsInUse ? FindingKind.OldCopyInUse : FindingKind.TenantMoveStuck).About(FindingSubject.Tenant(old.Tenant), old.Text)));
+
+    public async ValueTask DisposeAsync()
+    {
+        _region.Moves = _region.Moves == this ? null : _region.Moves;
+        await _driver.DisposeAsync().ConfigureAwait(false);
+        await Task.WhenAll(_mirrors.Keys.Select(StopAsync)).ConfigureAwait(false);
+        await _clusters.DisposeAsync().ConfigureAwait(false);
+    }
+
+    internal async Task<MeasureAnswer> AnswerAsync(MeasureCall.OfTenantMoves call, CancellationToken cancel)
+    {
+        if (call is not MeasureCall.PlanTenantMove(var tenant, var cluster))
+        {
+            return new() { Moves = [.. _mover.Progress], OldCopies = [.. _oldCopies.Problems] };
+        }
+
+        try
+        {
+            MovePlan plan = null!;
+            await RegionDriver.RunAsync(machine => (plan = new(machine, new(tenant), cluster)).Run(), _effects, _effects.Clock, cancel).ConfigureAwait(false);
+            return new() { Outlook = plan.Outlook };
+        }
+        catch (IOException e)
+        {
+            return new() { Problem = e.Message };
+        }
+    }
+
+    private Task<object?>? Divert(RegionCall call, CancellationToken cancel) => call switch
+    {
+        TenantCall.CopyTopics copy => CopyAsync(copy),
+        TenantCall.StopCopying stop => StopAsync(stop.Name),
+        _ when TenantCall.ClusterOf(call) is { } cluster => (_clusters.Find(cluster) ?? throw Removed(cluster)).CarryOutAsync(call, cancel),
+        _ => null,
+    };
+
+    private static IOException Removed(string cluster) => new($"cluster {cluster} was removed");
+
+    /// <summary>The calls about one move come one after the other.</summary>
+    private async Task<object?> CopyAsync(TenantCall.CopyTopics copy)
+    {
+        var members = _region.Clusters.Members;
+        var (from, to) = (members.Find(copy.From) ?? throw Removed(copy.From), members.Find(copy.To) ?? throw Removed(copy.To));
+        if (!_mirrors.TryGetValue(copy.Name, out var running) || (running.From, running.To) != (from, to))
+        {
+            await StopAsync(copy.Name).ConfigureAwait(false);
+            _mirrors[copy.Name] = running = (await _startMirror(copy.Name, from, to).ConfigureAwait(false), from, to);
+        }
+
+        return running.Mirror.Follow(copy.Topics);
+    }
+
+    private async Task<object?> StopAsync(string name)
+    {
+        await (_mirrors.TryRemove(name, out var running) ? running.Mirror.DisposeAsync() : default).ConfigureAwait(false);
+        return null;
+    }
+}

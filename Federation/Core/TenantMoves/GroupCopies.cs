@@ -1,0 +1,100 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Consumers;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using static Federation.Core.RegionControl.RegionCall;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>
+/// The procedures that give the target of a move the offsets and settings of the source's groups. The mirror has copied most offsets before, with the times of their commits,
+/// which decide between regions. But it does not say when it has all, and it deletes none.
+/// </summary>
+internal sealed class GroupCopies(MoveRun run)
+{
+    private const int GroupsAtOnce = 8;
+
+    // The settings that the target has refused.
+    private readonly HashSet<(string Group, string Setting, string? Value)> _refused = [];
+
+    /// <summary>
+    /// Whether a higher sum of a group's offsets shows a commit on this cluster. Links import commits for mirrored topics, and brokers themselves advance share groups.
+    /// </summary>
+    public static bool CommitsHere(GroupSample group, FederationImage image) => group.Type != GroupType.Share
+        && (group.Members.Count > 0 || group.Offsets.Keys.All(partition => image.Topics.GetValueOrDefault(partition.Topic) is null or { Mirrors.IsEmpty: true }));
+
+    public static long SumOf(GroupSample group) => group.Offsets.Values.Aggregate(0L, static (sum, committed) => unchecked(sum + committed.Offset));
+
+    /// <summary>The calls that make the target's offsets equal to the source's; empty if they are.</summary>
+    public List<IEnumerable<RegionCall>> Differences(IReadOnlyList<GroupSample> source, IReadOnlyList<GroupSample> target)
+    {
+        var (wanted, present, topics) = (source.ToDictionary(static group => group.Name), target.ToDictionary(static group => group.Name), run.Move.Topics);
+        var changes = new List<IEnumerable<RegionCall>>();
+        foreach (var name in run.Bug == MoveBug.OffsetsNotCopied ? [] : wanted.Keys.Union(present.Keys))
+        {
+            var (group, copy) = (wanted.GetValueOrDefault(name), present.GetValueOrDefault(name));
+            var (offsets, isShare) = (group?.Offsets.Where(offset => topics.ContainsKey(offset.Key.Topic)).ToDictionary() ?? [], group?.Type == GroupType.Share);
+
+            // A group with offsets for other topics is not the move's.
+            var isOutdated = copy is not null && copy.Offsets.Keys.All(partition => topics.ContainsKey(partition.Topic))
+                && (!copy.Offsets.Keys.All(offsets.ContainsKey) || (offsets.Count > 0 && isShare != (copy.Type == GroupType.Share)));
+            var missing = offsets.Where(offset => isOutdated || !IsStored(copy, offset.Key, offset.Value)).ToDictionary();
+            RegionCall?[] calls = [isOutdated ? new DeleteGroup(copy!) : null, missing.Count > 0 ? new SetOffsets(name, isShare, missing) : null];
+            if (calls.OfType<RegionCall>().ToList() is { Count: > 0 } some)
+            {
+                changes.Add(some);
+            }
+        }
+
+        return changes;
+    }
+
+    public All CopyOffsets(IReadOnlyList<GroupSample> source, IReadOnlyList<GroupSample> target) => new(Differences(source, target), GroupsAtOnce) { Cluster = run.To };
+
+    public IEnumerable<RegionCall> CopySettings()
+    {
+        var (source, target) = (new ReadGroupSettings(run.Tenant) { Cluster = run.From }, new ReadGroupSettings(run.Tenant) { Cluster = run.To });
+        yield return All.Calls([source, target]);
+        var changes = source.Result.Concat(target.Result).SelectMany(static group => group.Value.Keys.Select(setting => (Group: group.Key, Setting: setting))).Distinct()
+            .Select(one => (one.Group, one.Setting, Value: source.Result.GetValueOrDefault(one.Group)?.GetValueOrDefault(one.Setting)))
+            .Where(one => target.Result.GetValueOrDefault(one.Group)?.GetValueOrDefault(one.Setting) != one.Value && !_refused.Contains(one)).ToList();
+
+        // A setting can be illegal until the group has another one, such as a session timeout below the heartbeat interval.
+        yield return new All(changes.GroupBy(static change => change.Group).Select(group => Alter([.. group])), GroupsAtOnce) { Cluster = run.To };
+    }
+
+    /// <summary>Deletes the groups whose offsets are all for the move's copies.</summary>
+    public IEnumerable<RegionCall> DeleteAll()
+    {
+        var read = new ReadGroups(run.Tenant) { Cluster = run.To };
+        yield return read;
+        yield return CopyOffsets([], [.. read.Result.Where(static group => group.Members.Count == 0)]);
+    }
+
+    private static bool IsStored(GroupSample? copy, TopicPartition partition, SampledOffset wanted) => copy is not null && copy.Offsets.TryGetValue(partition, out var stored)
+        && stored.Offset == wanted.Offset && ImportedCommits.Read(stored.Metadata ?? "").Metadata == ImportedCommits.Read(wanted.Metadata ?? "").Metadata;
+
+    private IEnumerable<RegionCall> Alter(List<(string Group, string Setting, string? Value)> changes)
+    {
+        while (true)
+        {
+            var calls = changes.ConvertAll(static change => new AlterGroup(change.Group, change.Setting, change.Value));
+            foreach (var call in calls)
+            {
+                yield return call;
+            }
+
+            var refused = changes.Where((_, i) => calls[i].Result is not null).ToList();
+            if (refused.Count == changes.Count)
+            {
+                _refused.UnionWith(refused);
+                yield return All.Calls(calls.Select(call => new Log($"group {call.Group} does not get {call.Setting} on {run.To}: {call.Result}", IsWarning: true)));
+                yield break;
+            }
+
+            changes = refused;
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
+using Federation.Core.Clusters;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel;
+using Kernel.Ids;
+using Protocol.Wire;
+using static Federation.Core.RegionControl.RegionCall;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>What a move would do. It is sent to other regions as JSON.</summary>
+/// <param name="Records">The offsets between the starts and the ends of all logs.</param>
+/// <param name="Refusal">Why the tenant cannot move; null if it can.</param>
+/// <param name="Notes">What the operator should know before.</param>
+public sealed record MoveOutlook(ClusterKind SourceKind, ClusterKind TargetKind, int Topics, long Records, string? Refusal, IReadOnlyList<string> Notes);
+
+/// <summary>The procedure that asks both clusters whether a tenant can move. It changes nothing, and fails if one does not answer. Create one for each question. Pure.</summary>
+public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
+{
+    private const int MaxNamed = 3;
+
+    private readonly List<string> _notes = [];
+    private string? _refusal;
+
+    /// <summary>Valid once the procedure has ended.</summary>
+    public MoveOutlook Outlook { get; private set; } = null!;
+
+    private RegionId Region => machine.Image.FindCluster(to)?.Region ?? throw new IOException($"cluster {to} is not known here");
+
+    private string From { get => field ??= machine.Image.PlacementOf(Region, tenant.Name); }
+
+    public IEnumerable<RegionCall> Run()
+    {
+        var (fromKind, toKind) = (new ReadKind { Cluster = From }, new ReadKind { Cluster = to });
+        yield return All.Calls([fromKind, toKind]);
+        var (source, target) = (new ClusterTopics(tenant, From, fromKind.Result), new ClusterTopics(tenant, to, toKind.Result));
+        var transactions = new ReadTransactions(tenant) { Cluster = From };
+        yield return All.Calls([source.Read(withSettings: true), target.Read(), transactions, new ReadGroups(tenant) { Cluster = From }, new ReadGroups(tenant) { Cluster = to }]);
+        source.RequireLeaders();
+        _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target, toKind.Result);
+        if (_refusal is null)
+        {
+            yield return new All([CheckTopics(source, target), CheckDisks(), CheckGroups(), toKind.Result == ClusterKind.ApacheKafka ? CheckGaps(source, transactions.Result.Count > 0) : []]);
+        }
+
+        Explain(fromKind.Result, toKind.Result, transactions.Result.Count);
+        var records = source.Topics.Values.SelectMany(static topic => topic.Logs).Sum(static log => log.End - log.Start);
+        Outlook = new(fromKind.Result, toKind.Result, source.Topics.Count, records, _refusal, _notes);
+    }
+
+    /// <summary>The call whose result has the settings and replicas that a new topic of the tenant gets.</summary>
+    internal static TryTopics TryDefaults(TenantId tenant, string cluster) =>
+        new([new(QualifiedName.Of(tenant, "__federation_move"), 1, ImmutableDictionary<string, string>.Empty)]) { Cluster = cluster };
+
+    /// <summary>The source's defaults that topics get as their own settings, because the target has other ones.</summary>
+    internal static ImmutableSortedDictionary<string, string> DefaultsToKeep(ClusterTopics source, TopicTrial target) => source.Topics.Values.SelectMany(static topic => topic.Defaults)
+        .DistinctBy(static setting => setting.Key).Where(setting => target.Settings.GetValueOrDefault(setting.Key) != setting.Value).ToImmutableSortedDictionary(StringComparer.Ordinal);
+
+    internal static string Named(IEnumerable<string> names) => names.Take(MaxNamed + 1).ToList() is var some && some.Count > MaxNamed
+        ? $"{string.Join(", ", some.Take(MaxNamed))}, …" : string.Join(", ", some);
+
+    private string? WhyNotCopied(ClusterTopics source, ClusterTopics target, ClusterKind kind)
+    {
+        var (old, topics) = (machine.Image.OldCopyOn(machine.Image.FindCluster(to)!, tenant.Name), source.Topics.Values);
+        var others = target.Topics.Values.Where(topic => old?.Topics.GetValueOrDefault(topic.Name)?.SourceId != topic.Id).Select(static topic => topic.Name).ToList();
+        return others.Count > 0 ? $"{to} has topics of tenant {tenant} that no move has left there: {Named(others)}. A move never replaces them: save their records, and delete them on that cluster"
+            : old is { AcceptsLoss: false } && OldCopies.WhyWritten(tenant, old, target) is { } written ? written
+            : topics.Count > TenantMoveLimits.MaxTopics ? $"a tenant that moves has at most {TenantMoveLimits.MaxTopics} topics"
+            : topics.FirstOrDefault(static topic => topic.Name.Length > Limits.MaxTopicNameChars) is { } named
+                ? $"with the tenant's prefix, the name of {named.Name} is longer than {Limits.MaxTopicNameChars} characters"
+            : kind != ClusterKind.ApacheKafka ? null
+            : topics.SelectMany(static topic => topic.Logs.Select((log, i) => log.Start > Limits.MaxKafkaLogStart ? $"{topic.Name}: {GapSupport.WhyTooHigh(i, log.Start)}" : null))
+                .FirstOrDefault(static why => why is not null);
+    }
+
+    private IEnumerable<RegionCall> CheckTopics(ClusterTopics source, ClusterTopics target)
+    {
+        var (defaults, topics) = (TryDefaults(tenant, to), source.Topics.Values);
+        var plain = new TryTopics([.. topics.Select(static topic => new TriedTopic(topic.Name, topic.Logs.Length, topic.Settings.Clear()))]) { Cluster = to };
+
+        // Settings are tried under other names, because an old copy has the topics' own.
+        var settings = topics.SelectMany(static topic => topic.Settings).DistinctBy(static setting => setting.Key).ToList();
+        var single = new TryTopics([.. settings.Select((setting, i) => new TriedTopic($"{defaults.Topics[0].Name}-{i}", 1, new Dictionary<string, string>([setting])))]) { Cluster = to };
+        yield return All.Calls([defaults, plain, single]);
+        if (plain.Result.Concat(defaults.Result).FirstOrDefault(static trial => trial.Error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)) is { } refused)
+        {
+            _refusal ??= $"{to} does not create {(refused == defaults.Result[0] ? "topics" : refused.Name)}: {refused.Error} {refused.Message}".TrimEnd();
+            yield break;
+        }
+
+        var (had, gets) = (topics.Select(static topic => topic.Replicas).DefaultIfEmpty().Max(), defaults.Result[0].Replicas);
+        if (gets > 0 && gets < Math.Min(Math.Min(had, target.Brokers), 3))
+        {
+            _refusal ??= $"{to} gives topics {gets} replica(s), and they have up to {had} on {From}. Raise default.replication.factor on {to}";
+        }
+
+        var leftOut = settings.Where((_, i) => single.Result[i].Error != ErrorCode.None).Select(static setting => setting.Key).ToList();
+        Note(gets > 0 && gets < had, $"topics get {gets} replica(s) on {to}, and have up to {had} on {From}");
+        Note(leftOut.Count > 0, $"{to} may not accept these settings of topics, which are then left out: {string.Join(", ", leftOut)}");
+        var kept = DefaultsToKeep(source, defaults.Result[0]);
+        Note(!kept.IsEmpty, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept.Select(static setting => $"{setting.Key}={setting.Value}"))}");
+    }
+
+    private IEnumerable<RegionCall> CheckDisks()
+    {
+        var (source, target) = (new ReadDisks(tenant) { Cluster = From, MayFail = true }, new ReadDisks(tenant) { Cluster = to, MayFail = true });
+        var defaults = TryDefaults(tenant, to);
+        yield return All.Calls([source, target, defaults]);
+        if (source.Failure is not null || target is not { Failure: null, Result.FreeBytes: { } free })
+        {
+            _notes.Add($"it is not checked that {to} has room: {(source.Failure ?? target.Failure)?.Message ?? "its brokers do not say how much is free"}");
+        }
+        else if ((source.Result.TenantBytes - target.Result.TenantBytes) * Math.Max(1, defaults.Result[0].Replicas) is var needed && needed > free)
+        {
+            _refusal ??= $"{to} has no room: the tenant needs {needed / 1_000_000} MB there, and {free / 1_000_000} MB are free";
+        }
+    }
+
+    private IEnumerable<RegionCall> CheckGroups()
+    {
+        var read = new ReadGroupSettings(tenant) { Cluster = From };
+        yield return read;
+        var tries = read.Result.SelectMany(group => group.Value.Select(setting => new AlterGroup(group.Key, setting.Key, setting.Value, ValidateOnly: true) { Cluster = to }))
+            .DistinctBy(static alter => (alter.Setting, alter.NewValue)).ToList();
+        yield return All.Calls(tries);
+        var refused = tries.Where(static alter => alter.Result is not null).Select(static alter => $"{alter.Setting}={alter.NewValue}").ToList();
+        Note(refused.Count > 0, $"{to} may not accept these settings of groups, which are then left out: {Named(refused)}");
+    }
+
+    private IEnumerable<RegionCall> CheckGaps(ClusterTopics source, bool hasTransactions)
+    {
+        string? refusal = null;
+        yield return All.One(GapSupport.Ask(why => refusal = why)) with { Cluster = to };
+        if (refusal is not null && (hasTransactions || source.Topics.Values.Any(static topic => topic.IsCompacted || Array.Exists(topic.Logs, static log => log.Start > 0))))
+        {
+            _refusal ??= $"{to}: {refusal}";
+        }
+    }
+
+    private void Explain(ClusterKind source, ClusterKind target, int ids)
+    {
+        var abilities = ClusterAbilities.Of(target);
+        _notes.AddRange(new[] { Guarantee.EqualBytes, Guarantee.ProducerSequences }.Select(abilities.WhyNot).OfType<string>());
+        Note(target == ClusterKind.ApacheKafka, "Apache Kafka gives the topics new ids, and consumers no longer notice by leader epochs that a log was truncated");
+        Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
+        Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
+        Note(ids > TenantMoveLimits.MaxIds, $"only the producers of the {TenantMoveLimits.MaxIds} most recently used transactional ids continue; the others have to be created again");
+        Note(machine.Image.FindCluster(From)?.Owner is not null, $"the topic _schemas of another schema registry is not the tenant's, and stays on {From}");
+    }
+
+    private void Note(bool applies, string text)
+    {
+        if (applies)
+        {
+            _notes.Add(text);
+        }
+    }
+}

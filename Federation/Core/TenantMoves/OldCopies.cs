@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+using Protocol.Wire;
+using static Federation.Core.RegionControl.RegionCall;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>What is wrong with an old copy. It is sent to other regions as JSON.</summary>
+/// <param name="Number">See <see cref="OldCopy.Number"/>.</param>
+/// <param name="IsInUse">Clients have used it since the switch. Otherwise it cannot be checked or deleted now.</param>
+public sealed record OldCopyProblem(string Tenant, long Number, bool IsInUse, string Text);
+
+/// <summary>
+/// Procedures that watch what moves have left on a region's clusters, and delete it when the ledger says so. They delete only the topics that were copied, by their ids, and only
+/// if no client has used them since.
+/// </summary>
+public sealed class OldCopies
+{
+    private const int AtOnce = 8;
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
+
+    private readonly RegionMachine _machine;
+    private readonly HashSet<long> _running = [];
+    private volatile ImmutableDictionary<long, OldCopyProblem> _problems = ImmutableDictionary<long, OldCopyProblem>.Empty;
+
+    public OldCopies(RegionMachine machine)
+    {
+        _machine = machine;
+        machine.Repeat(Watch, RetryAfter);
+    }
+
+    /// <summary>Thread-safe.</summary>
+    public IEnumerable<OldCopyProblem> Problems => _problems.Values;
+
+    internal MoveBug Bug { get; init; }
+
+    /// <summary>Which topics have records that the tenant's present cluster lacks; null if none has.</summary>
+    internal static string? WhyWritten(TenantId tenant, OldCopy old, ClusterTopics present)
+    {
+        var written = present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name) is { IsMirror: false } left && left.SourceId == topic.Id && topic.EndSum > left.EndSum).ToList();
+        return written.Count == 0 ? null
+            : $"a client has written {written.Sum(topic => topic.EndSum - old.Topics[topic.Name].EndSum)} record(s) to {MovePlan.Named(written.Select(static topic => topic.Name))} on "
+                + $"{old.Cluster} since tenant {tenant} has left it. Connect the client to the gateways, save these records, and run `{HowToDelete(tenant, old)} --accept-loss`";
+    }
+
+    /// <summary>The procedure that deletes a topic, and no later one with its name.</summary>
+    internal static IEnumerable<RegionCall> Delete(string cluster, SampledTopic topic)
+    {
+        var delete = new DeleteTopic(topic.Id) { Cluster = cluster };
+        yield return delete;
+        if (delete.Result is { } refusal)
+        {
+            yield return new Fail($"{cluster} does not delete {topic.Name}: {refusal}");
+        }
+    }
+
+    private static string HowToDelete(TenantId tenant, OldCopy old) => $"fed tenant clean-up {tenant} --cluster {old.Cluster}";
+
+    private IEnumerable<RegionCall> Watch()
+    {
+        var seen = _machine.Image.MovedTenants;
+        foreach (var known in seen.Values.Where(known => known.Region == _machine.Region))
+        {
+            foreach (var old in known.OldCopies.Where(old => _running.Add(old.Number)))
+            {
+                _machine.Start(Run(known.Tenant, old.Number));
+            }
+        }
+
+        yield return new Pause(null) { Until = image => !ReferenceEquals(image.MovedTenants, seen) };
+    }
+
+    private IEnumerable<RegionCall> Run(TenantId tenant, long number)
+    {
+        OldCopy? Find() => _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.FirstOrDefault(old => old.Number == number);
+
+        var (fenced, pause) = (new HashSet<Guid>(), RetryAfter);
+        while (Find() is { } old)
+        {
+            string? use = null;
+            var check = All.One(Check(tenant, old, fenced, why => use = why)) with { Cluster = old.Cluster, MayFail = true };
+            yield return check;
+
+            // A cluster that is only kept may have been switched off.
+            var text = use ?? (old.IsGivenUp && check.Failure is { } failure ? $"the old copy of tenant {tenant} on {old.Cluster} is not deleted yet: {failure.Message}" : null);
+            var known = _problems.GetValueOrDefault(number);
+            if (text is not null && known?.IsInUse != (use is not null))
+            {
+                yield return new Log(text, IsWarning: true);
+            }
+
+            _problems = text is not null ? _problems.SetItem(number, new(tenant.Name, number, use is not null, text)) : check.Failure is null ? _problems.Remove(number) : _problems;
+            yield return new Pause(pause) { Until = _ => !ReferenceEquals(Find(), old) };
+            pause = old.IsGivenUp && use is null ? RetryAfter : 2 * pause < LongestPause ? 2 * pause : LongestPause;
+        }
+
+        _problems = _problems.Remove(number);
+        _running.Remove(number);
+    }
+
+    private IEnumerable<RegionCall> Check(TenantId tenant, OldCopy old, HashSet<Guid> fenced, Action<string> inUse)
+    {
+        // Federation's brokers then refuse writes, so nothing is acknowledged between the comparison and the deletion.
+        yield return new All(old.Topics.Values.Where(topic => old.Kind == ClusterKind.Federation && !topic.IsMirror && !fenced.Contains(topic.SourceId)).Select(topic => Fence(topic, fenced)), AtOnce);
+
+        // A link that does not know of the switch would create its mirrors again. With an old copy of the ledger, this process could delete the topics after the tenant has returned.
+        var processes = new AwaitLedger(_machine.Image.Version);
+        yield return All.Calls(old.IsGivenUp ? [processes, new Execute(new FederationCommand.JoinRegion(_machine.Region))] : []);
+        var (present, groups) = (new ClusterTopics(tenant, old.Cluster, old.Kind), new ReadGroups(tenant));
+        yield return All.Calls([present.Read(), groups]);
+        present.RequireLeaders();
+        var left = groups.Result.Where(group => (group.Offsets.Count > 0 || old.Groups.ContainsKey(group.Name)) && group.Offsets.Keys.All(partition => old.Topics.ContainsKey(partition.Topic))).ToList();
+        var readers = left.Where(group => GroupCopies.CommitsHere(group, _machine.Image)
+            && (old.Groups.TryGetValue(group.Name, out var sum) ? GroupCopies.SumOf(group) > sum : group.Members.Count > 0)).Select(static group => group.Name).ToList();
+        var use = WhyWritten(tenant, old, present) ?? (readers.Count == 0 ? null
+            : $"a member of group {MovePlan.Named(readers)} has committed offsets on {old.Cluster} since tenant {tenant} has left it, and gets no new records there. "
+                + $"Connect it to the gateways, and run `{HowToDelete(tenant, old)} --accept-loss`");
+        if (use is not null && !old.AcceptsLoss && Bug != MoveBug.OldCopyNotCompared)
+        {
+            inUse(use);
+        }
+        else if (old.IsGivenUp && _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.Contains(old) == true)
+        {
+            yield return All.Calls(processes.Result.Count == 0 ? []
+                : [new Fail($"{string.Join(", ", processes.Result)} does not follow the control ledger: start it, or run `fed region forget` if it will not return")]);
+
+            // Topics come last: Apache Kafka needs half a minute to fail the deletion of a share group whose topic has just been deleted.
+            yield return new All(left.Select(group => new[] { new DeleteGroup(group) { MayFail = old.AcceptsLoss } }), AtOnce);
+            yield return new All(present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name)?.SourceId == topic.Id).Select(topic => Delete(old.Cluster, topic)), AtOnce);
+            yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, _machine.Region, old.Number));
+            yield return new Log($"the old copy of tenant {tenant} on {old.Cluster} is deleted: {old.Topics.Count} topic(s)");
+        }
+    }
+
+    private IEnumerable<RegionCall> Fence(MovedTopic topic, HashSet<Guid> fenced)
+    {
+        var alter = new AlterHome(topic.SourceId, new(_machine.Region, topic.FencingEpoch, HomeStep.None, []), []);
+        yield return alter;
+
+        // A local topic has a higher fencing epoch if a ledger from a backup does not know that it was federated. It is compared all the same.
+        if (alter.Result.Error is not (ErrorCode.None or ErrorCode.UnknownTopicId or ErrorCode.FencedLeaderEpoch))
+        {
+            yield return new Fail($"{topic.Name} still accepts writes: {alter.Result.Message ?? $"{alter.Result.Error}"}");
+        }
+
+        fenced.Add(topic.SourceId);
+    }
+}

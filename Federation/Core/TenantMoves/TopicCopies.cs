@@ -1,0 +1,180 @@
+using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
+using Kernel;
+using Kernel.Ids;
+using static Federation.Core.RegionControl.RegionCall;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>
+/// The procedures that give the target of a move the source's topics, and no others. The ledger knows each copy before it is created. So after a restart, the move knows to
+/// which topic a copy belongs, and which topics on Apache Kafka it may delete.
+/// </summary>
+internal sealed class TopicCopies(MoveRun run, long number)
+{
+    private const int TopicsAtOnce = 8;
+
+    // The mirror looks at a topic's partitions and settings again when it gets another object for it.
+    private Dictionary<string, (MovedTopic Entry, SampledTopic Sample, FederatedTopic Topic)> _copied = [];
+    private List<FederatedTopic> _topics = [];
+    private ImmutableSortedDictionary<string, string> _defaults = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+    private TopicTrial? _trial;
+
+    /// <summary>The mirror's progress at the last <see cref="Follow"/>.</summary>
+    public Dictionary<(string Topic, int Partition), PartitionMirrorStatus> Status { get; private set; } = [];
+
+    private string Name => $"tenant-move-{number}";
+
+    private RegionId Region => run.Machine.Region;
+
+    /// <summary>Creates and deletes copies, and has the mirror fill them.</summary>
+    /// <param name="source">With the topics' settings.</param>
+    public IEnumerable<RegionCall> Match(ClusterTopics source, ClusterTopics target)
+    {
+        if (_trial is null)
+        {
+            var defaults = MovePlan.TryDefaults(run.Tenant, run.To);
+            yield return defaults;
+            _trial = defaults.Result[0];
+        }
+
+        _defaults = run.Bug == MoveBug.DefaultsNotKept ? _defaults : MovePlan.DefaultsToKeep(source, _trial);
+        var wanted = source.Topics.Values.Select(EntryOf).OfType<MovedTopic>().ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
+        var outdated = run.Move.Topics.Values.Where(topic => wanted.TryGetValue(topic.Name, out var same)
+            ? !same.IsSameAs(topic) || (topic.KafkaId is { } id && target.Topics.GetValueOrDefault(topic.Name)?.Id != id) : run.Bug != MoveBug.DeletedTopicKept).ToList();
+        var unwanted = target.Topics.Values.Where(copy => IsOwn(copy) && (outdated.Exists(topic => topic.Name == copy.Name) || !IsKnown(copy))).ToList();
+        if (outdated.Count + unwanted.Count > 0)
+        {
+            Choose(source, except: [.. outdated.Select(static topic => topic.Name)]);
+            yield return All.One(Follow());
+            yield return Delete(unwanted);
+            yield return run.Note(MoveNotes.None with { RemovedTopics = [.. outdated.Select(static topic => topic.Name)] });
+        }
+
+        if (wanted.Values.Where(topic => !run.Move.Topics.ContainsKey(topic.Name)).ToList() is { Count: > 0 } added)
+        {
+            yield return added.Find(topic => target.Topics.GetValueOrDefault(topic.Name) is { } other && !unwanted.Contains(other)) is { } taken
+                ? new Fail($"{run.To} has another topic {taken.Name}, which is left unchanged. Save its records, and delete it on that cluster")
+                : run.Note(MoveNotes.None with { Topics = added });
+        }
+
+        var creation = new All(run.Move.Topics.Values.Where(topic => !IsReady(topic) && wanted.ContainsKey(topic.Name)).Select(topic => Create(topic, source.Topics[topic.Name])), TopicsAtOnce);
+        yield return creation with { Cluster = run.To };
+        Choose(source, except: []);
+        yield return All.One(Follow());
+    }
+
+    /// <summary>Has the mirror run, and reads its progress.</summary>
+    public IEnumerable<RegionCall> Follow()
+    {
+        var copy = new CopyTopics(Name, run.From, run.To, _topics);
+        yield return copy;
+        Status = copy.Result.ToDictionary(static status => (status.Topic, status.Partition));
+    }
+
+    public StopCopying Stop() => new(Name);
+
+    /// <summary>Deletes all copies.</summary>
+    public IEnumerable<RegionCall> DeleteAll()
+    {
+        var target = run.Target();
+        yield return target.Read();
+        yield return Delete([.. target.Topics.Values.Where(IsOwn)]);
+    }
+
+    /// <summary>Why the mirror has not reached the offsets of a reading yet; null if it has.</summary>
+    /// <param name="goal">The offset that a partition has to reach.</param>
+    public string? WhyBehind(ClusterTopics source, Func<MovedTopic, SampledLog, long> goal) => source.Topics.Values.SelectMany(topic => topic.Logs.Select((log, i) =>
+        !_copied.TryGetValue(topic.Name, out var copy) ? $"{topic.Name} is being created, or gets another home"
+        : Status.GetValueOrDefault((topic.Name, i)) is var status && status?.Error is { } error ? $"{topic.Name}-{i} is not copied: {error}"
+        : status is not { SourceLogEnd: >= 0 } || status.CopyLogEnd < goal(copy.Entry, log) ? $"{run.To} does not have the last records of {topic.Name}-{i} yet"
+        : null)).FirstOrDefault(static why => why is not null);
+
+    /// <summary>Whether the ledger has this topic of the target as a copy.</summary>
+    public bool IsKnown(SampledTopic copy) => run.Move.Topics.TryGetValue(copy.Name, out var entry) && (run.IsToKafka ? entry.KafkaId ?? copy.Id : entry.Id) == copy.Id;
+
+    /// <summary>Gives the copies the settings with which they accept writes. Call it after the mirror has stopped. When that starts again, it sets its own.</summary>
+    /// <param name="target">With the topics' settings.</param>
+    public All Settle(ClusterTopics target) => new All(_copied.Values.Where(static copy => !copy.Entry.IsMirror).Select(copy =>
+    {
+        var topic = copy.Topic with { Configs = _defaults.SetItems(copy.Sample.Settings) };
+        return target.Topics[topic.ClusterName].Settings.SequenceEqual(topic.Configs) ? [] : Settle(topic);
+    }), 2 * TopicsAtOnce) { Cluster = run.To };
+
+    private IEnumerable<RegionCall> Settle(FederatedTopic topic)
+    {
+        if (!run.IsToKafka)
+        {
+            var open = new OpenReplica(topic, topic.Partitions);
+            yield return open;
+            yield return All.Calls(open.Result is { } refusal ? [new Fail($"{run.To} refuses the settings of {topic.ClusterName}: {refusal}")] : []);
+            yield break;
+        }
+
+        var kafka = new KafkaTopic(topic.ClusterName);
+        var settings = new KafkaSettings(kafka, topic.Configs);
+        yield return kafka.Find();
+        yield return All.One(settings.Apply());
+        yield return All.Calls(settings.Remark is { } remark ? [new Log($"{topic.ClusterName} on {run.To}: {remark}", IsWarning: true)] : []);
+    }
+
+    /// <summary>Null for a topic that cannot be copied now.</summary>
+    private MovedTopic? EntryOf(SampledTopic sample) => run.Machine.Image.Topics.GetValueOrDefault(sample.Name) is not { } known || !known.IsIn(Region)
+        ? new(sample.Name, sample.Id, sample.Id, FencingEpoch: 1, IsMirror: false)
+        : MoveConflicts.IsChanging(known, Region) || known.IdIn(Region) != sample.Id ? null
+        : new(sample.Name, sample.Id, known.HomeId!.Value, known.FencingEpoch, known.Home != Region);
+
+    /// <summary>Only the federation creates topics on its own brokers. On Apache Kafka, a copy whose id the ledger has not got yet has never had a record.</summary>
+    private bool IsOwn(SampledTopic copy) => !run.IsToKafka
+        || (run.Move.Topics.TryGetValue(copy.Name, out var entry) && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
+
+    private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
+
+    private All Delete(List<SampledTopic> copies) => new(copies.Select(copy => OldCopies.Delete(run.To, copy)), TopicsAtOnce);
+
+    private IEnumerable<RegionCall> Create(MovedTopic entry, SampledTopic sample)
+    {
+        var (kafka, starts) = (new KafkaTopic(entry.Name), Array.ConvertAll(sample.Logs, static log => log.Start));
+        if (entry.KafkaId is null)
+        {
+            yield return All.One(KafkaReplicas.Create(TopicOf(entry, sample), kafka));
+            entry = entry with { KafkaId = kafka.Id, IsFilling = starts.Max() > Limits.MaxKafkaMarkersAtStart };
+            yield return run.Note(MoveNotes.None with { Topics = [entry] });
+        }
+
+        if (entry.IsFilling)
+        {
+            yield return kafka.Find();
+            yield return kafka.Id == entry.KafkaId ? All.One(KafkaReplicas.SkipTo(run.Machine, kafka, starts)) : new Fail($"{run.To} does not know {entry.Name} yet");
+            yield return run.Note(MoveNotes.None with { Topics = [entry with { IsFilling = false }] });
+        }
+    }
+
+    private void Choose(ClusterTopics source, HashSet<string> except)
+    {
+        var copied = new Dictionary<string, (MovedTopic Entry, SampledTopic Sample, FederatedTopic Topic)>(StringComparer.Ordinal);
+        foreach (var entry in run.Move.Topics.Values.Where(topic => IsReady(topic) && !except.Contains(topic.Name) && source.Topics.ContainsKey(topic.Name)))
+        {
+            var sample = source.Topics[entry.Name];
+            var isSame = _copied.TryGetValue(entry.Name, out var last) && last.Entry.IsSameAs(entry) && last.Entry.KafkaId == entry.KafkaId
+                && last.Sample.Logs.Length == sample.Logs.Length && last.Sample.Settings.SequenceEqual(sample.Settings) && last.Topic.Configs.SequenceEqual(_defaults);
+            copied[entry.Name] = (entry, sample, isSame ? last.Topic : TopicOf(entry, sample));
+        }
+
+        List<FederatedTopic> topics = [.. copied.Values.Select(static copy => copy.Topic)];
+        (_copied, _topics) = (copied, topics.SequenceEqual(_topics, ReferenceEqualityComparer.Instance) ? _topics : topics);
+    }
+
+    /// <summary>For the mirror, the source is a region with the mirror's name.</summary>
+    private FederatedTopic TopicOf(MovedTopic entry, SampledTopic sample)
+    {
+        var home = entry.IsMirror ? run.Machine.Image.Topics.GetValueOrDefault(entry.Name)?.Home ?? Region : Region;
+        var topic = new FederatedTopic(run.Tenant, QualifiedName.Parse(entry.Name).Name, sample.Logs.Length, home, [], entry.FencingEpoch, _defaults) { HomeId = entry.Id };
+        topic = entry.SourceId == entry.Id ? topic : topic.WithKafkaReplica(new(Name), new(new(Name), entry.SourceId, IsFilling: false));
+        return entry.KafkaId is { } id ? topic.WithKafkaReplica(Region, new(Region, id, IsFilling: false)) : topic;
+    }
+}

@@ -41,7 +41,7 @@ internal static class ForkCommands
         });
     }
 
-    private static Argument<string> Fork() => new("fork") { Description = "The topic that keeps the records, as `fed moves` shows it" };
+    private static Argument<string> Fork() => new("fork") { Description = "The fork that has the records, as `fed moves` shows it" };
 
     private static Option<string?> Tenant() => new("--tenant") { Description = "The tenant that owns the topic (default: the one that has the fork)" };
 

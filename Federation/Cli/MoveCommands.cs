@@ -97,6 +97,7 @@ internal static class MoveCommands
 
     internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {
+        await Differences.OfMoveAsync(client, body, cancel).ConfigureAwait(false);
         var (moves, code) = await client.PostAsync($"{MovesPath}&staying=true", body, MoveJson.Default.MoveBody, MoveJson.Default.MoveList, cancel).ConfigureAwait(false);
         Output.Print(moves, MoveJson.Default.MoveList, format, Columns, moves.Moves.Select(Row));
         Explain(moves);
@@ -127,7 +128,7 @@ internal static class MoveCommands
                 foreach (var fork in (moves.Forks ?? []).Where(fork => fork.State != "lost" && !Array.Exists(moves.Moves, move =>
                     (move.Tenant, move.Fork) == (fork.Tenant, fork.Fork) && move.Loss is "kept" or "reconciled")))
                 {
-                    Output.Say($"{fork.Tenant}.{fork.Topic}: {fork.Region} still keeps {fork.Records} records of an earlier failover as topic {fork.Fork}"
+                    Output.Say($"{fork.Tenant}.{fork.Topic}: {fork.Region} still keeps {fork.Records} records of an earlier failover as fork {fork.Fork}"
                         + (fork.State == "kept" ? "" : $" ({fork.State})"));
                 }
 

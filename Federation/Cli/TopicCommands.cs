@@ -76,6 +76,7 @@ internal static class TopicCommands
                     throw new CliException("--dry-run needs --adopt", ExitCode.Usage);
                 }
 
+                await Differences.OfMirrorsAsync(client, body.Tenant, body.ActiveActive ?? body.Mirrors, cancel).ConfigureAwait(false);
                 if (body.Adopt && TopicAdoptions.IsPattern(body.Name!))
                 {
                     return await new TopicAdoptions(client, body).RunAsync(parsed, format, cancel).ConfigureAwait(false);
@@ -117,6 +118,7 @@ internal static class TopicCommands
                     throw new CliException("nothing to alter: use --config, --delete-config, --partitions, --failover, --mirror or --active-active", ExitCode.Usage);
                 }
 
+                await Differences.OfMirrorsAsync(client, parsed.GetValue(Tenant), body.ActiveActive ?? body.Mirrors, cancel).ConfigureAwait(false);
                 var (topic, code) = await client.PatchAsync(
                     PathOf(parsed), body, ControlJson.Default.AlterTopicBody, ControlJson.Default.TopicResource, cancel).ConfigureAwait(false);
                 Print(parsed, topic, code, format);

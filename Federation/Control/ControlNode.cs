@@ -276,12 +276,20 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         return verdict.Error == ErrorCode.None ? null : Refused(topic, region, verdict);
     }
 
-    /// <summary>The refusal of a region whose cluster cannot have mirrors; null if there is none.</summary>
+    /// <summary>The guarantees that new mirrors in some regions would lack on Apache Kafka; without regions, those that a move would lack.</summary>
+    internal Task<string[]> DifferencesAsync(MoveBody move, string[] mirrors, CancellationToken cancel) => mirrors.Length == 0
+        ? Task.FromResult(KafkaDifferences.OfMoves(Moves.Matching(move), move.To, move.Failover))
+        : KafkaDifferences.OfMirrorsAsync(
+            move.Tenant is { } name && TenantId.IsLegal(name) ? new(name) : TenantId.Development,
+            mirrors.Distinct().Where(static region => RegionId.IsLegal(region)).Select(region => options.PeerOf(new(region))).OfType<IRegionPeer>(),
+            cancel);
+
+    /// <summary>The refusal of a region whose cluster cannot have a mirror of the topic; null if there is none.</summary>
     internal async Task<ControlOutcome?> WhyNotMirroredAsync(FederatedTopic topic, CancellationToken cancel) =>
         (await WithoutMirrorsAsync(topic, cancel).ConfigureAwait(false)).Values.FirstOrDefault();
 
     /// <summary>
-    /// Those of the topic's mirror regions whose cluster cannot have mirrors, with their refusals. Regions that do not answer are not among them: they get their mirrors
+    /// Those of the topic's mirror regions whose cluster cannot have such a mirror, with their refusals. Regions that do not answer are not among them: they get their mirrors
     /// when they return.
     /// </summary>
     internal async Task<IReadOnlyDictionary<RegionId, ControlOutcome>> WithoutMirrorsAsync(FederatedTopic topic, CancellationToken cancel)
@@ -293,7 +301,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
         return answers.Where(static answer => answer.Refusal is not null).ToDictionary(static answer => answer.Region, static answer => answer.Refusal!);
     }
 
-    /// <summary>The command without the mirrors in regions whose cluster cannot have mirrors, such as Apache Kafka.</summary>
+    /// <summary>The command without the mirrors in regions whose cluster cannot have them, such as those with rpo.max on Apache Kafka.</summary>
     internal async Task<FederationCommand.CreateTopic> WithPossibleMirrorsAsync(FederationCommand.CreateTopic create, CancellationToken cancel) =>
         Preview(create).Topic is { } wanted && await WithoutMirrorsAsync(wanted, cancel).ConfigureAwait(false) is { Count: > 0 } refusals
             ? create with { Mirrors = [.. wanted.Mirrors.Where(mirror => !refusals.ContainsKey(mirror)).Select(static mirror => mirror.Name)] }

@@ -64,6 +64,11 @@ public class PlantedBugTests
             yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug, firstSeed: 1));
         }
 
+        foreach (var bug in Kafka.KafkaSimulationTests.BugNames)
+        {
+            yield return ($"Apache Kafka: {bug}", () => Kafka.KafkaSimulationTests.FindBug(bug, firstSeed: 1));
+        }
+
         foreach (var bug in BundleSimulationTests.BugNames)
         {
             yield return ($"bundles: {bug}", () => BundleSimulationTests.FindBug(bug));

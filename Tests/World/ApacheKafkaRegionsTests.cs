@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Http.Json;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
 using Tests.World.Harness;
@@ -17,13 +15,12 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(3);
     private static readonly string[] All = ["us-east", "ap-south", "eu-west"];
 
-    // Apache Kafka cannot have mirrors, so the topics of the other regions are not in eu-west.
     private static readonly IReadOnlyList<LoadedTopic> Topics =
     [
         new("of-eu-west", "eu-west", ["eu-west", "us-east", "ap-south"]),
         new("of-eu-west-from-us-east", "us-east", ["eu-west", "us-east", "ap-south"]),
-        new("of-us-east", "us-east", ["us-east", "ap-south"]),
-        new("of-ap-south", "ap-south", ["ap-south", "us-east"]),
+        new("of-us-east", "us-east", ["us-east", "ap-south", "eu-west"]),
+        new("of-ap-south", "ap-south", ["ap-south", "us-east", "eu-west"]),
     ];
 
     [Fact(Timeout = 1_800_000, Explicit = true)]
@@ -33,21 +30,6 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
         await using var regions = new TestFederation(RegionPlan.Single(All[0]), RegionPlan.Single(All[1]), RegionPlan.On(All[2], kafka.Bootstrap)) { HasTls = false };
         await regions.StartAsync();
         await CreateTopicsAsync(regions);
-
-        // A topic is created without the consent of a region that does not answer in time. So the test asks again, with another name.
-        using var http = new HttpClient();
-        var (answer, requests) = ("", 0);
-        await Wait.UntilAsync(
-            async () =>
-            {
-                using var refused = await http.PostAsJsonAsync(
-                    $"{regions.Url("us-east")}/v1/topics", new { name = $"refused-{++requests}", home = "us-east", mirrors = new[] { "ap-south", "eu-west" } });
-                answer = await refused.Content.ReadAsStringAsync();
-                return refused.StatusCode == HttpStatusCode.BadRequest;
-            },
-            Limit,
-            () => $"the topic is not refused: {answer}");
-        Assert.Contains("eu-west refuses the topic: its cluster cannot have mirrors", answer, StringComparison.Ordinal);
 
         await using var load = new RegionsLoad(Topics, regions.Gateway);
         Task ContinuesAsync(IReadOnlyList<string> connected) => load.ContinuesAsync(connected, () => regions.Output).WaitAsync(TestContext.Current.CancellationToken);
@@ -97,7 +79,7 @@ public sealed class ApacheKafkaRegionsTests(ApacheKafka kafka)
 
     private async Task CreateTopicsAsync(TestFederation regions)
     {
-        // Apache Kafka creates one replica by default. With three, another broker can lead when the leader is killed.
+        // Apache Kafka creates one replica by default. With three, another broker can lead when the leader is killed. A mirror's partitions wait for their only broker.
         using (var admin = new AdminClientBuilder(new AdminClientConfig { BootstrapServers = kafka.Bootstrap }).Build())
         {
             await admin.CreateTopicsAsync(Topics.Where(static topic => topic.Home == "eu-west").Select(

@@ -122,7 +122,7 @@ internal sealed class BundleAdmin(ControlNode control, IControlLedger ledger, Co
             return null;
         }
 
-        // A region that is asked about another region's topic says whether it can have a mirror of it.
+        // A region that is asked about another region's topic says whether it can have a mirror of it. Apache Kafka refuses a commit log.
         var home = options.PeerOf(log.Home) ?? throw new IOException(TopicStates.NotHere(log.Home));
         if (old is null && (await home.TryTopicAsync(log with { Home = new($"not-{log.Home}") }, cancel).ConfigureAwait(false)).Error == ErrorCode.UnsupportedVersion)
         {

@@ -97,7 +97,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
 
     private static bool Stays(MoveBody body, FederatedTopic topic) => body is { Topics: null or [], Bundle: null } && topic.Mirrors.IsEmpty;
 
-    private List<FederatedTopic> Matching(MoveBody body)
+    internal List<FederatedTopic> Matching(MoveBody body)
     {
         var tenant = body.Tenant ?? (body is { Topics.Length: > 0 } or { Bundle: not null } ? TenantId.Development.Name : null);
         var image = ledger.Image;
@@ -198,6 +198,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             Unknown = ((mayHaveHadMore ? Unheard(evidence?.Gateways) : null) ?? []).Concat(Aborted(report)).ToArray() is { Length: > 0 } unknown ? unknown : null,
             SilentMs = report.Evidence is LossEvidence.Heartbeat or LossEvidence.None ? evidence?.SilentMs : null,
             Fork = report.Fork is { } fork ? ForkRules.KeyOf(topic, fork) : null,
+            Reason = report is { Loss: Loss.Kept or Loss.Reconciled, Fork.InTopic: not null } ? $"{report.Fork.Region} follows again after `fed moves discard`" : null,
         };
     }
 

@@ -382,7 +382,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
         if (possible.Mirrors.Count < command.Mirrors.Count)
         {
             _options.Logger.LogWarning(
-                "topic {Topic} of tenant {Tenant} gets no mirror in {Regions}, because the cluster there cannot have mirrors",
+                "topic {Topic} of tenant {Tenant} gets no mirror in {Regions}, because the cluster there cannot have a mirror of such a topic",
                 topic.Name, tenant, string.Join(", ", command.Mirrors.Except(possible.Mirrors)));
         }
 

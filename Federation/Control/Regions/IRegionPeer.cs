@@ -56,7 +56,7 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
     public static RegionReport Unreachable(string why) => new([], new Dictionary<string, string?>(), [FindingKind.RegionUnreachable.About(FindingSubject.OwnRegion, why)]);
 }
 
-/// <summary>A cluster's answer to whether it would create a topic. UNSUPPORTED_VERSION: it cannot have mirrors.</summary>
+/// <summary>A cluster's answer to whether it would create a topic. UNSUPPORTED_VERSION: it cannot have a replica of such a topic.</summary>
 /// <param name="Partitions">With TOPIC_ALREADY_EXISTS, the number of partitions of the existing topic; else 0.</param>
 public sealed record TopicVerdict(ErrorCode Error, string? Message, int Partitions);
 

@@ -35,7 +35,7 @@ public sealed class ActiveActiveTopics(ControlNode control, IControlLedger ledge
 
     /// <summary>
     /// Lets more regions write to a topic, and waits until their topics and all new mirrors exist. Refuses it if one of the clusters has another topic with one of the names,
-    /// or cannot have mirrors. Throws <see cref="IOException"/> when one does not answer.
+    /// or cannot have the mirrors. Throws <see cref="IOException"/> when one does not answer.
     /// </summary>
     public async Task<ControlOutcome> AddAsync(FederationCommand.AddWriters command, CancellationToken cancel)
     {

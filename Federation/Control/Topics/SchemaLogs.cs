@@ -11,7 +11,7 @@ namespace Federation.Control.Topics;
 
 /// <summary>
 /// Ensures that a region has the topic in which a tenant's schema registry stores its schemas. The topic is written in its home and mirrored to every other
-/// region that runs a registry, so that schema ids are the same everywhere. Regions on Apache Kafka cannot have mirrors, so they only have the logs that they write.
+/// region that runs a registry, so that schema ids are the same everywhere.
 /// One instance per region; thread-safe.
 /// </summary>
 /// <param name="regions">Returns the present regions with their addresses. The first that runs a registry becomes the home of new logs.</param>

@@ -6,6 +6,8 @@ public static class LossText
     /// <summary>Which records a failover left out, and how that is known. The offsets follow it.</summary>
     public static string Explain(MoveResource m) => (m.Loss, m.Evidence) switch
     {
+        ("kept", _) when m.Reason is not null =>
+            $"{m.From} has returned. The home lacks these records, the fork {m.Fork}. Apache Kafka cannot remove them, so they stay in topic {m.Topic} in {m.From}:",
         ("kept", _) => $"{m.From} has returned. These records are not in the topic; {m.From} keeps them as topic {m.Fork}:",
         ("lost", _) or (_, "return") => $"{m.From} has returned without all of its data. If it acknowledged records from these offsets on, they are lost:",
         (_, "fence") => $"{m.From} had stopped accepting writes before the failover. These records are missing until it returns with its disk:",

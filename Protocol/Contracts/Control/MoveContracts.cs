@@ -80,7 +80,7 @@ public sealed record MoveResource
     /// </summary>
     public string[]? Unknown { get; init; }
 
-    /// <summary>The read-only topic that keeps the missing records at their offsets, in the old home's region.</summary>
+    /// <summary>The read-only topic that keeps the missing records at their offsets, in the old home's region. On Apache Kafka, only their name: they stay in the topic.</summary>
     public string? Fork { get; init; }
 
     /// <summary>
@@ -153,6 +153,9 @@ public sealed record PlannedClients(string Tenant, string Software, string Versi
 public sealed record ForkResource(
     string Tenant, string Topic, string Fork, string Region, string State, long Records, long Appended, long Present, int Partitions, int PartitionsDone);
 
+/// <summary>Answer of `GET /v1/differences`: the guarantees that new mirrors or a move would lack on Apache Kafka, one sentence each.</summary>
+public sealed record DifferenceList(string[] Differences);
+
 /// <summary>The JSON of moves: camelCase, nulls left out.</summary>
 [JsonSourceGenerationOptions(
     JsonSerializerDefaults.Web,
@@ -162,4 +165,5 @@ public sealed record ForkResource(
 [JsonSerializable(typeof(MoveList))]
 [JsonSerializable(typeof(ForkResource))]
 [JsonSerializable(typeof(FailoverPlan))]
+[JsonSerializable(typeof(DifferenceList))]
 public sealed partial class MoveJson : JsonSerializerContext;

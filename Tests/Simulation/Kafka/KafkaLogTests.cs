@@ -1,0 +1,66 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Kernel;
+using Kernel.Machines;
+using Protocol.Wire;
+
+namespace Tests.Simulation.Kafka;
+
+/// <summary>The limits of appends to Apache Kafka, which random runs do not reach.</summary>
+public sealed class KafkaLogTests
+{
+    private readonly KafkaModel _model = new(new Prng(1), static () => 0);
+    private readonly RegionMachine _machine = new(new("eu"), 4);
+    private readonly KafkaTopic _topic = new("demo.orders");
+    private readonly ModelLog _stored;
+    private readonly KafkaLog _log;
+
+    public KafkaLogTests() => (_stored, _log) = (_model.Create(_topic.Name, 1).Logs[0], new(_machine, _topic, 0));
+
+    [Fact]
+    public void A_gap_may_need_more_markers_than_one_producer_id_has()
+    {
+        Assert.Null(Append(offset: 40_000, logStart: 0));
+        Assert.Equal((40_000, 1), (_stored.Entries[^1].Offset, _stored.Entries[^1].Value));
+    }
+
+    [Fact]
+    public void A_cluster_that_refuses_markers_gets_no_record_at_a_wrong_offset()
+    {
+        _model.RefusesMarkers = true;
+        Assert.Contains("the cluster refuses WriteTxnMarkers", Append(offset: 3, logStart: 0), StringComparison.Ordinal);
+        Assert.Equal((ErrorCode.PolicyViolation, 0), (_log.Error, _stored.End));
+        Assert.Null(Append(offset: 0, logStart: 0));
+    }
+
+    [Theory]
+    [InlineData(Limits.MaxKafkaGap + 1, 0)]
+    [InlineData(Limits.MaxKafkaLogStart + 1, Limits.MaxKafkaLogStart + 1)]
+    public void Too_many_offsets_are_refused_before_anything_is_written(long offset, long logStart)
+    {
+        Assert.Contains("at most", Append(offset, logStart), StringComparison.Ordinal);
+        Assert.Equal((ErrorCode.PolicyViolation, 0), (_log.Error, _stored.End));
+    }
+
+    /// <summary>Appends one record. Returns why that has failed, or null.</summary>
+    private string? Append(long offset, long logStart)
+    {
+        var append = RegionCall.All.One(_log.Append(new([ModelLog.BatchOf([(1, 1)], new() { BaseOffset = offset })], 0, logStart) { IsHidden = true })) with { MayFail = true };
+        var (outbox, calls) = (new Outbox<RegionCall>(), new Queue<KafkaCall>());
+        _machine.Start([_topic.Find(), append]);
+        KafkaCall? call = null;
+        do
+        {
+            _machine.Step(new(FederationImage.Empty, null, call, call?.SendWith(_model), null), default, outbox);
+            foreach (var next in outbox.Effects)
+            {
+                calls.Enqueue((KafkaCall)next);
+            }
+
+            outbox.Clear();
+        }
+        while (calls.TryDequeue(out call));
+        return append.Failure?.Message;
+    }
+}

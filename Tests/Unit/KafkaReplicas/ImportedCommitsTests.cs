@@ -1,0 +1,37 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Groups;
+
+namespace Tests.Unit.KafkaReplicas;
+
+public sealed class ImportedCommitsTests
+{
+    private static readonly GroupCommit Commit = new("demo.billing", "demo.orders", 0, Offset: 50, LeaderEpoch: -1, "own;text", CommittedMs: 1_000);
+
+    [Fact]
+    public void The_metadata_carries_the_original_time()
+    {
+        Assert.Equal(("own;text", 1_000), ImportedCommits.Read(ImportedCommits.MetadataOf(Commit)));
+        Assert.Equal(("", 1_000), ImportedCommits.Read(ImportedCommits.MetadataOf(Commit with { Metadata = new('x', 4_090) })));
+        Assert.All((string[])["", "federation@", "federation@;", "federation@-1;", "federation@99999999999999999999;"], static text => Assert.Equal((text, null), ImportedCommits.Read(text)));
+    }
+
+    [Fact]
+    public void A_commit_beyond_the_mirror_is_stored_at_its_end_until_the_records_arrive()
+    {
+        var commits = new ImportedCommits();
+        Assert.Equal((null, true), commits.Decide(Commit, end: -1));
+        Assert.Equal((Commit with { Offset = 20 }, true), commits.Decide(Commit, end: 20));
+        commits.Note(Commit with { Offset = 20 });
+        Assert.Equal((null, true), commits.Decide(Commit, end: 20));
+        Assert.Equal((Commit, false), commits.Decide(Commit, end: 60));
+    }
+
+    [Fact]
+    public void The_later_commit_wins_also_with_a_lower_offset()
+    {
+        var commits = new ImportedCommits();
+        commits.Note(Commit);
+        Assert.Equal((null, false), commits.Decide(Commit with { Offset = 55, CommittedMs = 999 }, end: 60));
+        Assert.Equal(5, commits.Decide(Commit with { Offset = 5, CommittedMs = 1_001 }, end: 60).Store?.Offset);
+    }
+}

@@ -1,0 +1,313 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+using Confluent.Kafka;
+using Confluent.Kafka.Admin;
+using Tests.World.Harness;
+using Xunit;
+
+namespace Tests.World;
+
+/// <summary>
+/// The regions eu and us each have a cluster of Apache Kafka, and ap has Federation's broker. The steps share them, because Kafka takes long to start. STEP_SECONDS limits each
+/// step (default 600).
+/// </summary>
+public sealed class KafkaMirrorsTests : IAsyncDisposable
+{
+    private const int Partitions = 2;
+    private static readonly TimeSpan StepLimit = TimeSpan.FromSeconds(TestSettings.Number("STEP_SECONDS", 600));
+    private static readonly string[] Existing = ["plain", "compacted", "ledger"];
+    private readonly KafkaBroker _eu = new();
+    private readonly KafkaBroker _us = new();
+    private readonly TestFederation _regions;
+
+    public KafkaMirrorsTests() => _regions = new(
+        RegionPlan.Single("ap"), new("eu", $"gateway {RegionPlan.Services}") { Cluster = _eu.Bootstrap }, new("us", $"gateway {RegionPlan.Services}") { Cluster = _us.Bootstrap })
+    {
+        HasTls = false,
+    };
+
+    [Fact(Explicit = true)]
+    public async Task Mirrors_have_the_same_offsets_and_homes_move_and_fail_over()
+    {
+        await Task.WhenAll(_eu.StartAsync(), _us.StartAsync());
+        await _regions.StartAsync();
+        Func<Task>[] steps = [MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync];
+        foreach (var step in steps)
+        {
+            var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
+            await Task.WhenAny(running, Task.Delay(StepLimit, TestContext.Current.CancellationToken));
+            Assert.True(running.IsCompletedSuccessfully, $"{step.Method.Name}: {running.Exception?.InnerException?.ToString() ?? "it does not end"}\n{_regions.Output}");
+            TestContext.Current.TestOutputHelper?.WriteLine($"{step.Method.Name} took {Stopwatch.GetElapsedTime(began).TotalSeconds:0} s");
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _regions.DisposeAsync();
+        await _us.DisposeAsync();
+        await _eu.DisposeAsync();
+    }
+
+    private static IProducer<string, string> Producer(string bootstrap, string? transactionalId = null, CompressionType compression = CompressionType.None) =>
+        new ProducerBuilder<string, string>(new ProducerConfig(CheckedLoad.Client(bootstrap)) { EnableIdempotence = true, TransactionalId = transactionalId, CompressionType = compression })
+            .SetLogHandler(static (_, _) => { }).Build();
+
+    private static IConsumer<string, string> Consumer(string bootstrap) => new ConsumerBuilder<string, string>(
+        new ConsumerConfig(CheckedLoad.Client(bootstrap)) { GroupId = "billing", EnableAutoCommit = false, EnablePartitionEof = true }).SetLogHandler(static (_, _) => { }).Build();
+
+    private static IAdminClient Admin(KafkaBroker cluster) => new AdminClientBuilder(CheckedLoad.Client(cluster.Bootstrap)).SetLogHandler(static (_, _) => { }).Build();
+
+    private static Task WriteAsync(IProducer<string, string> producer, string topic, int partition, int count, string prefix, int keys = int.MaxValue) => Task.WhenAll(
+        Enumerable.Range(0, count).Select(i => producer.ProduceAsync(new TopicPartition(topic, partition), new() { Key = $"{i % keys}", Value = $"{prefix} {i}", Headers = [new Header("n", [(byte)i])] })));
+
+    /// <summary>All that a consumer with read_committed sees of a topic.</summary>
+    private static List<(int Partition, long Offset, string Key, string Value, long Time, string Headers)> Read(string bootstrap, string topic)
+    {
+        using var consumer = Consumer(bootstrap);
+        consumer.Assign(Enumerable.Range(0, Partitions).Select(partition => new TopicPartitionOffset(topic, partition, Offset.Beginning)));
+        var records = new List<(int, long, string, string, long, string)>();
+        for (var ended = new HashSet<int>(); ended.Count < Partitions;)
+        {
+            var read = consumer.Consume(TimeSpan.FromSeconds(10)) ?? throw new KafkaException(ErrorCode.Local_TimedOut);
+            if (read is { IsPartitionEOF: false, Message: var record })
+            {
+                var headers = string.Join(',', record.Headers.Select(static header => $"{header.Key}={Convert.ToHexString(header.GetValueBytes())}"));
+                records.Add((read.Partition.Value, read.Offset.Value, record.Key, record.Value, record.Timestamp.UnixTimestampMs, headers));
+            }
+            else
+            {
+                ended.Add(read.Partition.Value);
+            }
+        }
+
+        return [.. records.OrderBy(static record => (record.Item1, record.Item2))];
+    }
+
+    /// <summary>Topics with deleted records, a large batch, the broker's timestamps, compaction, and aborted and open transactions.</summary>
+    private async Task MirrorExistingTopicsAsync()
+    {
+        using var admin = Admin(_eu);
+        Dictionary<string, string>[] settings =
+        [
+            new() { ["message.timestamp.type"] = "LogAppendTime" }, new() { ["cleanup.policy"] = "compact", ["segment.ms"] = "100", ["min.cleanable.dirty.ratio"] = "0" }, [],
+        ];
+        await admin.CreateTopicsAsync(Existing.Select((topic, i) => new TopicSpecification { Name = $"demo.{topic}", NumPartitions = Partitions, Configs = settings[i] }));
+        using var producer = Producer(_eu.Bootstrap, compression: CompressionType.Zstd);
+        await WriteAsync(producer, "demo.plain", 0, 3_000, "old");
+        await WriteAsync(producer, "demo.plain", 1, 20, "old");
+        await WriteAsync(producer, "demo.plain", 1, 1, Convert.ToBase64String(System.Security.Cryptography.RandomNumberGenerator.GetBytes(700_000)));
+        await admin.DeleteRecordsAsync([new("demo.plain", 0, 2_900), new("demo.plain", 1, 7)]);
+        await WriteAsync(producer, "demo.compacted", 0, 30, "kept");
+        await WriteAsync(producer, "demo.compacted", 0, 1_000, "replaced", keys: 7);
+        await Wait.UntilAsync(
+            async () =>
+            {
+                // The cleaner takes a segment when a later record has begun the next one.
+                await WriteAsync(producer, "demo.compacted", 0, 1, "last");
+                return Read(_eu.Bootstrap, "demo.compacted").Count < 100;
+            },
+            () => "Apache Kafka does not compact the topic");
+        await admin.IncrementalAlterConfigsAsync(new()
+        {
+            [new() { Type = ResourceType.Topic, Name = "demo.compacted" }] = [new() { Name = "min.compaction.lag.ms", Value = "86400000", IncrementalOperation = AlterConfigOpType.Set }],
+        });
+
+        using var transactions = Producer(_regions.Gateway("eu"), "teller", CompressionType.Lz4);
+        transactions.InitTransactions(Wait.Limit);
+        for (var i = 0; i < 5; i++)
+        {
+            transactions.BeginTransaction();
+            await WriteAsync(transactions, "ledger", i / 3, 10, i == 4 ? "open" : i % 2 == 0 ? "committed" : "aborted");
+            (i == 4 ? static _ => { } : i % 2 == 0 ? transactions.CommitTransaction : (Action<TimeSpan>)transactions.AbortTransaction)(Wait.Limit);
+        }
+
+        var adopted = await FedAsync("topic", "create", "plain,compacted", "--adopt", "--home", "eu", "--mirror", "us,ap");
+        Assert.Contains("fed: us: Apache Kafka gets the same committed records at the same offsets", adopted.Errors, StringComparison.Ordinal);
+        var adopting = FedAsync("topic", "create", "ledger", "--adopt", "--home", "eu", "--mirror", "us,ap");
+        await Wait.UntilClientSeesAsync(() => Read(_us.Bootstrap, "demo.ledger").Count == 20, () => "the committed records do not arrive");
+        transactions.CommitTransaction(Wait.Limit);
+        await adopting;
+        await WriteAsync(producer, "demo.plain", 0, 100, "new");
+        foreach (var topic in Existing)
+        {
+            await AssertEqualAsync(topic, "eu", "us", "ap");
+        }
+
+        Assert.Equal((214, 30), (Read(_us.Bootstrap, "demo.plain").Count, Read(_us.Bootstrap, "demo.ledger").Count));
+        await _regions.FedAsync("ap", "mirror", "verify", "plain");
+        await _regions.FedAsync("ap", "mirror", "verify", "compacted");
+        await _regions.FedAsync("ap", "mirror", "verify", "ledger");
+    }
+
+    private async Task FollowOffsetsAndSettingsAsync()
+    {
+        // A commit goes from Kafka to Kafka, and a later one with a lower offset goes back.
+        foreach (var (from, offset) in new[] { ("eu", 2_990), ("us", 2_950), ("ap", 2_960) })
+        {
+            using var committing = Consumer(_regions.Gateway(from));
+            await Wait.UntilClientSeesAsync(
+                () =>
+                {
+                    committing.Commit([new TopicPartitionOffset("plain", 0, offset)]);
+                    return true;
+                },
+                () => $"{from} accepts no commit");
+            foreach (var region in _regions.Regions)
+            {
+                using var reading = Consumer(region.Bootstrap);
+                await Wait.UntilClientSeesAsync(() => reading.Committed([new("plain", 0)], Wait.Limit)[0].Offset == offset, () => $"{region.Name} lacks the commit of {from}");
+            }
+        }
+
+        await _regions.FedAsync("ap", "topic", "alter", "ledger", "--partitions", "3");
+        using var admin = Admin(_us);
+        Assert.Equal(3, admin.GetMetadata("demo.ledger", Wait.Limit).Topics[0].Partitions.Count);
+        var refused = await FedAsync("topic", "create", "bounded", "--home", "ap", "--mirror", "us", "--config", "rpo.max=0");
+        Assert.Equal((2, true), (refused.ExitCode, refused.Errors.Contains("rpo.max needs Federation's own brokers", StringComparison.Ordinal)));
+
+        await _regions.FedAsync("ap", "topic", "create", "clicks", "--partitions", $"{Partitions}", "--active-active", "eu,us");
+        using var producer = Producer(_regions.Gateway("us"));
+        await WriteAsync(producer, "clicks", 1, 5, "click");
+        await AssertEqualAsync("clicks.us", "us", "eu");
+
+        using RegistryCalls first = Registry("eu"), second = Registry("us");
+        var (id, _) = await first.RegisterAsync("orders-value", new { schema = "\"string\"" });
+        await Wait.UntilAsync(async () => (await second.GetAsync($"/schemas/ids/{id}")).StartsWith("200", StringComparison.Ordinal), () => "us lacks the schema");
+
+        RegistryCalls Registry(string region) => new(new($"http://{_regions[region][1].Address(ListenerKind.Registry)}"));
+    }
+
+    /// <summary>From Kafka to Kafka, to Federation's broker, and back to Kafka. The applications see no error, and no record is lost or stored twice.</summary>
+    private async Task MoveUnderLoadAsync()
+    {
+        await _regions.FedAsync("ap", "topic", "create", "orders", "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us,ap");
+        await using var java = WriterProcess.Java(_regions.Gateway("us"), "orders", Partitions, id: 1);
+        await using var inEurope = new DotNetWriter("librdkafka in eu", _regions.Gateway("eu"), "orders", Partitions, id: 2);
+        await using var inAsia = new DotNetWriter("librdkafka in ap", _regions.Gateway("ap"), "orders", Partitions, id: 3);
+        await using TopicReader onKafka = new(_regions.Gateway("eu"), ["orders"], Partitions, isDisturbed: false), onOwn = new(_regions.Gateway("ap"), ["orders"], Partitions, isDisturbed: false);
+        using var javaReader = new JavaReader(_regions.Gateway("ap"), "orders");
+        SteadyWriter[] writers = [java, inEurope, inAsia];
+        foreach (var to in (string?[])["us", "ap", "eu", null])
+        {
+            await Task.WhenAll(writers.Select(writer => writer.LongestWaitAsync(Stopwatch.GetTimestamp(), static () => "after a move")));
+            var read = javaReader.Values.Count;
+            await Wait.UntilAsync(() => Task.FromResult(javaReader.Values.Count > read), () => "Java's consumer does not continue");
+            if (to is not null)
+            {
+                var move = await MoveAsync("topic", "move", "orders", "--to", to);
+                Assert.Equal("done", move.GetProperty("state").GetString());
+                TestContext.Current.TestOutputHelper?.WriteLine($"the move to {to} took {move.GetProperty("tookMs")} ms");
+            }
+        }
+
+        await Task.WhenAll(writers.Select(static writer => writer.StopAsync()));
+        var written = writers.Sum(static writer => writer.Written.Count);
+        var records = Replicas.ReadAll(_regions.Gateway("eu"), "orders", Partitions, written);
+        SteadyWriter.Check(writers, records);
+        await onKafka.ReachesAsync("orders", written, static () => "");
+        await onOwn.ReachesAsync("orders", written, static () => "");
+        await Wait.UntilAsync(() => Task.FromResult(javaReader.Values.Count >= written), () => "Java's consumer lacks records");
+        Assert.Equal(records.Select(static record => record.Value).Order(), javaReader.Values.Order());
+        await AssertEqualAsync("orders", "eu", "us", "ap");
+        await _regions.FedAsync("ap", "mirror", "verify", "orders");
+    }
+
+    private async Task NoticeOtherWritersAsync()
+    {
+        using var producer = Producer(_us.Bootstrap);
+        await WriteAsync(producer, "demo.ledger", 0, 1, "stray");
+        await Wait.UntilAsync(async () => (await FedAsync("status")).Output.Contains("demo.ledger", StringComparison.Ordinal), () => "no finding names the topic");
+        Assert.Contains(Read(_us.Bootstrap, "demo.ledger"), static record => record.Value == "stray 0");
+
+        await _regions.FedAsync("ap", "mirror", "remove", "compacted", "--region", "us", "--yes");
+        using var admin = Admin(_us);
+        await Wait.UntilClientSeesAsync(() => !admin.GetMetadata(Wait.Limit).Topics.Exists(static topic => topic.Topic == "demo.compacted"), () => "the removed mirror stays");
+    }
+
+    private async Task FailOverAsync()
+    {
+        // These records stand for those that the region has acknowledged, and has not sent to the others.
+        var end = Read(_eu.Bootstrap, "demo.orders").Count(static record => record.Partition == 0);
+        await _regions["eu"].KillAsync();
+        using (var late = Producer(_eu.Bootstrap))
+        {
+            await WriteAsync(late, "demo.orders", 0, 5, "late");
+        }
+
+        await _eu.KillAsync();
+        await Wait.UntilAsync(async () => (await FedAsync("failover", "--region", "eu", "--to", "us", "--accept-loss")).Output.Contains("orders", StringComparison.Ordinal), () => "no failover");
+        JsonElement report = default;
+        await Wait.UntilAsync(async () => (report = await MoveAsync("moves")).GetProperty("state").GetString() == "done", () => $"{report}");
+        Assert.Equal("possible", report.GetProperty("loss").GetString());
+        Assert.Equal(end, report.GetProperty("atRisk")[0].GetProperty("from").GetInt64());
+        using var producer = Producer(_regions.Gateway("ap"));
+        await WriteAsync(producer, "orders", 0, 10, "after");
+        await AssertEqualAsync("orders", "us", "ap");
+
+        // The old home keeps its records until an operator has decided.
+        await _eu.StartAsync();
+        await _regions["eu"].StartAsync();
+        await Wait.UntilAsync(async () => (report = await MoveAsync("moves")).GetProperty("loss").GetString() == "kept", () => $"{report}");
+        Assert.Equal((end, end + 5), (report.GetProperty("atRisk")[0].GetProperty("from").GetInt32(), report.GetProperty("atRisk")[0].GetProperty("to").GetInt32()));
+        var fork = report.GetProperty("fork").GetString()!;
+        await FedAsync("moves", "reconcile", fork);
+        await Wait.UntilClientSeesAsync(() => Read(_us.Bootstrap, "demo.orders").Count(static record => record.Value.StartsWith("late", StringComparison.Ordinal)) == 5, () => "not reconciled");
+        await Wait.UntilAsync(async () => (await FedAsync("moves", "discard", fork, "--yes")).ExitCode == 0, () => "not discarded");
+        await AssertEqualAsync("orders", "us", "eu", "ap");
+
+        // Without records of its own, it follows at once.
+        await WriteAsync(producer, "plain", 1, 10, "after");
+        await AssertEqualAsync("plain", "us", "eu", "ap");
+    }
+
+    private Task<Ended> FedAsync(params string[] arguments) => Run.AsyncToEnd("dotnet", [Run.Fed, .. arguments, "--url", _regions.Url("ap")], Wait.Limit);
+
+    /// <summary>What a command says about the topic orders.</summary>
+    private async Task<JsonElement> MoveAsync(params string[] command) =>
+        JsonSerializer.Deserialize<JsonElement>(await _regions.FedAsync("ap", [.. command, "-o", "json"])).GetProperty("moves").EnumerateArray()
+            .First(static move => move.GetProperty("topic").GetString() == "orders");
+
+    /// <summary>Waits until consumers see the same in all regions.</summary>
+    private async Task AssertEqualAsync(string topic, string home, params string[] mirrors)
+    {
+        var records = Read(_regions.Gateway(home), topic);
+        Assert.NotEmpty(records);
+        foreach (var mirror in mirrors)
+        {
+            await Wait.UntilClientSeesAsync(() => Read(_regions.Gateway(mirror), topic).Count >= records.Count, () => $"{mirror} lacks records of {topic}");
+            Assert.Equal(records, Read(_regions.Gateway(mirror), topic));
+        }
+    }
+
+    /// <summary>Java's console consumer, which checks leader epochs.</summary>
+    private sealed class JavaReader : IDisposable
+    {
+        private readonly Process _process;
+
+        public JavaReader(string bootstrap, string topic)
+        {
+            _process = Process.Start(new ProcessStartInfo(RealParts.SharedFile("peers/kafka/bin/kafka-console-consumer.sh"), ["--bootstrap-server", bootstrap, "--topic", topic, "--from-beginning"])
+            {
+                RedirectStandardOutput = true,
+                Environment = { ["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1" },
+            })!;
+            _process.OutputDataReceived += (_, line) =>
+            {
+                if (line.Data is [>= '0' and <= '9', '.', ..] value)
+                {
+                    Values.Enqueue(value);
+                }
+            };
+            _process.BeginOutputReadLine();
+        }
+
+        public ConcurrentQueue<string> Values { get; } = [];
+
+        public void Dispose()
+        {
+            _process.Kill();
+            _process.Dispose();
+        }
+    }
+}

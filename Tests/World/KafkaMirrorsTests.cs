@@ -20,6 +20,9 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
     private readonly KafkaBroker _eu = new();
     private readonly KafkaBroker _us = new();
     private readonly TestFederation _regions;
+    private WriterProcess? _javaWriter;
+    private JavaReader? _javaReader;
+    private volatile string _lastCommand = "";
 
     public KafkaMirrorsTests() => _regions = new(
         RegionPlan.Single("ap"), new("eu", $"gateway {RegionPlan.Services}") { Cluster = _eu.Bootstrap }, new("us", $"gateway {RegionPlan.Services}") { Cluster = _us.Bootstrap })
@@ -33,17 +36,22 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await Task.WhenAll(_eu.StartAsync(), _us.StartAsync());
         await _regions.StartAsync();
         Func<Task>[] steps = [MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync];
+        var failures = new List<string>();
         foreach (var step in steps)
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
             await Task.WhenAny(running, Task.Delay(StepLimit, TestContext.Current.CancellationToken));
-            Assert.True(running.IsCompletedSuccessfully, $"{step.Method.Name}: {running.Exception?.InnerException?.ToString() ?? "it does not end"}\n{_regions.Output}");
+            failures.AddRange(running.IsCompletedSuccessfully ? [] : [$"{step.Method.Name}: {running.Exception?.InnerException?.ToString() ?? $"it does not end, after `fed {_lastCommand}`"}"]);
             TestContext.Current.TestOutputHelper?.WriteLine($"{step.Method.Name} took {Stopwatch.GetElapsedTime(began).TotalSeconds:0} s");
         }
+
+        Assert.True(failures.Count == 0, $"{string.Join('\n', failures)}\n{_regions.Output}");
     }
 
     public async ValueTask DisposeAsync()
     {
+        _javaReader?.Dispose();
+        await (_javaWriter?.DisposeAsync() ?? default);
         await _regions.DisposeAsync();
         await _us.DisposeAsync();
         await _eu.DisposeAsync();
@@ -182,11 +190,11 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
     private async Task MoveUnderLoadAsync()
     {
         await _regions.FedAsync("ap", "topic", "create", "orders", "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us,ap");
-        await using var java = WriterProcess.Java(_regions.Gateway("us"), "orders", Partitions, id: 1);
+        var java = _javaWriter = WriterProcess.Java(_regions.Gateway("us"), "orders", Partitions, id: 1);
         await using var inEurope = new DotNetWriter("librdkafka in eu", _regions.Gateway("eu"), "orders", Partitions, id: 2);
         await using var inAsia = new DotNetWriter("librdkafka in ap", _regions.Gateway("ap"), "orders", Partitions, id: 3);
         await using TopicReader onKafka = new(_regions.Gateway("eu"), ["orders"], Partitions, isDisturbed: false), onOwn = new(_regions.Gateway("ap"), ["orders"], Partitions, isDisturbed: false);
-        using var javaReader = new JavaReader(_regions.Gateway("ap"), "orders");
+        var javaReader = _javaReader = new JavaReader(_regions.Gateway("ap"), "orders");
         SteadyWriter[] writers = [java, inEurope, inAsia];
         foreach (var to in (string?[])["us", "ap", "eu", null])
         {
@@ -195,7 +203,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
             await Wait.UntilAsync(() => Task.FromResult(javaReader.Values.Count > read), () => "Java's consumer does not continue");
             if (to is not null)
             {
-                var move = await MoveAsync("topic", "move", "orders", "--to", to);
+                var move = await MoveAsync("topic", "move", "orders", "--to", to, "--accept-wait");
                 Assert.Equal("done", move.GetProperty("state").GetString());
                 TestContext.Current.TestOutputHelper?.WriteLine($"the move to {to} took {move.GetProperty("tookMs")} ms");
             }
@@ -261,12 +269,20 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         await AssertEqualAsync("plain", "us", "eu", "ap");
     }
 
-    private Task<Ended> FedAsync(params string[] arguments) => Run.AsyncToEnd("dotnet", [Run.Fed, .. arguments, "--url", _regions.Url("ap")], Wait.Limit);
+    private async Task<Run.Ended> FedAsync(params string[] arguments)
+    {
+        var ended = await Run.AsyncToEnd("dotnet", [Run.Fed, .. arguments, "--url", _regions.Url("ap")], Wait.Limit);
+        _lastCommand = $"{string.Join(' ', arguments)}: {ended}";
+        return ended;
+    }
 
     /// <summary>What a command says about the topic orders.</summary>
-    private async Task<JsonElement> MoveAsync(params string[] command) =>
-        JsonSerializer.Deserialize<JsonElement>(await _regions.FedAsync("ap", [.. command, "-o", "json"])).GetProperty("moves").EnumerateArray()
-            .First(static move => move.GetProperty("topic").GetString() == "orders");
+    private async Task<JsonElement> MoveAsync(params string[] command)
+    {
+        var answer = await _regions.FedAsync("ap", [.. command, "-o", "json"]);
+        _lastCommand = $"{string.Join(' ', command)}: {answer}";
+        return JsonSerializer.Deserialize<JsonElement>(answer).GetProperty("moves").EnumerateArray().First(static move => move.GetProperty("topic").GetString() == "orders");
+    }
 
     /// <summary>Waits until consumers see the same in all regions.</summary>
     private async Task AssertEqualAsync(string topic, string home, params string[] mirrors)
@@ -290,7 +306,6 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
             _process = Process.Start(new ProcessStartInfo(RealParts.SharedFile("peers/kafka/bin/kafka-console-consumer.sh"), ["--bootstrap-server", bootstrap, "--topic", topic, "--from-beginning"])
             {
                 RedirectStandardOutput = true,
-                Environment = { ["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1" },
             })!;
             _process.OutputDataReceived += (_, line) =>
             {

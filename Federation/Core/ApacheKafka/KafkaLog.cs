@@ -75,7 +75,8 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             yield return Stop(_stopped);
         }
 
-        if (isKnown && machine.Now - _knownAt >= CheckAfter)
+        // Kafka does not refuse a marker in place of a record. Another link process may have copied one that retention or compaction has removed since.
+        if (isKnown && (machine.Now - _knownAt >= CheckAfter || append.LogStart > End || append.IsCompacted))
         {
             var end = -1L;
             yield return Read(LogPlace.End, offset => end = offset);

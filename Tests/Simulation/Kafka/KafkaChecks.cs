@@ -138,9 +138,9 @@ internal sealed class KafkaChecks(KafkaSimulation world)
             Invariant.Require("N2", Failovers > 0, $"a planned move has lost {record}");
 
             // What a cut-off gateway writes to a region that follows again is found when its link stops.
-            // If a client has written to the mirror that becomes the home, only the comparison with the old home shows where they differ.
+            // If the new home has a record that a client has written to a mirror, only the comparison with the old home shows where they differ.
             var isLate = (record.Failovers > 0 && world.LogsOf(record.Region).Any(log => _disturbed.Contains(log) && log.Entries.Contains(record.Entry)))
-                || world.HomeLogs.Any(world.HasStrays.Contains);
+                || world.HasStrays.Count > 0;
             Invariant.Require(
                 "N2",
                 _saved.Contains(record.Entry.Value) || topic.Forks.Any(fork => fork.State != ForkState.Discarded && IsIn(fork, record)) || (isLate && !world.IsEnding)

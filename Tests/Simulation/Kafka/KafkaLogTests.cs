@@ -34,6 +34,16 @@ public sealed class KafkaLogTests
         Assert.Null(Append(offset: 0, logStart: 0));
     }
 
+    [Fact]
+    public void No_marker_follows_a_record_that_another_process_has_copied_before_the_home_deleted_it()
+    {
+        var other = new KafkaLog(_machine, _topic, 0);
+        Assert.Null(Append(offset: 0, logStart: 0));
+        Assert.Null(Append(offset: 1, logStart: 0, other, from: 1));
+        Assert.Equal("it ends at offset 2 instead of 1", Append(offset: 2, logStart: 2, from: 1));
+        Assert.Equal(2, _stored.End);
+    }
+
     [Theory]
     [InlineData(Limits.MaxKafkaGap + 1, 0)]
     [InlineData(Limits.MaxKafkaLogStart + 1, Limits.MaxKafkaLogStart + 1)]
@@ -44,9 +54,10 @@ public sealed class KafkaLogTests
     }
 
     /// <summary>Appends one record. Returns why that has failed, or null.</summary>
-    private string? Append(long offset, long logStart)
+    private string? Append(long offset, long logStart, KafkaLog? log = null, long from = 0)
     {
-        var append = RegionCall.All.One(_log.Append(new([ModelLog.BatchOf([(1, 1)], new() { BaseOffset = offset })], 0, logStart) { IsHidden = true })) with { MayFail = true };
+        var batch = ModelLog.BatchOf([(1, 1)], new() { BaseOffset = offset });
+        var append = RegionCall.All.One((log ?? _log).Append(new([batch], from, logStart) { IsHidden = true })) with { MayFail = true };
         var (outbox, calls) = (new Outbox<RegionCall>(), new Queue<KafkaCall>());
         _machine.Start([_topic.Find(), append]);
         KafkaCall? call = null;

@@ -9,6 +9,14 @@ public sealed class KafkaSimulationTests(ITestOutputHelper output)
 
     private static readonly Dictionary<KafkaBug, ulong> FirstSeeds = new()
     {
+        [KafkaBug.MarkersRepeatable] = 5,
+        [KafkaBug.BatchesRepeatable] = 1,
+        [KafkaBug.OffsetNotChecked] = 15,
+        [KafkaBug.GatewaysNotAwaited] = 21,
+        [KafkaBug.TransactionsNotEnded] = 9,
+        [KafkaBug.DrainNotCompared] = 160,
+        [KafkaBug.ForkDeleted] = 32,
+        [KafkaBug.TimestampsReplaced] = 1,
     };
 
     public static TheoryData<string> Bugs => [.. BugNames];

@@ -126,7 +126,7 @@ public sealed class ControlApiTests
     {
         await using var server = await Fed.ServerAsync(200, Json, """{"moves":[],"staying":[{"tenant":"acme","topic":"audit"}]}""");
         var run = await Fed.RunProgramAsync("NO_COLOR", "1", "failover", "--region", "eu", "--url", $"{server.Url}");
-        Assert.Equal("/v1/moves?evidence=true&staying=true", Assert.Single(server.Requests).Target);
+        Assert.Equal(["/v1/differences?from=eu&failover=true", "/v1/moves?evidence=true&staying=true"], server.Requests.Select(static request => request.Target));
         Assert.Contains("acme.audit: stays in eu, because it has no mirror", run.Errors, StringComparison.Ordinal);
     }
 

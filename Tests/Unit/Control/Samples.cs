@@ -17,6 +17,7 @@ internal static class Samples
         type = Nullable.GetUnderlyingType(type) ?? type;
         return type == typeof(string) ? name.ToLowerInvariant()
             : type == typeof(byte) ? (byte)7
+            : type == typeof(short) ? (short)7
             : type == typeof(int) ? 7
             : type == typeof(long) ? 77L
             : type == typeof(bool) ? true

@@ -75,17 +75,18 @@ internal static class MoveCommands
     public static Command BuildFailover()
     {
         var region = new Option<string>("--region") { Description = "The region that is lost", Required = true, CustomParser = RegionNames.Read };
+        var cluster = new Option<string?>("--cluster") { Description = "Only this cluster of the region is lost (default: all its clusters)", CustomParser = RegionNames.Read };
         var acceptLoss = new Option<bool>("--accept-loss")
         {
             Description = "Fail over even if the region does not answer. Records that only this region has are then missing. When it returns, it keeps them in a separate topic, which `fed moves` shows",
         };
         return new Command("failover", "Makes other regions the home of a lost region's topics. A region that still answers hands them over without loss.")
             {
-                region, To, acceptLoss, PlanCommand.Build(),
+                region, cluster, To, acceptLoss, PlanCommand.Build(),
             }
             .Does((client, parsed, format, cancel) => MoveAsync(
                 client,
-                new MoveBody { From = parsed.GetValue(region), To = parsed.GetValue(To), Failover = true, AcceptLoss = parsed.GetValue(acceptLoss) },
+                new MoveBody { From = parsed.GetValue(region), Cluster = parsed.GetValue(cluster), To = parsed.GetValue(To), Failover = true, AcceptLoss = parsed.GetValue(acceptLoss) },
                 format,
                 cancel));
     }

@@ -11,15 +11,17 @@ internal static class PlanCommand
     public static Command Build()
     {
         var region = new Option<string>("--region") { Description = "The region that might be lost", Required = true, CustomParser = RegionNames.Read };
+        var cluster = new Option<string?>("--cluster") { Description = "Only this cluster of the region might be lost (default: all its clusters)", CustomParser = RegionNames.Read };
         var to = new Option<string?>("--to") { Description = "The new home region (default: the region with the most complete mirror)", CustomParser = RegionNames.Read };
-        return new Command("plan", "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.") { region, to }
+        return new Command("plan", "Shows what a failover would do now: missing records, groups that read records again, clients to restart. Changes nothing.") { region, cluster, to }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var target = parsed.GetValue(to) is { } home ? $"&to={Uri.EscapeDataString(home)}" : "";
-                var path = $"/v1/moves/plan?region={Uri.EscapeDataString(parsed.GetValue(region)!)}{target}";
+                var path = $"/v1/moves/plan?region={Uri.EscapeDataString(parsed.GetValue(region)!)}{target}"
+                    + (parsed.GetValue(cluster) is { } lost ? $"&cluster={Uri.EscapeDataString(lost)}" : "");
                 var (plan, code) = await client.GetAsync(path, MoveJson.Default.FailoverPlan, cancel).ConfigureAwait(false);
                 Output.Print(plan, MoveJson.Default.FailoverPlan, format, Columns, plan.Topics.Select(Row));
-                Output.SayIfEmpty(parsed, plan.Topics, $"No topic has its home in {plan.Region}: a failover would change nothing.");
+                Output.SayIfEmpty(parsed, plan.Topics, $"No topic has its home in {parsed.GetValue(cluster) ?? plan.Region}: a failover would change nothing.");
                 Explain(plan);
                 return code;
             });

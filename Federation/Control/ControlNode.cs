@@ -195,7 +195,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     internal async Task<TopicResource[]> DescribeAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)
     {
         var reports = await ReportsAsync(topics, cancel).ConfigureAwait(false);
-        return TopicStates.Describe(topics, reports);
+        return TopicStates.Describe(topics, reports, ledger.Image);
     }
 
     /// <summary>One topic, or null.</summary>
@@ -444,7 +444,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     private async Task<TopicResource> DescribeAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var now = ledger.Image.Topics.GetValueOrDefault(topic.ClusterName, topic);
-        return TopicStates.Describe(now, await ReportsAsync([now], cancel).ConfigureAwait(false));
+        return TopicStates.Describe(now, await ReportsAsync([now], cancel).ConfigureAwait(false), ledger.Image);
     }
 
     /// <summary>The reports of all regions that have at least one of the topics. Regions without a known process are left out.</summary>

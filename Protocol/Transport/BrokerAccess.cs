@@ -49,7 +49,7 @@ public sealed record BrokerAccess
         var offered = await handshake(new() { Mechanism = Mechanism }).ConfigureAwait(false);
         if (offered.ErrorCode != 0)
         {
-            throw new IOException($"the server does not accept {Mechanism}{(offered.Mechanisms.Count == 0 ? "" : $", only {string.Join(", ", offered.Mechanisms)}")}");
+            throw Clusters.BrokerFailure.Denied($"the server does not accept {Mechanism}{(offered.Mechanisms.Count == 0 ? "" : $", only {string.Join(", ", offered.Mechanisms)}")}");
         }
 
         if (Mechanism == Plain)
@@ -69,7 +69,7 @@ public sealed record BrokerAccess
         {
             var answer = await authenticate(new() { AuthBytes = token }).ConfigureAwait(false);
             return answer.ErrorCode == 0 ? answer
-                : throw new IOException($"the server refuses the user {User}: {(answer.ErrorMessage is { Length: > 0 } why ? why : ((ErrorCode)answer.ErrorCode).ToString())}");
+                : throw Clusters.BrokerFailure.Denied($"the server refuses the user {User}: {(answer.ErrorMessage is { Length: > 0 } why ? why : ((ErrorCode)answer.ErrorCode).ToString())}");
         }
     }
 

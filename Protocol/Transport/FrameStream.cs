@@ -25,19 +25,27 @@ public sealed class FrameStream(Stream stream, string clientId)
         }
 
         var head = new byte[sizeof(int)];
-        await stream.ReadExactlyAsync(head, cancel).ConfigureAwait(false);
+        await ReadAsync(head, cancel).ConfigureAwait(false);
         var length = BinaryPrimitives.ReadInt32BigEndian(head);
         if (length is < sizeof(int) or > MaxAnswerBytes)
         {
-            throw new IOException($"the server answered {key} with {length} bytes");
+            throw new IOException($"the server answered {key} with {Connections.ForeignProtocol.DescribeAnswer(length)}");
         }
 
         var answer = new byte[length];
-        await stream.ReadExactlyAsync(answer, cancel).ConfigureAwait(false);
+        await ReadAsync(answer, cancel).ConfigureAwait(false);
         var reader = new WireReader(answer);
         ResponseHeader.ReadCorrelationId(ref reader, key, version);
         var response = new TResponse();
         response.Read(ref reader, version);
         return response;
+    }
+
+    private async Task ReadAsync(byte[] bytes, CancellationToken cancel)
+    {
+        if (await stream.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false, cancel).ConfigureAwait(false) < bytes.Length)
+        {
+            throw new EndOfStreamException("the server has closed the connection");
+        }
     }
 }

@@ -94,7 +94,7 @@ internal sealed class CapacityOption
             case CapacityUnit.Count or CapacityUnit.RecordsPerSecond:
                 var isRate = _unit == CapacityUnit.RecordsPerSecond;
                 why = Quantity.TryParse(text, isBytes: false, isRate, out var count, out _) ? ""
-                    : isRate ? $"'{text}' is not a whole number of records per second; write for example 50k or 10M"
+                    : isRate ? $"'{text}' is not a whole number of records per second from {Write(_range.Min)} to {Write(_range.Max)}; write for example 50k or 10M"
                     : $"'{text}' is not a whole number from {Write(_range.Min)} to {Write(_range.Max)}";
                 return count;
             default:

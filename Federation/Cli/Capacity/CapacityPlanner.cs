@@ -96,7 +96,9 @@ internal sealed class CapacityPlanner
         Step("on each broker's disk", disks / Count(brokers.Value, "broker"), Bytes);
         if (clusters.Value > 1)
         {
-            Step("a cluster's share: the most for one tenant", Of(_input.Rate, RecordsPerSecond) * (stored / total) / Count(clusters.Value, "cluster"), RecordsPerSecond);
+            var rate = Of(_input.Rate, RecordsPerSecond);
+            rate = regions.Value > 1 ? Step("records that a region stores", (mirrors.Value > 0 ? rate * (Count(1, "home") + mirrors) : rate) / regions, RecordsPerSecond) : rate;
+            Step("a cluster's share: the most for one tenant", rate / Count(clusters.Value, "cluster"), RecordsPerSecond);
         }
 
         return new()

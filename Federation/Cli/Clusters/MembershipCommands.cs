@@ -91,11 +91,16 @@ internal static class MembershipCommands
         {
             Description = "The cluster is lost for good: its tenants get other clusters, and only records with a mirror in another region come back",
         };
-        return new Command("remove", "Removes a cluster without tenants from its region. Deletes nothing on the cluster") { Name, acceptLoss }.Does(async (client, parsed, format, cancel) =>
+        var dryRun = new Option<bool>("--dry-run") { Description = "Only show whether it can be removed, and which clusters its tenants would get" };
+        return new Command("remove", "Removes a cluster without tenants from its region. Deletes nothing on the cluster")
         {
-            var (change, code) = await client.DeleteAsync(PathOf(parsed) + (parsed.GetValue(acceptLoss) ? "?acceptLoss=true" : ""), ClusterJson.Default.ClusterChange, cancel)
-                .ConfigureAwait(false);
-            Print(parsed, change, format, $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; its brokers can be stopped");
+            Name, acceptLoss, dryRun,
+        }.Does(async (client, parsed, format, cancel) =>
+        {
+            var query = string.Join('&', new[] { parsed.GetValue(acceptLoss) ? "acceptLoss=true" : null, parsed.GetValue(dryRun) ? "dryRun=true" : null }.OfType<string>());
+            var (change, code) = await client.DeleteAsync($"{PathOf(parsed)}?{query}".TrimEnd('?'), ClusterJson.Default.ClusterChange, cancel).ConfigureAwait(false);
+            Print(parsed, change, format, parsed.GetValue(dryRun) ? $"cluster {change.Cluster.Name} can be removed; nothing was changed"
+                : $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; its brokers can be stopped");
             return code;
         });
     }
@@ -104,7 +109,8 @@ internal static class MembershipCommands
 
     private static string[] Row(MemberClusterResource cluster) =>
     [
-        cluster.Name, cluster.Region, cluster.Kind ?? "?", cluster.State, $"{cluster.Tenants}", $"{(object?)cluster.Brokers ?? "?"}", $"{(object?)cluster.Partitions ?? "?"}",
+        cluster.Name, cluster.Region, cluster.Kind ?? "?", cluster is { Problem: not null, Brokers: null } ? $"{cluster.State}, unreachable" : cluster.State,
+        $"{cluster.Tenants}", $"{(object?)cluster.Brokers ?? "?"}", $"{(object?)cluster.Partitions ?? "?"}",
         cluster.Bootstrap is { } brokers ? string.Join(',', brokers) : cluster.Name == cluster.Region ? "(default cluster)" : "-",
     ];
 

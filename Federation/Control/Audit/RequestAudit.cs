@@ -24,7 +24,7 @@ internal sealed partial class RequestAudit(RegionHttpOptions options)
     ];
 
     // The same for the parameters of a request. They say which tenant's topic is deleted, and what happens to the topics of a deleted tenant.
-    private static readonly string[] LoggedParameters = ["tenant", "topic", "topics", "cluster", "acceptLoss"];
+    private static readonly string[] LoggedParameters = ["tenant", "topic", "topics", "cluster", "acceptLoss", "dryRun"];
 
     private readonly ILogger _log = options.Loggers.CreateLogger("audit");
 

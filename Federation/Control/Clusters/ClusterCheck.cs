@@ -37,14 +37,31 @@ internal sealed class ClusterCheck(string name, ClusterAddress address, ClusterA
         try
         {
             var facts = await new ClusterProbe(name, address, clock).ReadAsync(both.Token).ConfigureAwait(false);
-            return facts.Problem is { } problem ? facts with { Problem = $"its brokers cannot be reached: {problem}" }
+            return facts.Problem is { } problem ? facts with { Problem = Explain(facts.Fault, problem) }
                 : await ControlClients.For(address, clock, BrokerLimit).UseAsync(calls => CheckAsync(calls, facts, present, both.Token)).ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
-            return new(name, late.IsCancellationRequested ? $"the check has not ended within {Limit.TotalSeconds:0} s" : e.Message);
+            return new(name, late.IsCancellationRequested ? $"the check has not ended within {Limit.TotalSeconds:0} s" : e.Message)
+            {
+                Fault = BrokerFailure.IsDenied(e) ? ClusterFault.Denied : ClusterFault.Unreachable,
+            };
         }
     }
+
+    /// <summary>A broker closes the connection without a reason if the client uses another security protocol than its listener.</summary>
+    private string Explain(ClusterFault fault, string problem) => fault switch
+    {
+        ClusterFault.Denied => $"signing in has failed: {problem}",
+        ClusterFault.OtherProtocol => $"{(problem.Contains($"{address}", StringComparison.Ordinal) ? "" : $"{address}: ")}{problem.TrimEnd('.')}. The check has used " + address.Access switch
+        {
+            { Tls: not null, User: not null } => "security.protocol=SASL_SSL. Compare that and the certificates with the listener's settings",
+            { Tls: not null } => "security.protocol=SSL. The listener may need SASL_SSL, a client certificate, another CA, or no TLS",
+            { User: not null } => "security.protocol=SASL_PLAINTEXT. The listener may need SASL_SSL",
+            _ => "neither TLS nor SASL. If the listener needs them, pass --command-config",
+        },
+        _ => $"its brokers cannot be reached: {problem}",
+    };
 
     private static async Task<ApiVersionsResponse> VersionsAsync(ClusterClient calls, DnsEndPoint broker, CancellationToken cancel)
     {
@@ -71,7 +88,7 @@ internal sealed class ClusterCheck(string name, ClusterAddress address, ClusterA
         var served = versions.Aggregate(ApiVersionTable.Known, static (table, broker) => table.Intersect(broker.ApiKeys)).Shown().Select(static api => api.ApiKey);
         if (facts.Kind == ClusterKind.ApacheKafka && await MissingPermissionsAsync(calls, cancel).ConfigureAwait(false) is { Count: > 0 } missing)
         {
-            throw new IOException(
+            throw BrokerFailure.Denied(
                 $"the credential lacks permissions: {string.Join(", ", missing)}. It needs all operations on the cluster and on all topics, groups and transactional ids");
         }
 

@@ -1,5 +1,6 @@
 using Federation.Control.Access;
 using Federation.Control.Http;
+using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.AspNetCore.Builder;
@@ -20,33 +21,43 @@ internal static class ClusterEndpoints
             return;
         }
 
-        // A topic without a tenant is one of the development tenant.
-        ClusterInspector Of(string? cluster, string? topic = null, string? tenant = null) =>
-            options.Clusters?.Choose(options, cluster, topic is null ? null : tenant ?? DevelopmentTenant) is { IsDefault: false } further ? new(further.Address, options.Clock) : configured;
-
-        app.MapMethods("/v1/cluster", Reads.Methods, (string? cluster, string? topic, string? tenant, CancellationToken cancel) => DescribeAsync(Of(cluster, topic, tenant), cancel))
-            .Produces<ClusterResource>().For(Scope.Federation);
-        app.MapMethods("/v1/topics/{name}/partitions", Reads.Methods, async (string name, string? tenant, CancellationToken cancel) =>
-            await Of(null, name, tenant).PartitionsAsync(NameOf(options, name, tenant)!, cancel).ConfigureAwait(false) is { } partitions
-                ? Results.Json(partitions, ClusterJson.Default.PartitionList)
-                : Problems.Result(StatusCodes.Status404NotFound, $"the cluster of {options.Region} has no topic {name} of tenant {tenant ?? DevelopmentTenant}"))
-            .Produces<PartitionList>().For(Scope.Tenant);
-        app.MapPost("/v1/cluster/moves", async (MoveReplicasBody body, string? cluster, int? atMost, CancellationToken cancel) =>
-            Answer(await new ReplicaMover(Of(cluster, body.Topic, body.Tenant)).MoveAsync(body, NameOf(options, body.Topic, body.Tenant), cancel, atMost).ConfigureAwait(false)))
-            .Produces<ReplicaMoveList>().For(Scope.Federation);
-        app.MapDelete("/v1/cluster/moves", async (string? cluster, string? topic, string? tenant, CancellationToken cancel) =>
-            Answer(await new ReplicaMover(Of(cluster, topic, tenant)).CancelAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false)))
-            .Produces<ReplicaMoveList>().For(Scope.Federation);
-        app.MapPost("/v1/cluster/leaders", async (string? cluster, string? topic, string? tenant, CancellationToken cancel) =>
+        // A topic without a tenant is one of the development tenant. The request may name only a topic, so a failure has to name the cluster.
+        async Task<IResult> OnAsync(string? cluster, string? topic, string? tenant, Func<ClusterInspector, Task<IResult>> work)
         {
-            var chosen = Of(cluster, topic, tenant);
+            var chosen = options.Clusters?.Choose(options, cluster, topic is null ? null : tenant ?? DevelopmentTenant);
+            try
+            {
+                return await work(chosen is { IsDefault: false } ? new(chosen.Address, options.Clock) : configured).ConfigureAwait(false);
+            }
+            catch (IOException e) when (chosen is not null)
+            {
+                throw new IOException(options.Control.Tenants.Ledger.Image.About(options.Region, chosen.Name, e.Message), e);
+            }
+        }
+
+        app.MapMethods("/v1/cluster", Reads.Methods, (string? cluster, string? topic, string? tenant, CancellationToken cancel) =>
+            OnAsync(cluster, topic, tenant, chosen => DescribeAsync(chosen, cancel)))
+            .Produces<ClusterResource>().For(Scope.Federation);
+        app.MapMethods("/v1/topics/{name}/partitions", Reads.Methods, (string name, string? tenant, CancellationToken cancel) => OnAsync(null, name, tenant, async chosen =>
+            await chosen.PartitionsAsync(NameOf(options, name, tenant)!, cancel).ConfigureAwait(false) is { } partitions
+                ? Results.Json(partitions, ClusterJson.Default.PartitionList)
+                : Problems.Result(StatusCodes.Status404NotFound, $"tenant {tenant ?? DevelopmentTenant} has no topic {name} in {options.Region}")))
+            .Produces<PartitionList>().For(Scope.Tenant);
+        app.MapPost("/v1/cluster/moves", (MoveReplicasBody body, string? cluster, int? atMost, CancellationToken cancel) => OnAsync(cluster, body.Topic, body.Tenant, async chosen =>
+            Answer(await new ReplicaMover(chosen).MoveAsync(body, NameOf(options, body.Topic, body.Tenant), cancel, atMost).ConfigureAwait(false))))
+            .Produces<ReplicaMoveList>().For(Scope.Federation);
+        app.MapDelete("/v1/cluster/moves", (string? cluster, string? topic, string? tenant, CancellationToken cancel) => OnAsync(cluster, topic, tenant, async chosen =>
+            Answer(await new ReplicaMover(chosen).CancelAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false))))
+            .Produces<ReplicaMoveList>().For(Scope.Federation);
+        app.MapPost("/v1/cluster/leaders", (string? cluster, string? topic, string? tenant, CancellationToken cancel) => OnAsync(cluster, topic, tenant, async chosen =>
+        {
             await new ReplicaMover(chosen).ElectAsync(NameOf(options, topic, tenant), cancel).ConfigureAwait(false);
             return await DescribeAsync(chosen, cancel).ConfigureAwait(false);
-        }).Produces<ClusterResource>().For(Scope.Federation);
-        app.MapPost("/v1/cluster/min-insync-replicas", async (int value, string? cluster, CancellationToken cancel) =>
-            await new ReplicaMover(Of(cluster)).RequireInSyncAsync(value, cancel).ConfigureAwait(false) is { } refusal
+        })).Produces<ClusterResource>().For(Scope.Federation);
+        app.MapPost("/v1/cluster/min-insync-replicas", (int value, string? cluster, CancellationToken cancel) => OnAsync(cluster, null, null, async chosen =>
+            await new ReplicaMover(chosen).RequireInSyncAsync(value, cancel).ConfigureAwait(false) is { } refusal
                 ? Answer(refusal)
-                : await DescribeAsync(Of(cluster), cancel).ConfigureAwait(false)).Produces<ClusterResource>().For(Scope.Federation);
+                : await DescribeAsync(chosen, cancel).ConfigureAwait(false))).Produces<ClusterResource>().For(Scope.Federation);
     }
 
     private static async Task<IResult> DescribeAsync(ClusterInspector cluster, CancellationToken cancel) =>

@@ -28,6 +28,8 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
     /// <summary>How long <see cref="ExamineAsync"/> takes at most. It is enough to ask a third broker after two that do not answer.</summary>
     internal static readonly TimeSpan ExamineLimit = TimeSpan.FromSeconds(15);
 
+    private readonly ClusterPing _ping = new(cluster, clock);
+
     /// <summary>For a cluster that needs <see cref="Protocol.Transport.BrokerAccess.OfProcess"/>.</summary>
     public ClusterInspector(IReadOnlyList<DnsEndPoint> brokers, Clock clock)
         : this(ClusterAddress.OfProcess(brokers), clock)
@@ -42,7 +44,8 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            return await InspectAsync((calls, members, within) => ExamineAsync(calls, members, isMirror, within), Limit, both.Token).ConfigureAwait(false);
+            return await _ping.WhileItAnswersAsync(end => InspectAsync((calls, members, within) => ExamineAsync(calls, members, isMirror, within), Limit, end), both.Token)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
@@ -52,14 +55,14 @@ public sealed class ClusterInspector(ClusterAddress cluster, Clock clock)
     }
 
     /// <summary>Throws <see cref="IOException"/> when no broker answers in time.</summary>
-    public Task<ClusterResource> DescribeAsync(CancellationToken cancel) => InspectAsync(DescribeAsync, Limit, cancel);
+    public Task<ClusterResource> DescribeAsync(CancellationToken cancel) => _ping.WhileItAnswersAsync(end => InspectAsync(DescribeAsync, Limit, end), cancel);
 
     /// <summary>
     /// The partitions of a topic; null if the cluster has no topic with this name. Throws like <see cref="AskAsync"/>.
     /// </summary>
     /// <param name="clusterName">The topic's name on the cluster.</param>
     public Task<PartitionList?> PartitionsAsync(string clusterName, CancellationToken cancel) =>
-        AskAsync((calls, within) => PartitionsAsync(calls, clusterName, within), Limit, cancel);
+        _ping.WhileItAnswersAsync(end => AskAsync((calls, within) => PartitionsAsync(calls, clusterName, within), Limit, end), cancel);
 
     /// <summary>Runs a function with a broker that has current metadata. Throws <see cref="IOException"/> when no broker answers in time, or the cluster has no controller.</summary>
     /// <param name="limit">The time that the function has with one broker.</param>

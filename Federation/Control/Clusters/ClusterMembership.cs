@@ -42,7 +42,13 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         var checking = await TryAskAsync(wanted.Region, new MeasureCall.CheckCluster(wanted), cancel).ConfigureAwait(false);
         if (FactsOf(checking, wanted) is var facts && facts.Problem is { } problem)
         {
-            throw RefusedException.Unavailable($"{wanted.Region} cannot use cluster {wanted.Name}: {problem}");
+            var message = $"{wanted.Region} cannot use cluster {wanted.Name}: {problem}";
+            throw facts.Fault switch
+            {
+                ClusterFault.Denied => RefusedException.Forbidden(message),
+                ClusterFault.OtherProtocol => RefusedException.Invalid(message),
+                _ => RefusedException.Unavailable(message),
+            };
         }
 
         // The ledger has the ids of the further clusters, but not always those of the default ones.
@@ -87,6 +93,23 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         return ChangeOf(after, after.Clusters[wanted.Name], facts, notes);
     }
 
+    /// <summary>Call it before a tenant is created. The ledger chooses its clusters by the last notes, so this notes which of them have stopped answering since.</summary>
+    /// <param name="named">The clusters that the request names. Their regions have no choice.</param>
+    public async Task PrepareChoiceAsync(string tenant, IReadOnlyList<string> named, CancellationToken cancel)
+    {
+        var image = ledger.Image;
+        if (image.Clusters.IsEmpty || image.Tenants.Find(tenant) is { State: not TenantState.Deleted })
+        {
+            return;
+        }
+
+        var choices = image.Regions.Keys.Select(region => image.ClustersOf(new(region)).Where(static cluster => cluster is { TakesTenants: true, Load.IsReachable: true }).ToList())
+            .Where(clusters => clusters.Count > 1 && !clusters.Exists(cluster => named.Contains(cluster.Name)) && options.PeerOf(clusters[0].Region) is { Latest.SilentSinceMs: null });
+        var answers = await Task.WhenAll(choices.SelectMany(static clusters => clusters)
+            .Select(cluster => TryAskAsync(cluster.Region, new MeasureCall.ReadClusters(cluster.Name, IsPing: true), cancel))).ConfigureAwait(false);
+        await NoteAsync(answers.SelectMany(static answer => answer.Clusters).Where(static facts => facts.Problem is not null), cancel).ConfigureAwait(false);
+    }
+
     /// <summary>Gives a cluster no new tenants, or gives it new tenants again.</summary>
     public async Task<ClusterChange> DrainAsync(string name, bool isDraining, CancellationToken cancel)
     {
@@ -95,7 +118,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
     }
 
     /// <param name="acceptsLoss">See <see cref="FederationCommand.RemoveCluster"/>. It is refused while the cluster answers, because its tenants can then be moved.</param>
-    public async Task<ClusterChange> RemoveAsync(string name, bool acceptsLoss, CancellationToken cancel)
+    public async Task<ClusterChange> RemoveAsync(string name, bool acceptsLoss, bool isDryRun, CancellationToken cancel)
     {
         var before = ledger.Image;
         var cluster = before.FindCluster(name) ?? before.Clusters.GetValueOrDefault(name);
@@ -111,9 +134,10 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
             }
         }
 
-        var after = await ExecuteAsync(new FederationCommand.RemoveCluster(name, isLost), cancel).ConfigureAwait(false);
-        var notes = isLost ? tenants.Select(tenant => $"tenant {tenant} is now on cluster {after.PlacementOf(cluster!.Region, tenant)}") : [];
-        return new(Describe(after, after.Clusters[name], 0, facts: null), tenants, [.. notes]);
+        var remove = new FederationCommand.RemoveCluster(name, isLost);
+        var after = isDryRun ? Check(FederationLedger.Simulate(ledger.Image, remove, options.Clock.Now)) : await ExecuteAsync(remove, cancel).ConfigureAwait(false);
+        var notes = isLost ? tenants.Select(tenant => $"tenant {tenant} {(isDryRun ? "would be" : "is now")} on cluster {after.PlacementOf(cluster!.Region, tenant)}") : [];
+        return new(isDryRun ? Describe(before, cluster!, tenants.Length, facts: null) : Describe(after, after.Clusters[name], 0, facts: null), tenants, [.. notes]);
     }
 
     /// <summary>The cluster as the request describes it.</summary>
@@ -186,7 +210,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
         }
         catch (IOException)
         {
-            // The cluster is added, and its region notes the loads later.
+            // The region notes the loads later.
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Federation.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy;
@@ -7,10 +8,26 @@ using Protocol.Wire.Messages;
 
 namespace Federation.Control.Clusters;
 
+/// <summary>The kind of reason why a cluster cannot be used.</summary>
+public enum ClusterFault
+{
+    /// <summary>It may answer later.</summary>
+    Unreachable,
+
+    /// <summary>It refuses the credential, or the credential lacks permissions.</summary>
+    Denied,
+
+    /// <summary>A server accepts the connection, but expects other settings for TLS or SASL, or is no broker.</summary>
+    OtherProtocol,
+}
+
 /// <summary>What a cluster's brokers say about it. It is sent to other regions as JSON.</summary>
 /// <param name="Problem">Why the cluster cannot be used; null if it can. The other members are only set without it.</param>
 public sealed record ClusterFacts(string Name, string? Problem)
 {
+    /// <summary>The kind of <see cref="Problem"/>, while there is one.</summary>
+    public ClusterFault Fault { get; init; }
+
     public ClusterKind Kind { get; init; }
 
     public string? ClusterId { get; init; }
@@ -63,9 +80,13 @@ internal sealed class ClusterProbe(string name, ClusterAddress address, Clock cl
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {
-            return new(name, late.IsCancellationRequested ? $"no answer from {address} within {Limit.TotalSeconds:0} s" : e.Message);
+            return late.IsCancellationRequested ? new(name, $"no answer from {address} within {Limit.TotalSeconds:0} s") : new(name, e.Message) { Fault = FaultOf(e) };
         }
     }
+
+    private static ClusterFault FaultOf(Exception e) => BrokerFailure.IsDenied(e) ? ClusterFault.Denied
+        : e.GetBaseException() is OperationCanceledException or SocketException { SocketErrorCode: not (SocketError.ConnectionReset or SocketError.Shutdown) } ? ClusterFault.Unreachable
+        : ClusterFault.OtherProtocol;
 
     private Task<ClusterFacts> AskAsync(System.Net.DnsEndPoint broker, CancellationToken cancel) => ControlClients.For(address.At(broker), clock).UseAsync(async calls =>
     {

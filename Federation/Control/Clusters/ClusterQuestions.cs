@@ -14,6 +14,8 @@ internal static class ClusterQuestions
         {
             Contents = await ContentsReader.ReadAsync(clusters.Members.AddressOf(cluster), cluster.Kind, new(read.Tenant), clusters.Clock, cancel).ConfigureAwait(false),
         },
+        MeasureCall.ReadClusters { Name: { } name, IsPing: true } =>
+            new() { Clusters = [new(name, await clusters.Named(name).Ping.WhySilentAsync(cancel).ConfigureAwait(false))] },
         MeasureCall.ReadClusters { Name: { } name } => new() { Clusters = [await clusters.Named(name).Probe.ReadAsync(cancel).ConfigureAwait(false)] },
         _ => new() { Clusters = await Task.WhenAll(clusters.All.Select(cluster => cluster.Probe.ReadAsync(cancel))).ConfigureAwait(false) },
     };

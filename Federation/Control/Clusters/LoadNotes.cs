@@ -9,6 +9,10 @@ namespace Federation.Control.Clusters;
 public sealed class LoadNotes : IAsyncDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(15);
+
+    /// <summary>While the ledger says that the cluster does not answer. Topics' states repeat that.</summary>
+    private static readonly TimeSpan SilentInterval = TimeSpan.FromSeconds(2);
+
     private readonly MemberCluster _cluster;
     private readonly IControlLedger _ledger;
     private readonly ClusterProbe _probe;
@@ -39,6 +43,6 @@ public sealed class LoadNotes : IAsyncDisposable
             }
         }
 
-        return Interval;
+        return _ledger.Image.FindCluster(_cluster.Name) is { Load.IsReachable: false } ? SilentInterval : Interval;
     }
 }

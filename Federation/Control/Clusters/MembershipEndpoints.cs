@@ -22,7 +22,8 @@ internal static class MembershipEndpoints
             Results.Json(await clusters.DrainAsync(name, isDraining: true, cancel).ConfigureAwait(false), json.ClusterChange)).Produces<ClusterChange>().For(Scope.Federation);
         app.MapDelete("/v1/clusters/{name}/drain", async (string name, CancellationToken cancel) =>
             Results.Json(await clusters.DrainAsync(name, isDraining: false, cancel).ConfigureAwait(false), json.ClusterChange)).Produces<ClusterChange>().For(Scope.Federation);
-        app.MapDelete("/v1/clusters/{name}", async (string name, bool? acceptLoss, CancellationToken cancel) =>
-            Results.Json(await clusters.RemoveAsync(name, acceptLoss == true, cancel).ConfigureAwait(false), json.ClusterChange)).Produces<ClusterChange>().For(Scope.Federation);
+        app.MapDelete("/v1/clusters/{name}", async (string name, bool? acceptLoss, bool? dryRun, CancellationToken cancel) =>
+            Results.Json(await clusters.RemoveAsync(name, acceptLoss == true, dryRun == true, cancel).ConfigureAwait(false), json.ClusterChange))
+            .Produces<ClusterChange>().For(Scope.Federation);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
             regions.All.SelectMany(region => regions.Image.ClustersFor(region, tenant).Select(cluster => ListTopicsAsync(region, cluster, tenant, cancel)))).ConfigureAwait(false);
         return new(
             [.. answers.SelectMany(static answer => answer.Topics).OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal)],
-            [.. answers.SelectMany(static answer => answer.Troubles)]);
+            [.. answers.SelectMany(static answer => answer.Troubles).Distinct()]);
     }
 
     /// <summary>Finds a topic: in the named region, else in its home, else in the only region that has it.</summary>

@@ -17,7 +17,7 @@ internal static class FederationStatus
         IReadOnlyList<(RegionAddresses Addresses, RegionReport Report)> regions, QuorumResource? control, string? silentNode, FederationImage image, long nowMs)
     {
         var unreachable = regions.Where(static region => region.Report.SilentSinceMs is not null).Select(static region => region.Addresses.Region.Name).ToList();
-        return
+        List<Finding> all =
         [
             .. control is not null
                 ? ControlChecks.OfQuorum(control.Leader, [.. control.Nodes.Where(static node => node.Role != "observer").Select(static node => new VoterFacts(node.Name, node.SilentMs))], unreachable)
@@ -29,6 +29,7 @@ internal static class FederationStatus
                 .Select(finding => finding.In(region.Addresses.Region))),
             .. TopicChecks.Of(image, nowMs),
         ];
+        return [.. ClusterFindings.OfTenants(image, all)];
     }
 
     /// <summary>The state of the regions, with a summary of what <see cref="Find"/> returns.</summary>

@@ -14,6 +14,9 @@ internal static class JsonMistakes
             : Says("could not be mapped") ? $"{place} is not a known member"
             : Says("missing required") ? $"{place} lacks a required member"
             : mistake.InnerException is FormatException ? $"{place} has a value in the wrong format or out of range"
-            : $"{place} has the wrong JSON type";
+            : $"{place} has the wrong JSON type{Expected(mistake.InnerException?.Message)}";
     }
+
+    private static string Expected(string? cause) =>
+        Array.Find(["string", "number", "boolean"], type => cause?.EndsWith($" as a {type}.", StringComparison.Ordinal) == true) is { } expected ? $": it takes a {expected}" : "";
 }

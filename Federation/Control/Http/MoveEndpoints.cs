@@ -17,9 +17,9 @@ internal static class MoveEndpoints
     public static void Map(WebApplication app, ControlNode control)
     {
         var (moves, forks) = (control.Moves, control.Forks);
-        app.MapMethods("/v1/moves/plan", Reads.Methods, async (string? region, string? to, bool? recent, CancellationToken cancel) =>
+        app.MapMethods("/v1/moves/plan", Reads.Methods, async (string? region, string? cluster, string? to, bool? recent, CancellationToken cancel) =>
         {
-            var (problem, plan) = await control.Planner.PlanAsync(region, to, cancel, recent == true).ConfigureAwait(false);
+            var (problem, plan) = await control.Planner.PlanAsync(region, to, cancel, recent == true, cluster).ConfigureAwait(false);
             return plan is null ? Problems.Result(Core.Homes.FederationError.Invalid, problem) : Results.Json(plan, MoveJson.Default.FailoverPlan);
         }).Produces<FailoverPlan>().For(Scope.Federation);
         app.MapMethods("/v1/moves", Reads.Methods, (Caller caller, int? limit, int? offset, string? search, string? tenant, string? state, bool? evidence) =>

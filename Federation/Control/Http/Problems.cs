@@ -49,7 +49,8 @@ internal static partial class Problems
         }
         catch (BadHttpRequestException e) when (!context.Response.HasStarted)
         {
-            var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}" : Parameters.WhyNotBound(context) ?? e.Message;
+            var why = e.InnerException is JsonException json ? $"the body is not what is expected: {JsonMistakes.Describe(json)}"
+                : Parameters.WhyNotBound(context) ?? (e.Message.StartsWith("Implicit body", StringComparison.Ordinal) ? "the request needs a JSON object as its body" : e.Message);
             await WriteAsync(context, e.StatusCode, why).ConfigureAwait(false);
         }
         catch (Groups.RefusedException e) when (!context.Response.HasStarted)

@@ -74,7 +74,8 @@ public abstract record MeasureCall
 
     /// <summary>Asks the region's clusters.</summary>
     /// <param name="Name">Null for all of them.</param>
-    public sealed record ReadClusters(string? Name) : OfClusters;
+    /// <param name="IsPing">Only find out whether the named cluster answers, which is cheap for a large one too.</param>
+    public sealed record ReadClusters(string? Name, bool IsPing = false) : OfClusters;
 
     /// <summary>Checks a cluster that is to be added. Its credentials are encrypted, as in the ledger.</summary>
     public sealed record CheckCluster(FederatedCluster Cluster) : OfClusters;

@@ -15,11 +15,16 @@ namespace Federation.Control.Moves;
 /// </summary>
 public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
 {
+    /// <summary>The forecast for all clusters of a region.</summary>
+    public Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent = false) =>
+        PlanAsync(region, to, cancel, acceptsRecent, cluster: null);
+
     /// <param name="region">The region that might be lost.</param>
     /// <param name="to">The new home for all topics; null: for each topic, the region with the most complete replica.</param>
     /// <param name="acceptsRecent">Whether a long list of groups may come from a recent reading, instead of from the brokers.</param>
+    /// <param name="cluster">The region's cluster that might be lost; null for all.</param>
     /// <returns>The forecast, or the reason why the request is invalid.</returns>
-    public async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent = false)
+    public async Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent, string? cluster)
     {
         foreach (var name in new[] { region, to ?? region })
         {
@@ -31,10 +36,17 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
 
         var lost = new RegionId(region!);
         var image = ledger.Image;
-        var homes = image.Topics.Values.Where(topic => topic.Home == lost).ToList();
+        if (Core.Clusters.ClusterRules.WhyNotIn(image, region, cluster) is { } why)
+        {
+            return (why, null);
+        }
+
+        bool IsLost(string tenant) => cluster is null || image.PlacementOf(lost, tenant) == cluster;
+        var homes = image.Topics.Values.Where(topic => topic.Home == lost && IsLost(topic.Tenant.Name)).ToList();
+        var bundles = image.BundlesAt(lost).Where(bundle => IsLost(bundle.Tenant.Name)).ToList();
         var mirrors = await moves.ReadMirrorsAsync(homes, cancel).ConfigureAwait(false);
         var unadopted = moves.UnadoptedAsync(lost, homes, cancel);
-        var ofBundles = image.BundlesAt(lost).ToDictionary(static bundle => bundle.LogClusterName, bundle => mirrors.MostComplete(image.MembersOf(bundle)));
+        var ofBundles = bundles.ToDictionary(static bundle => bundle.LogClusterName, bundle => mirrors.MostComplete(image.MembersOf(bundle)));
         var topics = homes.ConvertAll(topic =>
         {
             var best = image.BundleOf(topic) is { } bundle ? ofBundles[bundle.LogClusterName] : mirrors.MostComplete(topic);
@@ -47,12 +59,12 @@ public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, Grou
         var known = acceptsRecent
             ? (await groups.Recent.GetAsync(cancel).ConfigureAwait(false)).Value.All
             : await groups.ListAsync(tenant: null, name: null, cancel).ConfigureAwait(false);
-        var clients = report is { SilentSinceMs: null } ? report.Clients : null;
+        var clients = report is { SilentSinceMs: null } ? report.Clients.Where(c => IsLost(c.Tenant)) : null;
         var atRisk = await unadopted.ConfigureAwait(false);
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
-        var cuts = image.BundlesAt(lost).Select(bundle => $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
+        var cuts = bundles.Select(bundle => $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
             + (atRisk.Where(topic => topic.Tenant == bundle.Tenant.Name && bundle.Covers(topic.Topic)).Select(static topic => topic.Topic).FirstOrDefault() is { } alone
                 ? $"ALL its transactions since the first one that has used topic {alone}, which no other region has"
                 : "all its transactions since the first one with a missing record"));

@@ -34,7 +34,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     /// <summary>Starts the moves in the body and waits for them. Returns an error and no moves if the request as a whole is invalid.</summary>
     public async Task<(FederationError Error, string? Message, MoveResource[] Moves)> MoveAsync(MoveBody body, CancellationToken cancel)
     {
-        if (WhyRefused(body) is { } why)
+        if ((WhyRefused(body) ?? Core.Clusters.ClusterRules.WhyNotIn(ledger.Image, body.From, body.Cluster)) is { } why)
         {
             return (FederationError.Invalid, why, []);
         }
@@ -105,12 +105,14 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             (tenant is null || topic.Tenant.Name == tenant)
             && (body.Bundle is null || image.BundleOf(topic)?.Name == body.Bundle)
             && (body.From is null || topic.Home.Name == body.From)
+            && (body.Cluster is null || image.PlacementOf(topic.Home, topic.Tenant.Name) == body.Cluster)
             && (body.Topics is not { Length: > 0 } names || Array.Exists(names, name => FileSystemName.MatchesSimpleExpression(name, topic.Name, ignoreCase: false))))];
     }
 
     private static string NothingChosen(MoveBody body) =>
         (body.Bundle is { } bundle ? $"no bundle {bundle}" : "no federated topic") + (body.Topics is { Length: > 0 } names ? $" {string.Join(", ", names)}" : "")
-        + (body.Tenant is { } tenant ? $" of tenant {tenant}" : "") + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
+        + (body.Tenant is { } tenant ? $" of tenant {tenant}" : "") + (body.Cluster is { } cluster ? $" on cluster {cluster}" : "")
+        + (body.From is { } from ? $" has its home in {from} and a mirror in another region" : "");
 
     /// <summary>Asks the regions with mirrors of some topics what they have now.</summary>
     internal async Task<MirrorReports> ReadMirrorsAsync(IReadOnlyList<FederatedTopic> topics, CancellationToken cancel)

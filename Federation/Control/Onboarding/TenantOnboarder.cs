@@ -99,7 +99,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
     /// <summary>Returns when the ledger has a new tenant, and sets it up in the background. No request waits for a credential, so the tenant has none afterwards.</summary>
     public async Task<FederationReply> BeginAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
     {
-        var reply = await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
+        var reply = await StartAsync(start, cancel).ConfigureAwait(false);
         if (reply.Error == FederationError.None)
         {
             await _bus.SendAsync(new ContinueOnboarding(start.Tenant), cancel).ConfigureAwait(false);
@@ -192,7 +192,7 @@ public sealed class TenantOnboarder : IAsyncDisposable
     private async Task<(FederationReply Reply, OnboardingResource? Result)> RunOnceAsync(
         FederationCommand.StartOnboarding start, TimeSpan patience, Instant began, CancellationToken cancel)
     {
-        var reply = await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
+        var reply = await StartAsync(start, cancel).ConfigureAwait(false);
         if (reply.Error != FederationError.None)
         {
             // The set-up was completed after its request was interrupted. No caller has received the credential yet, so this one does.
@@ -216,6 +216,12 @@ public sealed class TenantOnboarder : IAsyncDisposable
 
         return Describe(start.Tenant, began) is { } result ? (reply, result)
             : (new FederationReply(FederationError.NotFound, $"tenant {start.Tenant} was deleted while it was created"), null);
+    }
+
+    private async Task<FederationReply> StartAsync(FederationCommand.StartOnboarding start, CancellationToken cancel)
+    {
+        await _options.Control.Membership.PrepareChoiceAsync(start.Tenant, start.Clusters, cancel).ConfigureAwait(false);
+        return await _options.Ledger.ExecuteAsync(start with { Coordinator = Coordinator }, cancel).ConfigureAwait(false);
     }
 
     private static string TopicStep(string topic) => $"topic {topic}";
@@ -412,7 +418,16 @@ public sealed class TenantOnboarder : IAsyncDisposable
     {
         var address = AddressOf(region);
         var acls = _options.Ledger.Image.Tenants.Find(tenant)?.Acls ?? AclSet.Empty;
-        var refusal = await _options.Check(credential, region, address, RegionCheck.IsAllowed(acls, credential), _options.CheckPatience, cancel).ConfigureAwait(false);
+        string? refusal;
+        try
+        {
+            refusal = await _options.Check(credential, region, address, RegionCheck.IsAllowed(acls, credential), _options.CheckPatience, cancel).ConfigureAwait(false);
+        }
+        catch (IOException e) when (_options.Ledger.Image.HasSeveralClusters(new(region)))
+        {
+            throw new IOException($"{e.Message}; the tenant is on cluster {_options.Ledger.Image.PlacementOf(new(region), tenant)}", e);
+        }
+
         if (!_credentials.Has(tenant))
         {
             // Another region has withdrawn the credential during the test. The next one needs a test of its own.

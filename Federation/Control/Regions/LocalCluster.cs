@@ -8,6 +8,7 @@ using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
+using Microsoft.AspNetCore.Http;
 using Protocol.Contracts.Control;
 
 namespace Federation.Control.Regions;
@@ -20,6 +21,7 @@ internal sealed class LocalCluster : IAsyncDisposable
     public LocalCluster(MemberCluster member, ClusterAdmin admin, IControlLedger ledger, ReportedVersions versions, IRegionLink link)
     {
         (_member, Admin, Probe) = (member, admin, new(member, admin.Clock));
+        Ping = new(admin.Cluster, admin.Clock);
         Groups = new(admin.Cluster, member.View, admin.Clock);
         GroupSteps = new(Groups.Open, versions, new RecordAppender(ledger, link.Stored, admin.Clock), admin.Clock);
         Replicas = new(member.Region, ledger.For(member), admin.Homes, admin.Clock);
@@ -31,6 +33,8 @@ internal sealed class LocalCluster : IAsyncDisposable
 
     public ClusterProbe Probe { get; }
 
+    public ClusterPing Ping { get; }
+
     /// <summary>Measures the cluster's groups.</summary>
     public GroupSampler Groups { get; }
 
@@ -41,6 +45,39 @@ internal sealed class LocalCluster : IAsyncDisposable
     private RegionId Region => _member.Region;
 
     private FederationImage Image => _member.View.Image;
+
+    /// <summary>Runs a request for as long as the cluster answers. Its <see cref="IOException"/> names the cluster if the region has several.</summary>
+    public async Task<T> AskAsync<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancel)
+    {
+        try
+        {
+            return await Ping.WhileItAnswersAsync(request, cancel).ConfigureAwait(false);
+        }
+        catch (IOException e) when (Image.HasSeveralClusters(Region))
+        {
+            throw new IOException(Image.About(Region, Name, e.Message), e);
+        }
+    }
+
+    /// <summary>See <see cref="IRegionPeer.CallGroupsAsync"/>. A change is not cancelled, because its answer says which part was made.</summary>
+    public async Task<GroupAnswer> CallGroupsAsync(GroupCall call, CancellationToken cancel)
+    {
+        GroupAnswer answer;
+        try
+        {
+            answer = await (call is GroupCall.ReadLogs or GroupCall.ReadRecords
+                ? Ping.WhileItAnswersAsync(end => GroupSteps.RunAsync(call, end), cancel)
+                : GroupSteps.RunAsync(call, cancel)).ConfigureAwait(false);
+        }
+        catch (IOException e)
+        {
+            answer = new() { Refusal = RefusedException.Unavailable(e.Message).Refusal };
+        }
+
+        return answer.Refusal is { Status: StatusCodes.Status503ServiceUnavailable } refusal
+            ? answer with { Refusal = refusal with { Message = Image.About(Region, Name, refusal.Message) } }
+            : answer;
+    }
 
     /// <summary>The findings about the cluster, which is asked now.</summary>
     /// <param name="mirrors">The region's mirrors before that.</param>
@@ -61,14 +98,14 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>See <see cref="IRegionPeer.ListTopicsAsync(string, CancellationToken)"/>.</summary>
     public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel)
     {
-        var (topics, image) = (await Admin.ListAsync(cancel).ConfigureAwait(false), Image);
+        var (topics, image) = (await AskAsync(end => Admin.ListAsync(end), cancel).ConfigureAwait(false), Image);
         return topics.Where(topic => image.Holds(QualifiedName.Parse(topic.Key).Tenant)).ToDictionary();
     }
 
     /// <summary>See <see cref="IRegionPeer.ReadGroupsAsync"/>.</summary>
     public async Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel)
     {
-        var (groups, unreadable) = await Groups.SampleAsync(tenant, name, cancel).ConfigureAwait(false);
+        var (groups, unreadable) = await AskAsync(end => Groups.SampleAsync(tenant, name, end), cancel).ConfigureAwait(false);
         var image = Image;
         return new(
             [.. groups.Select(group => GroupResources.Describe(group, Region, image))],

@@ -40,11 +40,11 @@ internal sealed class LocalClusters : IAsyncDisposable
 
     /// <summary>See <see cref="IRegionPeer.ListTopicsAsync(CancellationToken)"/>.</summary>
     public async Task<IReadOnlyDictionary<string, int>> ListTopicsAsync(CancellationToken cancel) =>
-        Join(await Task.WhenAll(All.Select(cluster => AskAsync(cluster, cluster.ListTopicsAsync(cancel)))).ConfigureAwait(false));
+        Join(await Task.WhenAll(All.Select(cluster => cluster.ListTopicsAsync(cancel))).ConfigureAwait(false));
 
     /// <summary>See <see cref="IRegionPeer.ReadSettingsAsync"/>.</summary>
     public async Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> topics, CancellationToken cancel) =>
-        Join(await Task.WhenAll(topics.GroupBy(OfName).Select(some => AskAsync(some.Key, some.Key.Admin.ReadSettingsAsync([.. some], cancel)))).ConfigureAwait(false));
+        Join(await Task.WhenAll(topics.GroupBy(OfName).Select(some => some.Key.AskAsync(end => some.Key.Admin.ReadSettingsAsync([.. some], end), cancel))).ConfigureAwait(false));
 
     /// <summary>See <see cref="IRegionPeer.ReadReplicasAsync"/>. All clusters are asked for an id that the ledger does not have.</summary>
     public async Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel)
@@ -57,7 +57,7 @@ internal sealed class LocalClusters : IAsyncDisposable
         var owners = OwnersOf(topics);
         var asked = topics.SelectMany(id => (owners.TryGetValue(id, out var tenant) ? [Of(tenant)] : All).Select(cluster => (Cluster: cluster, Id: id)))
             .GroupBy(static replica => replica.Cluster, static replica => replica.Id);
-        var answers = await Task.WhenAll(asked.Select(ids => AskAsync(ids.Key, ids.Key.Replicas.ReadAsync([.. ids], cancel)))).ConfigureAwait(false);
+        var answers = await Task.WhenAll(asked.Select(ids => ids.Key.AskAsync(end => ids.Key.Replicas.ReadAsync([.. ids], end), cancel))).ConfigureAwait(false);
         return answers.Contains(null) ? null : [.. answers.SelectMany(static replicas => replicas!).DistinctBy(static replica => replica.TopicId)];
     }
 
@@ -77,7 +77,7 @@ internal sealed class LocalClusters : IAsyncDisposable
             }
             catch (IOException e)
             {
-                return new GroupList([], [$"the groups on cluster {cluster.Name} of {Members.Region} are unknown: {e.Message}"]);
+                return new GroupList([], [$"some groups of {Members.Region} cannot be read: {e.Message}"]);
             }
         })).ConfigureAwait(false);
         return new([.. answers.SelectMany(static answer => answer.Groups)], [.. answers.SelectMany(static answer => answer.Troubles)]);
@@ -88,7 +88,7 @@ internal sealed class LocalClusters : IAsyncDisposable
     {
         if (call is GroupCall.ReadLogs { Topics.Count: > 0 } read)
         {
-            var answers = await Task.WhenAll(read.Topics.GroupBy(OfName).Select(some => some.Key.GroupSteps.RunAsync(read with { Topics = [.. some] }, cancel))).ConfigureAwait(false);
+            var answers = await Task.WhenAll(read.Topics.GroupBy(OfName).Select(some => some.Key.CallGroupsAsync(read with { Topics = [.. some] }, cancel))).ConfigureAwait(false);
             return Array.Find(answers, static answer => answer.Refusal is not null) ?? new() { Logs = [.. answers.SelectMany(static answer => answer.Logs)] };
         }
 
@@ -102,25 +102,13 @@ internal sealed class LocalClusters : IAsyncDisposable
             GroupCall.Delete delete => delete.Group,
             _ => "",
         };
-        return await OfName(subject).GroupSteps.RunAsync(call, cancel).ConfigureAwait(false);
+        return await OfName(subject).CallGroupsAsync(call, cancel).ConfigureAwait(false);
     }
 
     public ValueTask DisposeAsync() => _workers.DisposeAsync();
 
     private static IReadOnlyDictionary<string, T> Join<T>(IReadOnlyDictionary<string, T>[] parts) =>
         parts is [var only] ? only : parts.SelectMany(static part => part).DistinctBy(static entry => entry.Key).ToDictionary();
-
-    private async Task<T> AskAsync<T>(LocalCluster cluster, Task<T> answer)
-    {
-        try
-        {
-            return await answer.ConfigureAwait(false);
-        }
-        catch (IOException e) when (_workers.All.Count > 1)
-        {
-            throw new IOException($"cluster {cluster.Name}: {e.Message}", e);
-        }
-    }
 
     /// <summary>The tenants of federated topics by id. An id never changes its tenant, so the ledger is only searched again if one is missing.</summary>
     private Dictionary<Guid, TenantId> OwnersOf(IReadOnlyList<Guid> wanted)

@@ -165,7 +165,9 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    public async Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel)
+    public Task<TopicVerdict> TryTopicAsync(FederatedTopic topic, CancellationToken cancel) => Clusters.Of(topic.Tenant).AskAsync(end => TryOnClusterAsync(topic, end), cancel);
+
+    private async Task<TopicVerdict> TryOnClusterAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var cluster = Clusters.Of(topic.Tenant).Admin;
         if (await Clusters.Of(topic.Tenant).Replicas.TryAsync(topic, cancel).ConfigureAwait(false) is { } verdict)
@@ -190,7 +192,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
 
     public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>
         validateOnly || _ledger.Image.Topics.GetValueOrDefault(clusterName)?.Home == Region
-            ? Clusters.OfName(clusterName).Admin.AlterSettingsAsync(clusterName, changes, validateOnly, cancel)
+            ? Clusters.OfName(clusterName).AskAsync(end => Clusters.OfName(clusterName).Admin.AlterSettingsAsync(clusterName, changes, validateOnly, end), cancel)
             : Task.FromException<SettingsAnswer>(new IOException("it is not the topic's home at the moment"));
 
     public Task<IReadOnlyDictionary<string, IReadOnlyDictionary<string, string>>> ReadSettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel) =>

@@ -30,8 +30,7 @@ internal static class TenantEndpoints
             : NoTenant(tenant)).Produces<TenantClientList>().For(Scope.Tenant);
         app.MapPost("/v1/tenants", async (Caller caller, CreateTenantBody body, CancellationToken cancel) => caller.Choose(body.Name) is not { } name
             ? Problems.Result(StatusCodes.Status400BadRequest, "a tenant needs a name")
-            : Answer(await tenants.ExecuteAsync(new FederationCommand.CreateTenant(name, body.Regions ?? [], body.Plan) { Clusters = body.Clusters ?? [] }, cancel).ConfigureAwait(false),
-                StatusCodes.Status201Created))
+            : await CreateAsync(control, new(name, body.Regions ?? [], body.Plan) { Clusters = body.Clusters ?? [] }, cancel).ConfigureAwait(false))
             .Produces<TenantResource>(StatusCodes.Status201Created).For(Scope.Federation);
         Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant)).AddEndpointFilter(control.Access);
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));
@@ -69,6 +68,12 @@ internal static class TenantEndpoints
         RouteHandlerBuilder Map(string verb, Func<string, FederationCommand.OfTenant> command) =>
             app.MapPost($"/v1/tenants/{{tenant}}/{verb}", async (string tenant, CancellationToken cancel) => Answer(await tenants.ExecuteAsync(command(tenant), cancel).ConfigureAwait(false)))
                 .Produces<TenantResource>().For(Scope.Federation);
+    }
+
+    private static async Task<IResult> CreateAsync(ControlNode control, FederationCommand.CreateTenant create, CancellationToken cancel)
+    {
+        await control.Membership.PrepareChoiceAsync(create.Tenant, create.Clusters, cancel).ConfigureAwait(false);
+        return Answer(await control.Tenants.ExecuteAsync(create, cancel).ConfigureAwait(false), StatusCodes.Status201Created);
     }
 
     private static IResult NoTenant(string tenant) => Problems.Result(StatusCodes.Status404NotFound, $"there is no tenant {tenant}");

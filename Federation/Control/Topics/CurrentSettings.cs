@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Control.Ledger;
+using Federation.Control.Regions;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -19,8 +20,9 @@ internal sealed class CurrentSettings(IControlLedger ledger, ControlOptions opti
     public async Task<(FederationImage Image, string[] Warnings)> ReadAsync(Func<FederatedTopic, bool> isChosen, CancellationToken cancel)
     {
         var image = ledger.Image;
-        var homes = image.Topics.Values.Where(topic => topic.HomeId is not null && isChosen(topic)).GroupBy(topic => (topic.Home, image.PlacementOf(topic.Home, topic.Tenant.Name)));
-        var answers = await Task.WhenAll(homes.Select(topics => ReadAsync(topics.Key.Home, topics, cancel))).ConfigureAwait(false);
+        var homes = image.Topics.Values.Where(topic => topic.HomeId is not null && isChosen(topic))
+            .GroupBy(topic => (topic.Home, Cluster: image.PlacementOf(topic.Home, topic.Tenant.Name)));
+        var answers = await Task.WhenAll(homes.Select(topics => ReadAsync(topics.Key.Home, topics.Key.Cluster, topics, cancel))).ConfigureAwait(false);
         var read = answers.SelectMany(static answer => answer.Topics).Select(static topic => KeyValuePair.Create(topic.ClusterName, topic));
         return (image with { Topics = image.Topics.SetItems(read) }, [.. answers.Select(static answer => answer.Warning).OfType<string>()]);
     }
@@ -36,7 +38,7 @@ internal sealed class CurrentSettings(IControlLedger ledger, ControlOptions opti
             image.Topics.TryGetValue(QualifiedName.Of(part.Tenant, part.Name), out var topic) ? part with { Configs = topic.Configs.ToDictionary() } : part;
     }
 
-    private async Task<(List<FederatedTopic> Topics, string? Warning)> ReadAsync(RegionId home, IEnumerable<FederatedTopic> topics, CancellationToken cancel)
+    private async Task<(List<FederatedTopic> Topics, string? Warning)> ReadAsync(RegionId home, string cluster, IEnumerable<FederatedTopic> topics, CancellationToken cancel)
     {
         var read = new List<FederatedTopic>();
         try
@@ -55,7 +57,8 @@ internal sealed class CurrentSettings(IControlLedger ledger, ControlOptions opti
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
-            return (read, $"the settings of topics whose home is {home} are the last known ones: {(e is IOException ? e.Message : $"no answer within {Limit.TotalSeconds:0} s")}");
+            var why = e is IOException ? e.Message : ledger.Image.About(home, cluster, $"no answer within {Limit.TotalSeconds:0} s");
+            return (read, $"the settings of topics whose home is {home} are the last known ones: {why}");
         }
     }
 }

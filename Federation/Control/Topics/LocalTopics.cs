@@ -21,7 +21,7 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
             options.Regions().SelectMany(region => ledger.Image.ClustersFor(region.Region, tenant).Select(cluster => ReadAsync(region.Region, cluster, cancel)))).ConfigureAwait(false);
         var topics = answers.SelectMany(static answer => answer.Topics).Where(topic => tenant is null || topic.Tenant == tenant)
             .OrderBy(static topic => QualifiedName.Of(topic.Tenant, topic.Name), StringComparer.Ordinal).ThenBy(static topic => topic.Region, StringComparer.Ordinal);
-        return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>()] };
+        return new([]) { Local = [.. topics], Unreachable = [.. answers.Select(static answer => answer.Failure).OfType<UnreachableRegion>().Distinct()] };
     }
 
     private async Task<(IReadOnlyList<LocalTopicResource> Topics, UnreachableRegion? Failure)> ReadAsync(RegionId region, string cluster, CancellationToken cancel)
@@ -47,7 +47,7 @@ internal sealed class LocalTopics(IControlLedger ledger, ControlOptions options)
         }
         catch (IOException e)
         {
-            return ([], new(region.Name, ledger.Image.About(region, cluster, e.Message)));
+            return ([], new(region.Name, e.Message));
         }
     }
 

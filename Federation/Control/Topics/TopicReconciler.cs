@@ -214,7 +214,8 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or WireFormatException)
         {
-            var reason = $"the cluster of {_region} is unreachable: {e.Message}";
+            var image = _ledger.Image;
+            var reason = $"{(image.HasSeveralClusters(_region) ? $"cluster {image.ViewedCluster(_region)}" : $"the cluster of {_region}")} is unreachable: {e.Message}";
             return (reason, reason);
         }
     }

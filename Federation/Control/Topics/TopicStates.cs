@@ -18,15 +18,17 @@ internal static class TopicStates
     /// <summary>The problem of a region that is in the ledger but not running. Only its topics wait for it.</summary>
     public static string NotHere(RegionId region) => $"region {region} is in the ledger but not among the regions that run here; start with it";
 
-    public static TopicResource Describe(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports) => Describe([topic], reports)[0];
+    public static TopicResource Describe(FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports, FederationImage? image = null) =>
+        Describe([topic], reports, image)[0];
 
     /// <summary>Describes some topics, with one pass over the mirrors in the reports.</summary>
-    public static TopicResource[] Describe(IReadOnlyList<FederatedTopic> topics, IReadOnlyDictionary<RegionId, RegionReport> reports)
+    /// <param name="image">Has the clusters of regions with several.</param>
+    public static TopicResource[] Describe(IReadOnlyList<FederatedTopic> topics, IReadOnlyDictionary<RegionId, RegionReport> reports, FederationImage? image = null)
     {
         var names = topics.Select(static topic => topic.ClusterName).ToHashSet(StringComparer.Ordinal);
         var mirrors = reports.SelectMany(report => report.Value.Mirrors.Where(mirror => names.Contains(mirror.Topic)).Select(mirror => (Region: report.Key, Mirror: mirror)))
             .ToLookup(static found => (found.Region, found.Mirror.Topic), static found => found.Mirror);
-        return [.. topics.Select(topic => Describe(topic, StateOf(topic, reports, region => mirrors[(region, topic.ClusterName)])))];
+        return [.. topics.Select(topic => Describe(topic, StateOf(image ?? FederationImage.Empty, topic, reports, region => mirrors[(region, topic.ClusterName)])))];
     }
 
     /// <summary>A deleted topic that no cluster has any more.</summary>
@@ -87,7 +89,7 @@ internal static class TopicStates
     }
 
     private static (string State, string? Reason) StateOf(
-        FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports, Func<RegionId, IEnumerable<PartitionMirrorStatus>> mirrorsIn)
+        FederationImage image, FederatedTopic topic, IReadOnlyDictionary<RegionId, RegionReport> reports, Func<RegionId, IEnumerable<PartitionMirrorStatus>> mirrorsIn)
     {
         if (!reports.TryGetValue(topic.Home, out var home))
         {
@@ -116,7 +118,10 @@ internal static class TopicStates
 
             if (mirrors.Count < topic.Partitions || mirrors.Exists(m => m.CopyLogEnd < 0))
             {
-                return report is { SilentSinceMs: null } ? ("creating", $"{region} is creating its mirror") : (Degraded, $"{region} does not answer");
+                var place = Core.Health.ClusterFindings.PlaceOf(image, region, topic.Tenant);
+                return report is not { SilentSinceMs: null } ? (Degraded, $"{region} does not answer")
+                    : image.HasSeveralClusters(region) && !image.ClusterOf(region, topic.Tenant).Load.IsReachable ? (Degraded, $"{place} does not answer")
+                    : ("creating", $"{place} is creating its mirror");
             }
 
             if (mirrors.Exists(static m => m is { State: MirrorState.CatchingUp, LagRecords: > 0 }))

@@ -150,7 +150,7 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             {
                 Name = member.Name,
                 AtRisk = member.Name == topic.Name ? failover.AtRisk : failover.MembersAtRisk?.GetValueOrDefault(member.Name) ?? new([], SilentMs: -1),
-                Lease = member.IsLeased ? image.Leases.GetValueOrDefault(member.Home.Name) : null,
+                Lease = member.IsLeased ? image.Leases.GetValueOrDefault(image.PlacementOf(member.Home, member.Tenant.Name)) : null,
             },
             $"`fed failover --region {failover.From}`");
     }

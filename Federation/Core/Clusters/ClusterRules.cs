@@ -32,6 +32,12 @@ public static class ClusterRules
             _ => null,
         });
 
+    /// <summary>Why a name is not that of one of a region's clusters; null if it is, or if there is no name.</summary>
+    public static string? WhyNotIn(FederationImage image, string? region, string? name) => name is null ? null
+        : image.FindCluster(name) is not { } cluster ? Unknown(image, name)
+        : cluster.Region.Name != region ? $"cluster {name} is in region {cluster.Region}"
+        : null;
+
     /// <summary>The refusal for a cluster whose brokers report the id of a member.</summary>
     public static string AlreadyMember(FederatedCluster member, string clusterId) =>
         $"these brokers are already a member: cluster {member.Name} of region {member.Region} has their cluster id, {clusterId}";
@@ -206,7 +212,8 @@ public static class ClusterRules
         var tenants = TenantPlacements.On(image, cluster).ToList();
         if (acceptsLoss)
         {
-            return Accept([.. TenantPlacements.Spread(image, cluster, tenants), removed]);
+            var spread = TenantPlacements.Spread(image, cluster, tenants);
+            return spread.Reply.Error == FederationError.None ? Accept([.. spread.Records, removed]) : spread;
         }
 
         var named = tenants.Take(MaxNamedTenants).Select(static account => account.State == TenantState.Deleted ? $"{account.Id} (being deleted)" : account.Id.Name);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -97,16 +98,25 @@ public static class TenantPlacements
             : Accept(new FederationRecord.TenantPlaced(cluster.Name, cluster.Region.Name, place.Tenant));
     }
 
-    /// <summary>Gives the tenants of a lost cluster the other clusters of its region. At least one of these takes tenants.</summary>
-    internal static IEnumerable<FederationRecord> Spread(FederationImage image, FederatedCluster lost, IEnumerable<TenantAccount> tenants)
+    /// <summary>Gives the tenants of a lost cluster the other clusters of its region, or refuses if none of these could take a tenant's topics back.</summary>
+    internal static Decision Spread(FederationImage image, FederatedCluster lost, IEnumerable<TenantAccount> tenants)
     {
-        var others = image.ClustersOf(lost.Region).Where(other => other.Name != lost.Name).ToList();
+        var (others, records) = (image.ClustersOf(lost.Region).Where(other => other.Name != lost.Name).ToList(), new List<FederationRecord>());
         foreach (var account in tenants)
         {
-            var cluster = LeastLoaded(others)!;
+            var why = image.TopicsOf(account.Id).Select(topic => WhyNotBackOnKafka(image, lost, topic)).FirstOrDefault(static reason => reason is not null);
+            if (LeastLoaded(others.Where(other => why is null || other.Kind != ClusterKind.ApacheKafka)) is not { } cluster)
+            {
+                return Refuse(
+                    FederationError.Conflict,
+                    $"only Apache Kafka takes tenants in {lost.Region}, and {why}. A cluster of Federation's brokers could take the tenant: add one, or undo its drain");
+            }
+
             others[others.IndexOf(cluster)] = cluster with { Tenants = cluster.Tenants + 1 };
-            yield return new FederationRecord.TenantPlaced(cluster.Name, lost.Region.Name, account.Id.Name);
+            records.Add(new FederationRecord.TenantPlaced(cluster.Name, lost.Region.Name, account.Id.Name));
         }
+
+        return Accept(records);
     }
 
     internal static FederationImage Apply(FederationImage image, FederationRecord.TenantPlaced placed)
@@ -147,6 +157,13 @@ public static class TenantPlacements
         var cluster = image.ClusterOf(region, new(tenant));
         return ClusterRules.With(image, cluster with { Tenants = cluster.Tenants + change });
     }
+
+    private static string? WhyNotBackOnKafka(FederationImage image, FederatedCluster lost, FederatedTopic topic) =>
+        !topic.IsIn(lost.Region) ? null
+        : ClusterAbilities.Of(ClusterKind.ApacheKafka).WhyNoReplica(topic, image.BundleOf(topic) is not null) is { } why ? $"it cannot have {topic.ClusterName}: {why}"
+        : topic.Home == lost.Region && !topic.Mirrors.IsEmpty
+            ? $"it cannot copy {topic.ClusterName} back from its mirrors: first run `fed failover --region {lost.Region} --cluster {lost.Name} --accept-loss`"
+        : null;
 
     private static string? WhyNotImported(FederationImage image, FederatedCluster cluster) =>
         cluster.IsDefault ? $"{cluster.Name} is the default cluster of its region, which cannot be imported"

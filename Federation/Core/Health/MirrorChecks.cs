@@ -78,7 +78,7 @@ public static class MirrorChecks
             MirrorFault.Refused => FindingKind.MirrorRefused.About(subject, evidence),
             _ when first.Error is null => FindingKind.MirrorLagging.About(subject, evidence),
             _ => FindingKind.MirrorPaused.About(
-                subject, evidence, $"Check that the brokers of {first.SourceRegion} and {first.Region} run and have the topic. The mirror then continues by itself."),
+                subject, evidence, $"Check that the brokers of {first.SourceRegion} and the brokers of {first.Region} run and have the topic. The mirror then continues by itself."),
         };
     }
 

@@ -38,7 +38,10 @@ public static class RemovalChecks
                 subject,
                 $"{region} does not answer, and has not deleted {what}",
                 $"Start {region} or repair its network: it then continues by itself. If it is lost for good, see `fed region remove {region} --accept-loss --dry-run`.")
-            : kind.About(subject, $"{region} has not deleted {what} yet", $"Wait. If this stays, start all brokers and processes of {region}: its log has the reason.")
+            : kind.About(
+                subject,
+                $"{ClusterFindings.PlaceOf(image, region, new(subject.Split().Tenant!))} has not deleted {what} yet",
+                $"Wait. If this stays, start all brokers and processes of {region}: its log has the reason.")
                 with { Severity = Severity.Notice };
     }
 

@@ -18,7 +18,7 @@ public static class TenantFindings
         : finding.Code == FindingKind.RegionUnreachable.Code ? InGeneral(finding, $"{finding.Region} does not answer")
         : finding.Code == FindingKind.ControlUnavailable.Code ? InGeneral(finding, "topics and tenants cannot be changed, because control nodes do not answer")
         : finding.Code == FindingKind.ClusterWithoutController.Code || finding.Code == FindingKind.ClusterUnreachable.Code
-            ? InGeneral(finding, $"brokers of {finding.Region} do not answer, so reads and writes may fail there")
+            ? InGeneral(finding, $"brokers of {(finding.Subject.Kind == "cluster" ? $"cluster {finding.Subject.Name}" : finding.Region)} do not answer, so reads and writes may fail there")
         : null).OfType<Finding>();
 
     private static Finding InGeneral(Finding finding, string evidence) => finding with { Evidence = evidence, Remedy = Remedy, Partitions = 0, More = 0 };

@@ -17,11 +17,11 @@ public static class TopicChecks
     public static IEnumerable<Finding> Of(FederationImage image, long nowMs) =>
     [
         .. image.Topics.Values.Where(topic => topic.Move is { } move && nowMs - move.StartedMs > MaxMoveMs)
-            .Select(topic => MoveStuck(topic, image.BundleOf(topic), topic.Move!, nowMs)),
+            .Select(topic => MoveStuck(image, topic, image.BundleOf(topic), topic.Move!, nowMs)),
         .. image.Topics.Values.SelectMany(topic => topic.Forks.Where(static fork => fork.State == ForkState.Kept && fork.Waiting().Count > 0)
             .Select(fork => ForkWaiting(topic, image.BundleOf(topic), fork))),
         .. image.Topics.Values.SelectMany(static topic => topic.Cuts.Select(cut => topic.ForkInPlace(cut.Region)).OfType<TopicFork>().Select(fork => NotFollowing(topic, fork))),
-        .. image.Topics.Values.SelectMany(static topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(topic, report))),
+        .. image.Topics.Values.SelectMany(topic => LossRules.Open(topic).DistinctBy(static report => report.Home!.Region).Select(report => LossOpen(image, topic, report))),
         .. AutomaticFailovers(image),
     ];
 
@@ -59,11 +59,11 @@ public static class TopicChecks
             + (mirrored == 0 ? "No other region has a mirror." : $"If the region is lost, `fed failover --region {region}` gives another home to {saved}.");
     }
 
-    private static Finding MoveStuck(FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
+    private static Finding MoveStuck(FederationImage image, FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
         FindingSubject.Topic(topic.ClusterName),
         $"the move of {topic.ClusterName} from {move.From} to {move.To} began {(nowMs - move.StartedMs) / 1000} s ago, and producers wait for its end",
         move.Phase == MovePhase.Promoting
-            ? $"Start {move.To} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
+            ? $"Start {ClusterFindings.PlaceOf(image, move.To, topic.Tenant)} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
             : $"See in `fed moves` what the move waits for. After `fed {(bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}")} --cancel`, {move.From} accepts writes again.");
 
     private static Finding ForkWaiting(FederatedTopic topic, FederatedBundle? bundle, TopicFork fork) => FindingKind.ForkWaiting.About(
@@ -87,15 +87,15 @@ public static class TopicChecks
 
     private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");
 
-    private static Finding LossOpen(FederatedTopic topic, LossReport report)
+    private static Finding LossOpen(FederationImage image, FederatedTopic topic, LossReport report)
     {
         var (region, hasReturned) = (report.Home!.Region, report.Evidence == LossEvidence.Return);
-        var close = $"`fed moves close {Arguments(topic)} --region {region}`";
+        var (close, place) = ($"`fed moves close {Arguments(topic)} --region {region}`", ClusterFindings.PlaceOf(image, region, topic.Tenant));
         return FindingKind.LossOpen.About(
             FindingSubject.Topic(topic.ClusterName),
             report.Fork is { HasLostRecords: true } fork ? $"{topic.ClusterName} lacks {Records(fork.Missing)} that the fork {fork.Topic} in {region} has lost"
-                : $"{topic.ClusterName} may lack records that {region} has acknowledged, because {region} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
-            hasReturned ? (report.Fork is { HasLostRecords: true } ? $"If the disks that had the fork still exist, start {region} with them. Otherwise: " : "")
+                : $"{topic.ClusterName} may lack records that {region} has acknowledged, because {place} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
+            hasReturned ? (report.Fork is { HasLostRecords: true } ? $"If the disks that had the fork still exist, start {place} with them. Otherwise: " : "")
                     + $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
                 : $"Start all brokers of {region} with their disks. If they are lost, accept that with {close}.");
     }
@@ -103,9 +103,9 @@ public static class TopicChecks
     /// <summary>Automatic failovers from regions that have not returned yet.</summary>
     private static IEnumerable<Finding> AutomaticFailovers(FederationImage image) => image.Topics.Values
         .Where(static topic => topic.LastMove is { Cause: not null } last && topic.Cuts.Any(cut => cut.Region == last.From))
-        .GroupBy(static topic => (topic.LastMove!.From, topic.LastMove.Cause))
+        .GroupBy(topic => (topic.LastMove!.From, topic.LastMove.Cause, Place: ClusterFindings.PlaceOf(image, topic.LastMove.From, topic.Tenant)))
         .Select(static moved => FindingKind.AutomaticFailover.About(
             FindingSubject.Region(moved.Key.From.Name),
             $"{Count(moved.Count(), "topic")} got another home automatically, because {moved.Key.Cause}",
-            $"Start all brokers of {moved.Key.From} with their disks. Until then, `fed moves` shows which records may be missing."));
+            $"Start all brokers of {moved.Key.Place} with their disks. Until then, `fed moves` shows which records may be missing."));
 }

@@ -311,7 +311,7 @@ internal static class MoveRules
     /// </summary>
     public static string NotConfirmed(FederatedTopic topic) =>
         $"{topic.Home} has not confirmed the last change of topic {topic.Name} yet; try again. "
-        + $"If {topic.Home} is lost, `fed failover --region {topic.Home} --accept-loss` gives its topics another home";
+        + $"If {topic.Home} is lost, `fed failover --region {topic.Home} --accept-loss` gives its topics another home, and --cluster only those of one cluster";
 
     /// <summary>Accepts a command about a topic with one record.</summary>
     public static Decision<FederationRecord, FederationReply> Decided(FederatedTopic topic, FederationRecord.OfMove record) =>

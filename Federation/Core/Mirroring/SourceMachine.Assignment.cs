@@ -86,7 +86,9 @@ public sealed partial class SourceMachine
         }
 
         broker.Assigned.Add(partition);
-        broker.Forget.Remove(new(partition.Topic.Id, partition.Index));
+
+        // The session still has the partition from an earlier Follow, so it would leave out a high watermark that has not changed since then.
+        broker.IsSessionNew |= broker.Forget.Remove(new(partition.Topic.Id, partition.Index)) && partition.HighWatermark < 0;
         if (partition.SessionOffset != partition.FetchOffset)
         {
             broker.Changed.Add(partition);

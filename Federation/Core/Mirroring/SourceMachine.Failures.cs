@@ -95,7 +95,7 @@ public sealed partial class SourceMachine
 
         if (broker.Failures == 1)
         {
-            outbox.Add(new SourceEffect.Log($"broker {broker.Id} of {region} cannot be read: {failed.Reason}", IsTrouble: true));
+            outbox.Add(new SourceEffect.Log($"broker {broker.Id} of {Route.Source.Cluster} cannot be read: {failed.Reason}", IsTrouble: true));
         }
 
         // It may lead nothing any more.
@@ -132,7 +132,7 @@ public sealed partial class SourceMachine
                     : _brokers[partition.Leader].IsThrottled ? $"its leader, broker {partition.Leader}, throttles this link: its quota is too low"
                     : $"its leader, broker {partition.Leader}, does not answer";
                 outbox.Add(new SourceEffect.SendRefusal(
-                    partition.Topic.Handle, partition.Index, ErrorCode.LeaderNotAvailable, $"{partition.Topic.Name}-{partition.Index} cannot be read in {region}: {why}",
+                    partition.Topic.Handle, partition.Index, ErrorCode.LeaderNotAvailable, $"{partition.Topic.Name}-{partition.Index} cannot be read in {Route.Source.Cluster}: {why}",
                     _now - stalled));
             }
         }

@@ -158,7 +158,7 @@ public sealed partial class SourceMachine
         if (range.IsMalformed && readTo <= partition.Position)
         {
             Release(payload, outbox);
-            Stop(partition, ErrorCode.CorruptMessage, $"what the cluster of {region} has at offset {partition.Position} is not a record batch", outbox);
+            Stop(partition, ErrorCode.CorruptMessage, $"what {Cluster} has at offset {partition.Position} is not a record batch", outbox);
             return;
         }
 

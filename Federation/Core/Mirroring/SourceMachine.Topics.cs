@@ -89,7 +89,7 @@ public sealed partial class SourceMachine
 
                 // Waits for a missing leader do not count: the broker that was asked may just have stopped, and the next one answers.
                 _resolveFailures = 0;
-                outbox.Add(new SourceEffect.Log($"the cluster of {region} does not answer, {destination} waits: {resolved.Reason}", IsTrouble: true));
+                outbox.Add(new SourceEffect.Log($"{Cluster} does not answer, {destination} waits: {resolved.Reason}", IsTrouble: true));
             }
 
             ResolveLater(now, settings.MaxBackoff);
@@ -100,7 +100,7 @@ public sealed partial class SourceMachine
         {
             _isClusterSilent = false;
             _resolveFailures = 0;
-            outbox.Add(new SourceEffect.Log($"the cluster of {region} answers again", IsTrouble: false));
+            outbox.Add(new SourceEffect.Log($"{Cluster} answers again", IsTrouble: false));
         }
 
         var isIncomplete = false;
@@ -114,7 +114,7 @@ public sealed partial class SourceMachine
 
             if (answer.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException or ErrorCode.TopicAuthorizationFailed)
             {
-                Refuse(topic, answer.Error, $"the cluster of {region} has no topic {topic.Name} for the link: {answer.Error}", outbox);
+                Refuse(topic, answer.Error, $"{Cluster} has no topic {topic.Name} for the link: {answer.Error}", outbox);
             }
             else if (answer.Error is not (ErrorCode.None or ErrorCode.LeaderNotAvailable) || answer.Leaders.IsEmpty)
             {

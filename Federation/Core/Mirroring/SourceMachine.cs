@@ -40,6 +40,9 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     /// <summary>Bytes of batches that were pushed.</summary>
     public long PushedBytes { get; private set; }
 
+    // For messages. The default cluster has its region's name.
+    private string Cluster => Route.Source.Cluster == region.Name ? $"the cluster of {region}" : $"cluster {Route.Source.Cluster}";
+
     public Instant? Deadline
     {
         get

@@ -51,8 +51,8 @@ internal sealed class LinkLimiter(MirrorOptions options, Func<IReadOnlyList<Sour
             {
                 if (LinkRules.LimitOf(image, options.Region, destination) is { } limit)
                 {
-                    var waiting = Divide(limit, destination, [.. open[destination]], LinkRules.SharersOf(image, options.Region.Name));
-                    _uses[destination] = (_uses.GetValueOrDefault(destination) ?? new(limit, [], now, now, TimeSpan.Zero)).Next(limit, waiting, now);
+                    var (isWaiting, reported) = Divide(limit, destination, [.. open[destination]], LinkRules.SharersOf(image, options.Region.Name));
+                    _uses[destination] = (_uses.GetValueOrDefault(destination) ?? new(limit, [], now, now, TimeSpan.Zero)).Next(limit, isWaiting, reported, now);
                 }
                 else if (_uses.Remove(destination))
                 {
@@ -94,33 +94,35 @@ internal sealed class LinkLimiter(MirrorOptions options, Func<IReadOnlyList<Sour
         }
     }
 
-    /// <summary>Returns the tenants whose records wait.</summary>
-    private List<string> Divide(long limit, RegionId destination, List<SourceLoop> own, IReadOnlyList<string> sharers)
+    private static List<string> Waiting(IEnumerable<IReadOnlyDictionary<string, double>> demands) =>
+        [.. demands.SelectMany(static stream => stream).Where(static demand => double.IsInfinity(demand.Value)).Select(static demand => demand.Key).Distinct().Order(StringComparer.Ordinal)];
+
+    /// <summary>Returns whether records wait in this process, and the tenants for its finding. The first process that answers reports those of all, so that a link has one finding.</summary>
+    private (bool IsWaiting, List<string> Reported) Divide(long limit, RegionId destination, List<SourceLoop> own, IReadOnlyList<string> sharers)
     {
         var demands = own.ConvertAll(static stream => stream.Demands());
-        List<string> waiting =
-            [.. demands.SelectMany(static stream => stream).Where(static demand => double.IsInfinity(demand.Value)).Select(static demand => demand.Key).Distinct().Order(StringComparer.Ordinal)];
+        var waiting = Waiting(demands);
         var answers = (others?.All ?? []).Select(static other => (other.Name, Reply: other.Recent)).Where(static other => other.Reply is not null).ToList();
         demands.AddRange(answers.SelectMany(static other => other.Reply!.Streams).Where(stream => stream.DestinationRegion == destination.Name)
             .Select(static stream => stream.Demands.Where(static demand => demand.Value > 0).ToDictionary()));
 
         // A process that does not answer may still send. It then keeps to an equal part, because it does not hear this one either.
         var processes = sharers.Union([options.Process]).ToList();
-        var heard = processes.Count(process => process == options.Process || answers.Exists(other => other.Name == process));
-        foreach (var (stream, rate) in own.Zip(LinkBandwidth.Divide(limit, demands, (double)heard / processes.Count)))
+        var heard = processes.FindAll(process => process == options.Process || answers.Exists(other => other.Name == process));
+        foreach (var (stream, rate) in own.Zip(LinkBandwidth.Divide(limit, demands, (double)heard.Count / processes.Count)))
         {
             stream.SetRate(rate);
         }
 
-        return waiting;
+        return (waiting.Count > 0, !sharers.Contains(options.Process) ? waiting : heard[0] == options.Process ? Waiting(demands) : []);
     }
 
     /// <summary>How a link's limit affects this process.</summary>
-    /// <param name="Since">Since when records have waited without a pause.</param>
-    /// <param name="Total">How long records have waited since the limit was set.</param>
+    /// <param name="Since">Since when the records of the tenants in its finding have waited without a pause.</param>
+    /// <param name="Total">How long records have waited in this process since the limit was set.</param>
     private sealed record Use(long Limit, List<string> Waiting, Instant At, Instant Since, TimeSpan Total)
     {
-        public Use Next(long limit, List<string> waiting, Instant now) =>
-            waiting.Count > 0 ? new(limit, waiting, now, Since, Total + (now - At)) : new(limit, waiting, now, now, Total);
+        public Use Next(long limit, bool isWaiting, List<string> reported, Instant now) =>
+            new(limit, reported, now, reported.Count > 0 ? Since : now, isWaiting ? Total + (now - At) : Total);
     }
 }

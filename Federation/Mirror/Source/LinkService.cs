@@ -110,9 +110,9 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
         foreach (var loop in Loops)
         {
             loop.OnImageChanged();
-            if (options.AddressOf(loop.Route.Source.Cluster) != loop.Cluster)
+            if (options.AddressOf(loop.Route.Source.Cluster) != loop.Cluster || HasLeft(loop.Route.Destination))
             {
-                // The next stream has the cluster's new addresses and credentials.
+                // The next stream has the cluster's new addresses and credentials. A frozen process does not end its stream, which would keep its part of the bandwidth limit.
                 _ = loop.StopAsync();
             }
         }
@@ -134,6 +134,10 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             await loop.StopAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>Whether other processes have taken over the partitions of a receiving process.</summary>
+    private bool HasLeft(LinkEnd receiver) =>
+        receiver.Process.Length > 0 && LinkRules.SharersOf(options.View.Image, receiver.Region.Name) is { IsEmpty: false } sharers && !sharers.Contains(receiver.Process);
 
     private async Task<(LinkRoute Route, ClusterAddress Cluster, uint Version)> GreetAsync(
         IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)

@@ -57,6 +57,7 @@ internal static class RunCommand
         }
 
         var listeners = region.Listeners.Select(static pair => $"{pair.Use} {pair.Listener.Address}");
-        return $"region {region.Region} is ready in {ready.TotalSeconds:F1} s: {string.Join(", ", listeners)}; data in {options.DataFolder}";
+        var what = region.Brokers is [{ Cluster: { } further } broker] ? $"node {broker.NodeId} of cluster {further.Name} in region" : "region";
+        return $"{what} {region.Region} is ready in {ready.TotalSeconds:F1} s: {string.Join(", ", listeners)}; data in {options.DataFolder}";
     }
 }

@@ -18,6 +18,9 @@ public sealed record MoveBody
     /// <summary>Only topics whose home is this region. Required for a failover.</summary>
     public string? From { get; init; }
 
+    /// <summary>Only topics whose tenants live on this cluster of <see cref="From"/>.</summary>
+    public string? Cluster { get; init; }
+
     /// <summary>The new home. Absent: for each topic, the region with the most complete replica.</summary>
     public string? To { get; init; }
 

@@ -198,7 +198,7 @@ internal sealed class ClientConnection : FrameConnection
 
     protected override void OnReadEnded() => Close(new IOException("the server has closed the connection"));
 
-    protected override void OnRefused(int length) => Close(new IOException($"the server sent {ForeignProtocol.Describe(length)}"));
+    protected override void OnRefused(int length) => Close(new IOException($"the server sent {ForeignProtocol.DescribeAnswer(length)}"));
 
     protected override void OnDropped(Outgoing item)
     {

@@ -3,10 +3,15 @@ using System.Text;
 
 namespace Protocol.Transport.Connections;
 
-/// <summary>Names what a client speaks instead of the Kafka protocol, from what would be the length of its first frame.</summary>
+/// <summary>Names what the other side speaks instead of the Kafka protocol, from what would be the length of its first frame.</summary>
 internal static class ForeignProtocol
 {
     private static readonly string[] HttpStarts = ["GET ", "POST", "PUT ", "HEAD", "DELE", "OPTI", "PATC", "CONN", "TRAC", "PRI ", "HTTP"];
+
+    /// <summary>What a server has sent instead of an answer.</summary>
+    public static string DescribeAnswer(int length) => length >> 16 is 0x1503 or 0x1603 ? "a TLS alert, so it expects TLS"
+        : length == BinaryPrimitives.ReadInt32BigEndian("HTTP"u8) ? "an HTTP answer, so this is not the port of a broker"
+        : Describe(length);
 
     /// <summary>The reason for a log line.</summary>
     public static string Describe(int length)

@@ -234,6 +234,8 @@ public sealed class TenantRegistry : IAsyncDisposable
                     WriteLog.NotReadable(_logger, Tenant, failure.Message, failure is IOException ? null : failure);
                 }
 
+                // A log that has come into being elsewhere has schemas, so the empty state from before is wrong.
+                _caughtUp = _identity == default && CaughtUp.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _caughtUp;
                 _readTrouble = trouble;
                 await pause.WaitAsync(_stopping.Token);
             }

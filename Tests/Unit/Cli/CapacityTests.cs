@@ -43,6 +43,14 @@ public sealed class CapacityTests
     }
 
     [Fact]
+    public void The_share_of_a_cluster_is_calculated_in_records()
+    {
+        var plan = CapacityPlanner.Plan(new() { Rate = 6e6, Regions = 3, Mirrors = 1, RetentionSeconds = 2 * 86_400 });
+        Assert.Equal(4e6, ValueOf(plan, "records that a region stores"));
+        Assert.Equal("4,000,000 records/s / 2 clusters", plan.Steps.Single(step => step.Name.StartsWith("a cluster's share", StringComparison.Ordinal)).Arithmetic);
+    }
+
+    [Fact]
     public async Task The_assumptions_in_the_json_give_the_same_plan_again()
     {
         var first = JsonNode.Parse((await Fed.RunAsync("capacity", "--rate", "100M", "--retention", "36h", "--network", "3GB/s", "--utilization", "62.5", "-o", "json")).Output)!;
@@ -69,6 +77,7 @@ public sealed class CapacityTests
     [InlineData("", "--rate")]
     [InlineData("--rate 0", "--rate takes 1/s to 1000G/s, not 0")]
     [InlineData("--rate 10MB/s", "not a whole number of records per second")]
+    [InlineData("--rate 9000000T", "from 1/s to 1000G/s")]
     [InlineData("--rate NaN", "not a whole number of records per second")]
     [InlineData("--rate 1M --size 1GB", "--size takes 1B to 100MB")]
     [InlineData("--rate 1M --retention 7", "--retention: '7' is not a duration")]

@@ -125,6 +125,22 @@ public sealed class SchemaLogsTests
         Assert.Empty(store.Image.Topics["acme._schemas"].Mirrors);
     }
 
+    [Fact]
+    public async Task A_region_that_cannot_get_the_log_does_not_say_that_there_are_no_schemas()
+    {
+        var (store, us) = (new MemoryLedger(Clock.System, Tenancy.Accounts.Ledger().Image), new FakeRegion("us") { NoMirrors = "it refuses gaps" });
+        store.Execute(new FederationCommand.CreateTenant("acme", [], Plan: null));
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = _ => us, Clock = Clock.System }, store);
+        var logs = new SchemaLogs(us.Region, node, store, () => [], _ => us, KafkaSchemaLogOptions.TopicSettings, TimeSpan.FromMinutes(1), NullLogger.Instance);
+        await using var registry = RegistryOf(logs);
+        await registry.CaughtUp;
+
+        store.Execute(new FederationCommand.CreateTopic("acme", FederatedTopic.SchemaLogName, 1, "eu", [], new Dictionary<string, string>()));
+        Note(store);
+        await Wait.UntilAsync(() => registry.Trouble is not null);
+        Assert.False(registry.CaughtUp.IsCompleted);
+    }
+
     private static (MemoryLedger Store, FakeRegion Us, SchemaLogs InUs) WithLogInEu(string[] mirrors)
     {
         var (store, us) = (new MemoryLedger(Clock.System), new FakeRegion("us"));
@@ -145,7 +161,11 @@ public sealed class SchemaLogsTests
         IRegionPeer? PeerOf(RegionId region) => region == here ? home : new FakeRegion(region.Name) { IsSlow = true };
         var node = new ControlNode(new ControlOptions { Regions = () => regions, PeerOf = PeerOf, Patience = Timeout.InfiniteTimeSpan, Clock = Clock.System }, store);
         var logs = new SchemaLogs(here, node, store, () => regions, PeerOf, KafkaSchemaLogOptions.TopicSettings, TimeSpan.FromMinutes(1), NullLogger.Instance);
-        return new("acme", new FirstUseLog(new MemorySchemaLog(new()), logs, "acme"), new TenantRegistryOptions
+        return RegistryOf(logs);
+    }
+
+    private static TenantRegistry RegistryOf(SchemaLogs logs) =>
+        new("acme", new FirstUseLog(new MemorySchemaLog(new()), logs, "acme"), new TenantRegistryOptions
         {
             Languages = SchemaLanguages.Of,
             Settings = new RegistrySettings(),
@@ -153,7 +173,6 @@ public sealed class SchemaLogsTests
             Logger = NullLogger.Instance,
             WriteTimeout = TimeSpan.FromMinutes(1),
         });
-    }
 
     private static void Note(MemoryLedger store)
     {

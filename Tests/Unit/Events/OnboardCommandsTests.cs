@@ -43,7 +43,7 @@ public sealed class OnboardCommandsTests
     [InlineData("", null, "it is not valid JSON at line 1, byte 1")]
     [InlineData("{\n\"id\": x}", null, "it is not valid JSON at line 2, byte 7")]
     [InlineData("[]", null, "it has the wrong JSON type")]
-    [InlineData("""{"id": 7}""", null, "`id` has the wrong JSON type")]
+    [InlineData("""{"id": 7}""", null, "`id` has the wrong JSON type: it takes a string")]
     [InlineData("""{"id": "7", "tenant": {"topics": [{"partitions": 1.5}]}}""", "7", "`tenant.topics[0].partitions` has a value in the wrong format")]
     [InlineData("null", null, "needs an `id`")]
     [InlineData("""{"tenant": {"name": "acme"}}""", null, "needs an `id`")]

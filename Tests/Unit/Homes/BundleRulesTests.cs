@@ -187,6 +187,18 @@ public sealed class BundleRulesTests
     }
 
     [Fact]
+    public void The_members_fail_over_with_the_lease_of_their_own_cluster()
+    {
+        _ledger.Do(new AddCluster("eu-2", "eu", ClusterKind.Federation, "id", ["eu-2.example:9092"], null));
+        _ledger.Do(new PlaceTenant("acme", "eu-2"));
+        _ledger.Do(new SetFailover("acme", Log, FailoverMode.Auto));
+        Array.ForEach([Log, "orders", "billing-state"], name => _ledger.Do(new NotePromoted("acme", name, Eu, 2, [0])));
+        _ledger.Do(new RenewLease("eu") { Cluster = "eu-2" });
+        _ledger.Do(new FailOverTopic("acme", Log, "eu", "us") { Lease = 1 });
+        Assert.All(Members, static member => Assert.Equal(Us, member.Home));
+    }
+
+    [Fact]
     public void A_fork_of_the_commit_log_needs_no_operator()
     {
         _ledger.Do(new FailOverTopic("acme", Log, "eu", "us", new([], 0)));

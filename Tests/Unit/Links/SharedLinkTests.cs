@@ -146,6 +146,23 @@ public sealed class SharedLinkTests : IAsyncDisposable
         Assert.NotEqual(StatusCode.FailedPrecondition, await OpenTunnelAsync(node, "unknown"));
     }
 
+    [Fact]
+    public async Task The_stream_of_a_frozen_process_ends_when_others_have_taken_over()
+    {
+        await _world.StartClusterAsync("eu");
+        Ledger.Share("us", "us-2");
+        var sender = await _world.StartLinkAsync("eu", "eu");
+        using var channel = Protocol.Channels.ServiceChannel.Open(new($"http://{sender.LinkEndPoint}"), null);
+        using var call = new Protocol.Contracts.Link.Link.LinkClient(channel).Follow();
+        await call.RequestStream.WriteAsync(new() { Hello = new() { Version = 2, SourceRegion = "eu", DestinationRegion = "us", DestinationProcess = "us-2" } });
+
+        // The greeting, and the first heartbeat.
+        Assert.True(await call.ResponseStream.MoveNext() && await call.ResponseStream.MoveNext());
+        Ledger.Do(new FederationCommand.ChangeLinkProcesses("us", "us", [], ["us-2"]));
+        var end = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.ReadAllAsync().CountAsync().AsTask().WaitAsync(Limit));
+        Assert.Equal(StatusCode.Unavailable, end.StatusCode);
+    }
+
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     private static string MetricsOf(MirrorNode node)

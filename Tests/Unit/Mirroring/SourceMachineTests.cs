@@ -51,6 +51,19 @@ public partial class SourceMachineTests
     }
 
     [Fact]
+    public void A_topic_that_is_followed_again_during_one_long_poll_gets_a_new_session()
+    {
+        var fetch = Reading();
+        Step(new SourceInput.UnfollowAsked(1));
+        Follow();
+        Resume(offset: 7);
+        Fetched(fetch);
+
+        // The old session would not repeat the high watermark of an idle partition.
+        Assert.True(Take<SourceEffect.Fetch>().IsNewSession);
+    }
+
+    [Fact]
     public void Without_credits_nothing_is_read()
     {
         var fetch = Reading(credits: 100);

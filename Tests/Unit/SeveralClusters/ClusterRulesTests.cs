@@ -106,6 +106,25 @@ public sealed class ClusterRulesTests
     }
 
     [Fact]
+    public void A_lost_home_with_a_mirror_does_not_go_to_Apache_Kafka_which_cannot_copy_it_back()
+    {
+        _ledger.Do(Add("eu-2"));
+        _ledger.Do(Add("eu-k"));
+        _ledger.Do(new NoteCluster("eu", ClusterKind.Federation, "eu", new(1, 900, true)));
+        foreach (var (tenant, home, mirror) in new[] { ("home", "eu", "us"), ("mirror", "us", "eu") })
+        {
+            _ledger.Do(new CreateTenant(tenant, [], null) { Clusters = ["eu-2"] });
+            _ledger.Do(new CreateTopic(tenant, "t", 1, home, [mirror], NoConfigs));
+        }
+
+        _ledger.Do(new DrainCluster("eu"));
+        Refused(new RemoveCluster("eu-2", AcceptsLoss: true), "cannot copy home.t back from its mirrors: first run `fed failover --region eu --cluster eu-2 --accept-loss`");
+        _ledger.Do(new DrainCluster("eu", IsDraining: false));
+        _ledger.Do(new RemoveCluster("eu-2", AcceptsLoss: true));
+        Assert.Equal(("eu", "eu-k"), (Image.PlacementOf(Eu, "home"), Image.PlacementOf(Eu, "mirror")));
+    }
+
+    [Fact]
     public void The_same_brokers_are_not_added_twice()
     {
         _ledger.Do(Add("eu-2"));

@@ -130,9 +130,19 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
             Assert.Contains("third eu federation reserved", await regions.OutputAsync("cluster list"), StringComparison.Ordinal);
             Assert.Contains("third eu federation active 0 1 0", await regions.OutputAsync($"cluster add third --bootstrap {address}"), StringComparison.Ordinal);
             await regions.NewTenantAsync("unlucky", "third");
+            await regions.OutputAsync("topic create mirrored --tenant unlucky --home eu --mirror us --partitions 1");
             Assert.Contains("unlucky third", await regions.OutputAsync("cluster drain third"), StringComparison.Ordinal);
             await regions.RefusesAsync("tenant create late --cluster third", "gets no new tenants");
             await regions.RefusesAsync("cluster remove third --accept-loss", "answers, so it is not lost");
+
+            // With so many brokers, it is the first choice for as long as the ledger believes that it answers.
+            await regions.OutputAsync("cluster drain third --cancel");
+            await regions.ExecuteAsync(new FederationCommand.NoteCluster("third", ClusterKind.Federation, null, new(100, 0, IsReachable: true)));
+        }
+
+        using (var created = await regions.Http.PostAsJsonAsync($"{regions.Url}/v1/tenants", new { name = "next" }))
+        {
+            Assert.NotEqual("third", (await created.Content.ReadFromJsonAsync(TenantJson.Default.TenantResource))!.Clusters!["eu"]);
         }
 
         await Wait.UntilAsync(async () => (await MetricsAsync()).Contains("federation_gateway_cluster_reachable{region=\"eu\",cluster=\"third\"} 0", StringComparison.Ordinal));
@@ -146,10 +156,29 @@ public sealed class RunningClustersTests(RunningClusters regions) : IClassFixtur
         Assert.Equal(HttpStatusCode.OK, ready.StatusCode);
         Assert.Contains("cluster third: No broker of the cluster answers", await regions.Http.GetStringAsync($"{regions.Url}/v1/status"), StringComparison.Ordinal);
         await regions.RefusesAsync("cluster list", "cluster third:");
+        Assert.Contains("active, unreachable", (await regions.FedAsync("cluster list")).Output, StringComparison.Ordinal);
+        Assert.Contains("cannot be read: cluster third:", await regions.Http.GetStringAsync($"{regions.Url}/v1/groups"), StringComparison.Ordinal);
+
+        await regions.RefusesAsync("failover --region us --cluster third", "cluster third is in region eu");
+        var plan = await regions.Http.GetFromJsonAsync($"{regions.Url}/v1/moves/plan?region=eu&cluster=third", MoveJson.Default.FailoverPlan);
+        Assert.Equal("mirrored", Assert.Single(plan!.Topics).Topic);
+        using var moved = await regions.Http.PostAsJsonAsync($"{regions.Url}/v1/moves", new { from = "eu", cluster = "third", failover = true, acceptLoss = true });
+        var move = Assert.Single((await moved.Content.ReadFromJsonAsync(MoveJson.Default.MoveList))!.Moves);
+        Assert.Equal(("mirrored", "us"), (move.Topic, move.To));
+        Assert.Contains("because cluster third has not returned", await regions.Http.GetStringAsync($"{regions.Url}/v1/status"), StringComparison.Ordinal);
+
+        await regions.OutputAsync("cluster remove third --accept-loss --dry-run");
         await regions.RefusesAsync("cluster remove third", "still has a tenant: unlucky");
         await regions.OutputAsync("cluster remove third --accept-loss");
         Assert.DoesNotContain("third", await regions.OutputAsync("cluster list"), StringComparison.Ordinal);
         Assert.Contains("/v1/clusters/third/drain", await regions.Http.GetStringAsync($"{regions.Url}/v1/audit"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_body_of_null_is_refused_in_plain_words()
+    {
+        using var answer = await regions.Http.PostAsync($"{regions.Url}/v1/clusters", new StringContent("null", Encoding.UTF8, "application/json"));
+        Assert.Contains("needs a JSON object", await answer.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     private static IProducer<Null, string> Producer(ClientConfig config) =>

@@ -49,7 +49,12 @@ public sealed class MigrationTests : IAsyncDisposable
         _isReading = true;
 
         var tenant = new TestTenant(federation, JsonSerializer.Deserialize(await File.ReadAllTextAsync(PathOf("credentials/legacy.admin.json")), TenantJson.Default.IssuedCredential)!);
-        await using var java = new ServerProcess([.. await compiling, await tenant.JavaPropertiesAsync("eu"), _folder]);
+        await File.WriteAllLinesAsync(PathOf("client.properties"),
+        [
+            $"bootstrap.servers={tenant.Client("eu").BootstrapServers}", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN",
+            $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username=\"{tenant.Credential.Username}\" password=\"{tenant.Credential.Password}\";",
+        ]);
+        await using var java = new ServerProcess([.. await compiling, PathOf("client.properties"), _folder]);
         Task[] writers = [.. Topics.Select(topic => Start(() => Produce(tenant.Client("eu"), topic, "rd", () => _isWriting)))];
         Task[] readers = [Start(() => Consume(tenant.Client("eu"), GroupProtocol.Classic)), Start(() => Consume(tenant.Client("eu"), GroupProtocol.Consumer))];
         await AllContinueAsync();
@@ -169,9 +174,10 @@ public sealed class MigrationTests : IAsyncDisposable
             producer.InitTransactions(Wait.Limit);
         }
 
-        for (var i = 0; goesOn(); i++)
+        // The wait in a transaction that is aborted counts for the next record.
+        for (var (i, began) = (0, Stopwatch.GetTimestamp()); goesOn(); i++)
         {
-            var (began, commits, offset) = (Stopwatch.GetTimestamp(), !isTransactional || i % 7 != 3, -1L);
+            var (commits, offset) = (!isTransactional || i % 7 != 3, -1L);
             void Write() => producer.Produce(new TopicPartition(topic, i % 2), new() { Key = $"key{i % 10}", Value = $"{name}-{i}" }, report => offset = report.Offset.Value);
             if (isTransactional)
             {
@@ -185,6 +191,7 @@ public sealed class MigrationTests : IAsyncDisposable
             producer.Flush(Wait.Limit);
             _lines.Enqueue(commits ? $"wrote {topic} {i % 2} {offset} {name}-{i} {(long)Stopwatch.GetElapsedTime(began).TotalMilliseconds}" : "left");
             producer.Poll(TimeSpan.FromMilliseconds(20));
+            began = commits ? Stopwatch.GetTimestamp() : began;
         }
     }
 

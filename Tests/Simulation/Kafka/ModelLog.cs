@@ -129,6 +129,28 @@ internal sealed class ModelLog
         return (ErrorCode.None, offset);
     }
 
+    /// <summary>Appends a batch at its own offsets, as Federation's brokers do for a mirror. Records that the log has are left out.</summary>
+    public void AddMirrored(ReadOnlySpan<byte> batch)
+    {
+        var header = new RecordBatchHeader(batch);
+        var (producerId, first) = (header.ProducerId, header.BaseOffset);
+        var open = Entries.FindLast(entry => entry.ProducerId == producerId && entry.Transaction is { IsCommitted: null })?.Transaction;
+        var transaction = open ?? (header is { IsTransactional: true, IsControl: false } ? new(producerId) : null);
+        using var record = new RecordReader(batch);
+        while (record.MoveNext())
+        {
+            if (record.Offset >= End)
+            {
+                var value = header.IsControl ? 0 : BinaryPrimitives.ReadInt64BigEndian(record.Value.Span);
+                Entries.Add(new(record.Offset, value, record.Timestamp, producerId, first) { IsMarker = header.IsControl, Transaction = transaction });
+                End = record.Offset + 1;
+
+                // The last byte of a marker's key is 1 for a commit.
+                open?.IsCommitted = header.IsControl ? record.Key.Span[^1] == 1 : null;
+            }
+        }
+    }
+
     public ErrorCode WriteMarker(long producerId, short epoch, int coordinatorEpoch)
     {
         if (_producers.TryGetValue(producerId, out var producer) && (epoch < producer.Epoch || coordinatorEpoch < producer.CoordinatorEpoch))

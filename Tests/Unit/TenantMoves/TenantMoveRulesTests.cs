@@ -1,0 +1,107 @@
+using System.Buffers;
+using System.Text.Json;
+using Federation.Control.Quorum;
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using static Federation.Core.TenantMoves.TenantMovePhase;
+
+namespace Tests.Unit.TenantMoves;
+
+/// <summary>The ledger's rules for a move from Apache Kafka, and what gateways do afterwards.</summary>
+public sealed class TenantMoveRulesTests
+{
+    private static readonly RegionId Eu = new("eu");
+    private static readonly MoveNotes Notes = new(
+        [new("acme.orders", Guid.NewGuid(), Guid.NewGuid(), 1, IsMirror: false) { EndSum = 7 }], [], [new("acme.billing", 5)], [new("payments", 90, 0, [new(3, 8, HasCommitted: true)])], 100);
+
+    private FederationImage _image = FederationImage.Empty;
+
+    public TenantMoveRulesTests()
+    {
+        Assert.Null(Try(new FederationCommand.JoinRegion(Eu)));
+        Assert.Null(Try(new FederationCommand.CreateTenant("acme", [], null)));
+        Assert.Null(Try(new FederationCommand.AddCluster("eu-2", "eu", ClusterKind.ApacheKafka, "second", ["broker:9092"], null)));
+        Assert.Null(Try(Begin("eu-2")));
+    }
+
+    private Arrival Arrival => _image.MovesOf(Eu, "acme")!.Arrival;
+
+    [Fact]
+    public void A_report_about_an_earlier_step_and_a_step_that_skips_the_hold_are_refused()
+    {
+        var late = Advance(Copying);
+        Assert.Null(Try(late));
+        Assert.Contains("another phase", Try(late), StringComparison.Ordinal);
+        Assert.Contains("cannot go from Copying to Switching", Try(Advance(Switching)), StringComparison.Ordinal);
+        Assert.Contains("is moving to cluster eu-2", Try(new FederationCommand.PlaceTenant("acme", "eu-2")), StringComparison.Ordinal);
+        Assert.Contains("is moving to cluster eu-2", Try(new FederationCommand.RemoveCluster("eu-2")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_old_copy_on_Apache_Kafka_is_given_up_only_by_an_operator_and_never_by_a_restored_ledger()
+    {
+        Switch();
+        Assert.Equal("eu-2", _image.PlacementOf(Eu, "acme"));
+        Assert.Contains("move it back", Try(new FederationCommand.CancelTenantMove("acme", Eu)), StringComparison.Ordinal);
+        Assert.Null(Try(Advance(null)));
+        Assert.False(Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).IsGivenUp);
+        Assert.Contains("--replace", Try(Begin("eu")), StringComparison.Ordinal);
+        Assert.Null(Try(Begin("eu") with { Options = new() { Replaces = true } }));
+        Assert.True(Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).IsGivenUp);
+        Assert.True(RepairRules.AfterRestore(_image).MovesOf(Eu, "acme") is { Move: null, OldCopies.IsEmpty: true });
+    }
+
+    [Fact]
+    public void A_snapshot_has_everything_about_moves()
+    {
+        Switch();
+        Assert.Null(Try(Advance(null)));
+        Assert.Null(Try(Begin("eu") with { Options = new() { Replaces = true } }));
+        var (codec, bytes) = (new ControlCodec(), new ArrayBufferWriter<byte>());
+        codec.WriteImage(bytes, _image);
+        Assert.Equal(JsonSerializer.Serialize(_image.MovedTenants), JsonSerializer.Serialize(codec.ReadImage(bytes.WrittenSpan).MovedTenants));
+    }
+
+    [Theory]
+    [InlineData(3, 8, true, ErrorCode.None)]
+    [InlineData(3, 8, false, ErrorCode.None)]
+    [InlineData(3, 7, true, null)]
+    [InlineData(5, 7, true, ErrorCode.None)]
+    [InlineData(5, 8, true, ErrorCode.TransactionAbortable)]
+    [InlineData(5, 8, false, ErrorCode.None)]
+    [InlineData(5, 6, false, null)]
+    public void A_former_producer_may_repeat_its_last_commit_or_abort_and_a_fenced_one_stays_fenced(short version, short epoch, bool commits, ErrorCode? expected)
+    {
+        Switch();
+        var end = new EndTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = epoch, Committed = commits };
+        Assert.Equal(expected, MovedProducers.Decide(Arrival, end, version)?.Error);
+    }
+
+    [Theory]
+    [InlineData(104, 4)]
+    [InlineData(99, -1)]
+    [InlineData(-1, -1)]
+    public void A_leader_epoch_from_before_the_move_is_not_checked(int shown, int own)
+    {
+        Switch();
+        var fetch = new FetchRequest { Topics = [new() { Partitions = [new() { CurrentLeaderEpoch = shown }] }] };
+        MovedEpochs.ToCluster(Arrival, fetch);
+        Assert.Equal(own, fetch.Topics[0].Partitions[0].CurrentLeaderEpoch);
+    }
+
+    private static FederationCommand.BeginTenantMove Begin(string cluster) => new("acme", cluster, ClusterKind.ApacheKafka, ClusterKind.ApacheKafka, new());
+
+    private FederationCommand.AdvanceTenantMove Advance(TenantMovePhase? phase) => new("acme", Eu, _image.MoveOf(Eu, "acme")!.Step, phase);
+
+    private void Switch() => Assert.All((TenantMovePhase[])[Copying, Holding, Switching, Rejoining], phase => Assert.Null(Try(Advance(phase) with { Notes = Notes })));
+
+    /// <summary>Returns why a command is refused; null if it is not.</summary>
+    private string? Try(FederationCommand command)
+    {
+        (var reply, _image) = FederationLedger.Simulate(_image, command, default);
+        return reply.Message;
+    }
+}

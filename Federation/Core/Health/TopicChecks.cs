@@ -90,12 +90,15 @@ public static class TopicChecks
     private static Finding LossOpen(FederationImage image, FederatedTopic topic, LossReport report)
     {
         var (region, hasReturned) = (report.Home!.Region, report.Evidence == LossEvidence.Return);
-        var (close, place) = ($"`fed moves close {Arguments(topic)} --region {region}`", ClusterFindings.PlaceOf(image, region, topic.Tenant));
+        var close = $"`fed moves close {Arguments(topic)} --region {region}`";
+
+        // A region may have returned with another cluster than the one that had the records.
+        var place = hasReturned ? region.Name : ClusterFindings.PlaceOf(image, region, topic.Tenant);
         return FindingKind.LossOpen.About(
             FindingSubject.Topic(topic.ClusterName),
             report.Fork is { HasLostRecords: true } fork ? $"{topic.ClusterName} lacks {Records(fork.Missing)} that the fork {fork.Topic} in {region} has lost"
                 : $"{topic.ClusterName} may lack records that {region} has acknowledged, because {place} {(hasReturned ? "has lost data" : "has not returned since a failover")}",
-            hasReturned ? (report.Fork is { HasLostRecords: true } ? $"If the disks that had the fork still exist, start {place} with them. Otherwise: " : "")
+            hasReturned ? (report.Fork is { HasLostRecords: true } ? $"If the disks that had the fork still exist, start {region} with them. Otherwise: " : "")
                     + $"`fed moves` shows from which offsets on. Have their producers send them again, and then close the report with {close}."
                 : $"Start all brokers of {region} with their disks. If they are lost, accept that with {close}.");
     }

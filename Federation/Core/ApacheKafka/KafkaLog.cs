@@ -210,6 +210,12 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             yield return Refused((ErrorCode)result.ErrorCode, $"accept the records from offset {End} on", result.RecordErrors.FirstOrDefault()?.BatchIndexErrorMessage ?? result.ErrorMessage);
         }
 
+        // With CreateTime, Kafka gives a time only for a batch that it takes for a repeated one. After a failover, the stored one may be a late batch of the lost home.
+        if (result.LogAppendTimeMs >= 0)
+        {
+            yield return new Fail($"another request has written the records from offset {End} on");
+        }
+
         if (result.BaseOffset != End && Bug != KafkaBug.OffsetNotChecked)
         {
             yield return Stop($"something else has written to the mirror on Apache Kafka: the record of offset {End} has got offset {result.BaseOffset}");

@@ -60,7 +60,10 @@ internal sealed class KafkaChecks(KafkaSimulation world)
         {
             var original = _stored[entry.Value].Entry;
             Invariant.Require("N3", original.IsVisible && original.Transaction is not { IsCommitted: null }, $"record {entry.Value} is copied, but not committed");
-            if (entry.Offset != original.Offset && !IsDisturbed(log))
+
+            // A late batch of a lost home may follow the new home's marker. The mirror then differs, and its link has to notice that.
+            var isLost = _stored[entry.Value] is var written && written.Failovers < Failovers && !IsAtHome(written);
+            if (entry.Offset != original.Offset && !IsDisturbed(log) && !isLost)
             {
                 // A client's write has shifted the record in a mirror that has become the home since.
                 Invariant.Require(

@@ -44,6 +44,14 @@ public sealed class KafkaLogTests
         Assert.Equal(2, _stored.End);
     }
 
+    [Fact]
+    public void A_batch_that_Kafka_takes_for_a_repeated_one_does_not_count_as_written()
+    {
+        Assert.Null(Append(offset: 0, logStart: 0));
+        Assert.Null(Append(offset: 1, logStart: 0, new KafkaLog(_machine, _topic, 0), from: 1));
+        Assert.Equal("another request has written the records from offset 1 on", Append(offset: 1, logStart: 0, from: 1));
+    }
+
     [Theory]
     [InlineData(Limits.MaxKafkaGap + 1, 0)]
     [InlineData(Limits.MaxKafkaLogStart + 1, Limits.MaxKafkaLogStart + 1)]

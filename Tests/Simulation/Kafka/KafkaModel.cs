@@ -186,9 +186,11 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
     private ProduceResponse.TopicProduceResponse.PartitionProduceResponse Produce(ProduceRequest.TopicProduceData topic)
     {
         var log = Topics.GetValueOrDefault(topic.Name)?.Id == topic.TopicId ? Find(topic.Name, topic.PartitionData[0].Index) : null;
-        var offset = -1L;
+        var (offset, end) = (-1L, log?.End);
         var error = Append(log, () => (log!.Produce(topic.PartitionData[0].Records.Memory.Span, AppendTimeOf(topic.Name)) is var result && (offset = result.Offset) >= 0 ? ErrorCode.None : result.Error));
-        return new() { ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1 };
+
+        // For a repeated batch, Kafka answers with the time of the stored one.
+        return new() { ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1, LogAppendTimeMs = offset < end ? wallMs() : -1 };
     }
 
     /// <summary>Each marker is appended by itself. The answer has only the result of the last one.</summary>

@@ -12,7 +12,7 @@ public sealed class KafkaSimulationTests(ITestOutputHelper output)
         [KafkaBug.MarkersRepeatable] = 5,
         [KafkaBug.BatchesRepeatable] = 1,
         [KafkaBug.OffsetNotChecked] = 15,
-        [KafkaBug.GatewaysNotAwaited] = 21,
+        [KafkaBug.GatewaysNotAwaited] = 68,
         [KafkaBug.TransactionsNotEnded] = 9,
         [KafkaBug.DrainNotCompared] = 160,
         [KafkaBug.ForkDeleted] = 32,

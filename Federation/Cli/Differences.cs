@@ -10,7 +10,10 @@ internal static class Differences
 
     /// <summary>A bundle has no topic on Apache Kafka.</summary>
     public static Task OfMoveAsync(ControlClient client, MoveBody move, CancellationToken cancel) => move.Bundle is not null ? Task.CompletedTask : SayAsync(
-        client, move.Tenant, [.. (move.Topics ?? []).Select(static topic => ("topic", (string?)topic)), ("from", move.From), ("to", move.To), ("failover", move.Failover ? "true" : null)], cancel);
+        client,
+        move.Tenant,
+        [.. (move.Topics ?? []).Select(static topic => ("topic", (string?)topic)), ("from", move.From), ("cluster", move.Cluster), ("to", move.To), ("failover", move.Failover ? "true" : null)],
+        cancel);
 
     private static async Task SayAsync(ControlClient client, string? tenant, IEnumerable<(string Name, string? Value)> parameters, CancellationToken cancel)
     {

@@ -232,6 +232,9 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
 
             // Ask the mirrors' regions in parallel with the home, so that the request does not have to wait later until an unreachable region times out.
             var mirrors = WhyNotMirroredAsync(wanted, cancel);
+
+            // The federation's own set-ups go on without a mirror whose name is taken. A finding reports it.
+            var taken = TakenNames.ReadAsync(ledger.Image, adopt && !mustExist ? wanted with { Mirrors = [] } : wanted, options, cancel);
             var verdict = await home.TryTopicAsync(wanted, cancel).ConfigureAwait(false);
             if (verdict.Error == ErrorCode.TopicAlreadyExists && adopt)
             {
@@ -246,7 +249,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
                 return new(FederationError.NotFound, $"tenant {wanted.Tenant} has no topic {wanted.Name} in {wanted.Home} to adopt; without --adopt, the command creates one", null, true);
             }
 
-            if (await mirrors.ConfigureAwait(false) is { } refusal)
+            if ((await mirrors.ConfigureAwait(false) ?? (await taken.ConfigureAwait(false)).WhyRefused(verdict)) is { } refusal)
             {
                 return refusal;
             }
@@ -307,7 +310,7 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
             ? create with { Mirrors = [.. wanted.Mirrors.Where(mirror => !refusals.ContainsKey(mirror)).Select(static mirror => mirror.Name)] }
             : create;
 
-    private static async Task<ControlOutcome?> WhyNotMirroredAsync(FederatedTopic topic, IRegionPeer region, CancellationToken cancel)
+    private async Task<ControlOutcome?> WhyNotMirroredAsync(FederatedTopic topic, IRegionPeer region, CancellationToken cancel)
     {
         try
         {
@@ -381,12 +384,13 @@ public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
     }
 
     /// <summary>Throws <see cref="IOException"/> if the cluster could not decide: then nothing is wrong with the topic, and the request may be repeated.</summary>
-    private static ControlOutcome Refused(FederatedTopic topic, RegionId region, TopicVerdict verdict)
+    private ControlOutcome Refused(FederatedTopic topic, RegionId region, TopicVerdict verdict)
     {
         var why = (verdict.Message ?? verdict.Error.ToString()).Replace(QualifiedName.PrefixOf(topic.Tenant), "", StringComparison.Ordinal);
+        var place = Core.Health.ClusterFindings.PlaceOf(ledger.Image, region, topic.Tenant);
         return verdict.Error is ErrorCode.RequestTimedOut or ErrorCode.NotController or ErrorCode.KafkaStorageError
-            ? throw new IOException($"the cluster of {region} cannot create topics at the moment: {why}")
-            : new(verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid, $"{region} refuses the topic: {why}", null, true);
+            ? throw new IOException($"{(place == region.Name ? $"the cluster of {region}" : place)} cannot create topics at the moment: {why}")
+            : new(verdict.Error == ErrorCode.TopicAlreadyExists ? FederationError.Conflict : FederationError.Invalid, $"{place} refuses the topic: {why}", null, true);
     }
 
     private Task<bool> IsReadyInTimeAsync(FederatedTopic topic, MirrorCatchUp? catchUp, CancellationToken cancel) => InTimeAsync(

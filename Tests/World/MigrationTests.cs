@@ -96,7 +96,7 @@ public sealed class MigrationTests : IAsyncDisposable
         }
 
         var refused = await Run.AsyncToEnd("dotnet", [Run.Fed, "tenant", "clean-up", "legacy", "--cluster", "old", "--url", federation.Url("eu")], Wait.Limit, null, null);
-        Assert.Contains("a client has written 1 record(s) to legacy.plain on old", refused.Errors, StringComparison.Ordinal);
+        Assert.Contains("a client has written 1 record(s) to plain on old", refused.Errors, StringComparison.Ordinal);
         await federation.FedAsync("eu", "tenant", "clean-up", "legacy", "--cluster", "old", "--accept-loss");
     }
 

@@ -31,9 +31,9 @@ internal static class MoveEndpoints
                 ListOf(items, evidence) with { Forks = evidence == true ? Array.FindAll(forks.List(tenant), fork => caller.Sees(fork.Tenant)) : null, Page = page }, MoveJson.Default.MoveList);
         }).Produces<MoveList>().For(Scope.Filtered);
         app.MapMethods("/v1/differences", Reads.Methods, async (
-            Caller caller, string? tenant, string[]? mirror, string[]? topic, string? from, string? to, bool? failover, CancellationToken cancel) =>
+            Caller caller, string? tenant, string[]? mirror, string[]? topic, string? from, string? cluster, string? to, bool? failover, CancellationToken cancel) =>
         {
-            var move = new MoveBody { Tenant = caller.Choose(tenant), Topics = topic, From = from, To = to, Failover = failover == true };
+            var move = new MoveBody { Tenant = caller.Choose(tenant), Topics = topic, From = from, Cluster = cluster, To = to, Failover = failover == true };
             return Results.Json(new DifferenceList(await control.DifferencesAsync(move, mirror ?? [], cancel).ConfigureAwait(false)), MoveJson.Default.DifferenceList);
         }).Produces<DifferenceList>().For(Scope.Filtered);
         app.MapPost("/v1/moves", (Caller caller, MoveBody body, bool? evidence, bool? staying, CancellationToken cancel) =>

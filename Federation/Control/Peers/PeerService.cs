@@ -141,7 +141,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         try
         {
             var verdict = await region.TryTopicAsync(topic, context.CancellationToken).ConfigureAwait(false);
-            var reply = new TopicReply { Error = (int)verdict.Error, Partitions = verdict.Partitions };
+            var reply = new TopicReply { Error = (int)verdict.Error, Partitions = verdict.Partitions, TopicId = $"{verdict.TopicId}" };
             if (verdict.Message is not null)
             {
                 reply.Message = verdict.Message;

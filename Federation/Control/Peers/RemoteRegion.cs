@@ -145,7 +145,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
         try
         {
             var reply = await channel.Client.TryTopicAsync(request, deadline: Deadline(TryLimit), cancellationToken: cancel).ConfigureAwait(false);
-            return new((ErrorCode)reply.Error, reply.HasMessage ? reply.Message : null, reply.Partitions);
+            return new((ErrorCode)reply.Error, reply.HasMessage ? reply.Message : null, reply.Partitions) { TopicId = Guid.TryParse(reply.TopicId, out var id) ? id : null };
         }
         catch (RpcException e)
         {

@@ -58,7 +58,11 @@ public sealed record RegionReport(IReadOnlyList<PartitionMirrorStatus> Mirrors, 
 
 /// <summary>A cluster's answer to whether it would create a topic. UNSUPPORTED_VERSION: it cannot have a replica of such a topic.</summary>
 /// <param name="Partitions">With TOPIC_ALREADY_EXISTS, the number of partitions of the existing topic; else 0.</param>
-public sealed record TopicVerdict(ErrorCode Error, string? Message, int Partitions);
+public sealed record TopicVerdict(ErrorCode Error, string? Message, int Partitions)
+{
+    /// <summary>With TOPIC_ALREADY_EXISTS, the id of the existing topic; null if the region does not say.</summary>
+    public Guid? TopicId { get; init; }
+}
 
 /// <summary>A cluster's answer to a change of a topic's settings.</summary>
 /// <param name="Configs">The topic's own settings, without the cluster's defaults; empty with an error.</param>

@@ -187,7 +187,7 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
         }
 
         var (_, present) = await cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);
-        return new(error, message, present?.Partitions ?? 0);
+        return new(error, message, present?.Partitions ?? 0) { TopicId = present?.Id };
     }
 
     public Task<SettingsAnswer> AlterSettingsAsync(string clusterName, IReadOnlyDictionary<string, string?> changes, bool validateOnly, CancellationToken cancel) =>

@@ -14,11 +14,12 @@ namespace Federation.Control.Topics;
 internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(500);
 
     /// <summary>What is still missing, for the operator; null if nothing is.</summary>
     public string? Missing { get; private set; }
 
-    /// <summary>Returns when all mirrors have caught up. Throws <see cref="IOException"/> when a region does not answer.</summary>
+    /// <summary>Returns when all mirrors have caught up. Throws <see cref="IOException"/> when a region does not report its mirrors.</summary>
     public async Task WaitAsync(CancellationToken cancel)
     {
         foreach (var region in topic.Mirrors)
@@ -60,7 +61,7 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
 
     private async Task OffsetsAsync(RegionId region, Dictionary<int, long> ends, CancellationToken cancel)
     {
-        Missing = $"the committed offsets of {topic.Home} and {region} cannot be compared";
+        Missing = $"the committed offsets of {topic.Home} and {region} are not compared yet";
         var wanted = (await ReadAsync(topic.Home, cancel).ConfigureAwait(false))
             .SelectMany(group => PositionsOf(group.Value).Select(at => (Group: group.Key, at.Partition, Offset: Math.Min(at.Offset, ends.GetValueOrDefault(at.Partition))))).ToList();
         while (wanted.Count > 0)
@@ -80,9 +81,25 @@ internal sealed class MirrorCatchUp(FederatedTopic topic, Func<RegionId, IRegion
 
     private IEnumerable<GroupPosition> PositionsOf(GroupInRegion group) => group.Positions.Where(position => position.Topic == topic.Name && position.Offset >= 0);
 
-    private async Task<Dictionary<string, GroupInRegion>> ReadAsync(RegionId region, CancellationToken cancel) =>
-        (await PeerOf(region).ReadGroupsAsync(topic.Tenant.Name, null, cancel).ConfigureAwait(false)).Groups
-            .DistinctBy(static group => group.Name).ToDictionary(static group => group.Name, static group => group.Regions[0]);
+    /// <summary>A cluster lists no groups while it creates or loads its coordinators, as it does for its first mirror. So this asks again.</summary>
+    private async Task<Dictionary<string, GroupInRegion>> ReadAsync(RegionId region, CancellationToken cancel)
+    {
+        var peer = PeerOf(region);
+        while (true)
+        {
+            try
+            {
+                return (await peer.ReadGroupsAsync(topic.Tenant.Name, null, cancel).ConfigureAwait(false)).Groups
+                    .DistinctBy(static group => group.Name).ToDictionary(static group => group.Name, static group => group.Regions[0]);
+            }
+            catch (IOException e)
+            {
+                Missing = $"the committed offsets of {region} cannot be read: {e.Message}";
+            }
+
+            await Task.Delay(AskAgainAfter, clock.Provider, cancel).ConfigureAwait(false);
+        }
+    }
 
     private IRegionPeer PeerOf(RegionId region) => peerOf(region) ?? throw new IOException(TopicStates.NotHere(region));
 }

@@ -359,7 +359,10 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
 
     private Fail Refused(ErrorCode error, string what, string? message)
     {
-        var text = $"Apache Kafka does not {what}: {error}{(message is null ? "" : $" ({message})")}";
+        // With cleanup.policy=delete alone, retention would delete the old records of a compacted topic.
+        const string ForKeys = ". Turn compaction off for the source's topic until it is copied: set cleanup.policy=delete together with retention.ms=-1 and retention.bytes=-1";
+        var lacksKey = error == ErrorCode.InvalidRecord && message?.Contains("without key", StringComparison.Ordinal) == true;
+        var text = $"Apache Kafka does not {what}: {error}{(message is null ? "" : $" ({message})")}{(lacksKey ? ForKeys : "")}";
         return error is ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.PolicyViolation
             or ErrorCode.UnsupportedCompressionType or ErrorCode.TopicAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed ? Refuse(text) : new(text);
     }

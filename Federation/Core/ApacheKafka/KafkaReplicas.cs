@@ -42,16 +42,17 @@ public sealed class KafkaReplicas
     /// <summary>Why a mirror does not exist yet, by the topic's name on the clusters. Thread-safe.</summary>
     public IReadOnlyDictionary<string, string> Problems => _problems;
 
-    /// <summary>The procedure that creates a topic for a mirror. It takes over one with that name only if it has never had a record, as after an interrupted attempt.</summary>
+    /// <summary>The procedure that creates a topic for a mirror. It takes over one with that name only if an interrupted attempt has left it, and it has had no record.</summary>
     public static IEnumerable<RegionCall> Create(FederatedTopic topic, KafkaTopic kafka)
     {
-        yield return All.One(kafka.Create(topic.Partitions));
+        var isOwn = false;
+        yield return All.One(kafka.Create(topic.Partitions, own => isOwn = own));
         for (var looks = 0; ; looks++)
         {
             yield return kafka.ReadOffsets(LogPlace.End, out var ends);
-            if (Array.Exists(ends, static end => end > 0) || ends.Length > topic.Partitions)
+            if (!isOwn || Array.Exists(ends, static end => end > 0) || ends.Length > topic.Partitions)
             {
-                yield return new Fail($"Apache Kafka has another topic {topic.ClusterName}, which is left unchanged. Save its records, and delete it on that cluster");
+                yield return new Fail($"Apache Kafka has another topic {topic.Name} of tenant {topic.Tenant}, which is left unchanged. Save its records, and delete it on that cluster");
             }
 
             if (!ends.Contains(-1))

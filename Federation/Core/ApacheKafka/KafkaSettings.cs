@@ -15,6 +15,13 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     internal const string TimestampType = "message.timestamp.type";
     internal const string CreateTime = "CreateTime";
 
+    /// <summary>
+    /// This setting marks a topic that the federation has just created. It has no effect without compaction. The topic loses it when it gets its settings, so only after
+    /// the ledger has its id.
+    /// </summary>
+    internal const string Mark = "delete.retention.ms";
+    internal const string MarkValue = "86400031";
+
     private const short DescribeVersion = 4;
     private const short AlterVersion = 1;
     private const sbyte TopicResource = 2;
@@ -74,6 +81,15 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
             yield return _leftOut.Contains(TimestampType) ? new Fail($"Apache Kafka does not accept {TimestampType}={type} for {topic.Name}")
                 : new All(topic.Leaders.OfType<DnsEndPoint>().Distinct().Select(leader => AwaitBroker(leader, type)));
         }
+    }
+
+    /// <summary>The procedure that reads whether a topic has the <see cref="Mark"/>.</summary>
+    internal static IEnumerable<RegionCall> ReadMark(KafkaTopic topic, Action<bool> result)
+    {
+        var settings = new KafkaSettings(topic, ForMirrors);
+        var describe = settings.Describe(null);
+        yield return describe;
+        result(settings.SettingsIn(describe).Exists(static setting => setting.Name == Mark && Own(setting) == MarkValue));
     }
 
     private static string? Own(DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult setting) => setting.ConfigSource == OwnSetting ? setting.Value : null;

@@ -106,13 +106,21 @@ public sealed class KafkaTopic(string name)
     }
 
     /// <summary>Creates the topic for a mirror, and waits until the brokers know it. It succeeds also if a topic has the name: check which one that is.</summary>
-    public IEnumerable<RegionCall> Create(int partitions)
+    /// <param name="isOwn">Gets whether this call or an interrupted one has created the topic.</param>
+    public IEnumerable<RegionCall> Create(int partitions, Action<bool> isOwn)
     {
         var create = Creation(partitions, validateOnly: false);
         yield return create;
         var result = create.Answer.Topics[0];
         yield return (ErrorCode)result.ErrorCode is ErrorCode.None or ErrorCode.TopicAlreadyExists ? All.One(FindUntil(() => Id != Guid.Empty))
             : new Fail($"Apache Kafka does not create {name}: {result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}"}");
+        if (result.ErrorCode == 0)
+        {
+            isOwn(true);
+            yield break;
+        }
+
+        yield return All.One(KafkaSettings.ReadMark(this, isOwn));
     }
 
     /// <summary>Adds partitions if the topic has fewer.</summary>
@@ -196,7 +204,12 @@ public sealed class KafkaTopic(string name)
             Name = name,
             NumPartitions = partitions,
             ReplicationFactor = -1,
-            Configs = [new() { Name = "cleanup.policy", Value = "delete" }, new() { Name = KafkaSettings.TimestampType, Value = KafkaSettings.CreateTime }],
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "delete" },
+                new() { Name = KafkaSettings.TimestampType, Value = KafkaSettings.CreateTime },
+                new() { Name = KafkaSettings.Mark, Value = KafkaSettings.MarkValue },
+            ],
         };
         return new(null, new() { TimeoutMs = TimeoutMs, ValidateOnly = validateOnly, Topics = [topic] }, CreateVersion);
     }

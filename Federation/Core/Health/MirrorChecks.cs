@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.Mirroring;
 using Federation.Core.Verification;
 using Kernel.Ids;
@@ -22,19 +23,23 @@ public static class MirrorChecks
             FindingSubject.OwnRegion, $"{Count(same.Count(), "partition")} may not be mirrored: {same.Key}") with { Partitions = same.Count() }),
         .. mirrors.Where(static mirror => mirror.Fault is not (MirrorFault.Link or MirrorFault.Process) && (mirror.Error is not null || mirror.LagMs > MaxLagMs))
             .GroupBy(static mirror => (mirror.Topic, mirror.Fault))
-            .Select(same => OfTopic([.. same], image.Topics.GetValueOrDefault(same.Key.Topic)) with { Partitions = same.Count() }),
+            .Select(same => OfTopic([.. same], image) with { Partitions = same.Count() }),
     ];
 
     /// <summary>The finding for the partitions of a mirror in which a comparison has found other records than the home has.</summary>
     /// <param name="partition">The first of these partitions.</param>
     /// <param name="difference">How this partition differs.</param>
     public static Finding Differs(FederatedTopic topic, string region, int partitions, int partition, LogDifference difference) =>
+        Differs(FederationImage.Empty, topic, region, partitions, partition, difference);
+
+    /// <inheritdoc cref="Differs(FederatedTopic, string, int, int, LogDifference)"/>
+    public static Finding Differs(FederationImage image, FederatedTopic topic, string region, int partitions, int partition, LogDifference difference) =>
         FindingKind.MirrorDiffers.About(
             FindingSubject.Topic(topic.ClusterName),
             $"mirror of {topic.ClusterName}-{partition} from {topic.Home}{Others(partitions)}: {difference.Describe(topic.Home.Name, region)}",
             difference.Kind is DifferenceKind.DamagedInHome
                 ? $"Keep the mirror: it has the intact records. Make it the home with `fed topic move {Arguments(topic)} --to {region}`, then run `fed mirror verify {Arguments(topic)}`."
-                : Rebuild(topic.ClusterName, region, topic)) with { Partitions = partitions };
+                : Rebuild(image, topic.ClusterName, region, topic)) with { Partitions = partitions };
 
     /// <summary>The finding for a link whose bandwidth limit has delayed records without a pause; null if that has not lasted long.</summary>
     /// <param name="tenants">Those whose records wait now.</param>
@@ -54,21 +59,24 @@ public static class MirrorChecks
             $"Start the link of {source}, or repair the network from {region} to it. The mirrors then catch up by themselves.") with { Partitions = mirrors.Count };
     }
 
-    private static Finding OfTopic(List<PartitionMirrorStatus> mirrors, FederatedTopic? topic)
+    private static Finding OfTopic(List<PartitionMirrorStatus> mirrors, FederationImage image)
     {
+        var topic = image.Topics.GetValueOrDefault(mirrors[0].Topic);
         var first = mirrors[0].Error is null ? mirrors.MaxBy(static mirror => mirror.LagMs)! : mirrors[0];
         var subject = FindingSubject.Topic(first.Topic);
         var evidence = $"mirror of {first.Topic}-{first.Partition} from {first.SourceRegion}{Others(mirrors.Count)}: "
             + (first.Error ?? $"{first.LagMs / 1000} s and {Count(first.LagRecords, "record")} behind");
         return first.Fault switch
         {
+            MirrorFault.Diverged when topic?.IsOnKafka(new(first.Region)) == true => FindingKind.MirrorDiverged.About(
+                subject, evidence, $"Wait a minute: `fed moves` then shows the mirror's own records as a fork. Otherwise repair it by hand. {Rebuild(image, first.Topic, first.Region, topic)}"),
             MirrorFault.Diverged => FindingKind.MirrorDiverged.About(
-                subject, evidence, $"Wait a minute: the regions usually repair this by themselves. Otherwise repair it by hand. {Rebuild(first.Topic, first.Region, topic)}"),
+                subject, evidence, $"Wait a minute: the regions usually repair this by themselves. Otherwise repair it by hand. {Rebuild(image, first.Topic, first.Region, topic)}"),
             MirrorFault.NameTaken => FindingKind.MirrorNameTaken.About(
                 subject,
                 evidence,
                 $"{(topic is null ? "" : $"{RepairRules.HowToAdopt(topic)} Otherwise: ")}{first.Region} may have the only copy of the records in its topic {first.Topic}. "
-                    + $"First save them with a consumer there. {DeleteLocally(first.Topic, first.Region)}"),
+                    + $"First save them with a consumer there. {DeleteLocally(image, first.Topic, first.Region)}"),
 
             // Such a region can be among a topic's mirrors if it did not answer when the topic was created. With another mirror, nothing is at risk.
             MirrorFault.Unsupported when topic is { Mirrors.Length: > 1 } =>
@@ -84,12 +92,15 @@ public static class MirrorChecks
 
     private static string Others(int partitions) => partitions == 1 ? "" : $" and {Count(partitions - 1, "other partition")}";
 
-    private static string Rebuild(string clusterName, string region, FederatedTopic? topic) =>
+    private static string Rebuild(FederationImage image, string clusterName, string region, FederatedTopic? topic) =>
         $"Do not use `fed topic delete`: {region} may have the only copy of some records. `fed mirror verify {Arguments(topic)}` shows from which offsets on. "
-        + $"First save these records with a consumer in {region}. {DeleteLocally(clusterName, region)}";
+        + $"First save these records with a consumer in {region}. {DeleteLocally(image, clusterName, region)}";
 
     // Kafka's tool takes a regular expression. With plain dots, it would also delete orders-eu for orders.eu.
-    private static string DeleteLocally(string clusterName, string region) =>
-        $"Then run `kafka-topics.sh --delete --topic '{clusterName.Replace(".", "\\.", StringComparison.Ordinal)}'` against a broker of {region}. "
-        + "With the next record, the link copies the topic from its home again.";
+    private static string DeleteLocally(FederationImage image, string clusterName, string region)
+    {
+        var cluster = image.PlacementOf(new(region), QualifiedName.Parse(clusterName).Tenant);
+        return $"Then run `kafka-topics.sh --delete --topic '{ImportRules.NameOn(image, cluster, clusterName).Replace(".", "\\.", StringComparison.Ordinal)}'` against a broker of {cluster}. "
+            + "With the next record, the link copies the topic from its home again.";
+    }
 }

@@ -14,6 +14,14 @@ public static class ImportRules
     /// <summary>The cluster from which a tenant was imported, also if it has moved since; null if there is none.</summary>
     public static FederatedCluster? OriginOf(FederationImage image, string tenant) => image.Clusters.Values.FirstOrDefault(cluster => cluster.Owner == tenant);
 
+    /// <summary>The name that an operator needs for a topic or group at a cluster's own brokers. On an imported cluster, the qualified name may be that of another topic.</summary>
+    public static string NameOn(FederationImage image, string cluster, string qualified)
+    {
+        // Names like those of the cluster's internal topics keep their prefix.
+        var (tenant, name) = QualifiedName.Parse(qualified);
+        return image.FindCluster(cluster)?.Owner == tenant && name != FederatedTopic.SchemaLogName && !name.StartsWith("__", StringComparison.Ordinal) ? name : qualified;
+    }
+
     /// <summary>Why a tenant cannot move to a cluster with its bundles; null if it can.</summary>
     public static string? WhyNoBundles(FederationImage image, FederatedCluster cluster, string tenant) =>
         image.BundlesOf(tenant).Any(bundle => image.LogOf(bundle).IsIn(cluster.Region)) ? WhyNoBundle(cluster) : null;
@@ -53,6 +61,14 @@ public static class ImportRules
 
         return created with { Records = [.. records, .. created.Records.Skip(1)] };
     }
+
+    /// <summary>Why a tenant's imported cluster cannot be released yet; null if it can. A mirror there has other settings than its home, and may lack its last records.</summary>
+    internal static string? WhyNotReleased(FederationImage image, TenantId tenant) =>
+        OriginOf(image, tenant.Name) is { Region: var region } cluster && image.PlacementOf(region, tenant.Name) == cluster.Name
+        && image.TopicsOf(tenant).FirstOrDefault(topic => topic.Mirrors.Contains(region) || (topic.Home == region && topic.IsPromoting)) is { } mirrored
+            ? $"cluster {cluster.Name} has only a mirror of topic {mirrored.Name}, which would keep a mirror's settings, and may lack the last records. "
+                + $"First move the homes of such topics there: `fed topic move {mirrored.Name} --tenant {tenant} --to {region}`"
+            : null;
 
     /// <summary>
     /// The records that precede the deletion of an imported tenant. They place it on another cluster, so the workers of its own one never see the deletion or its topics'

@@ -108,6 +108,11 @@ public sealed class HomeTasks
 
                 yield return new Pause(RetryAfter);
             }
+            else
+            {
+                // The task may go on for long, as that of a fork on Apache Kafka does.
+                _problems = _problems.Remove(name);
+            }
         }
 
         _running.Remove(name);

@@ -248,7 +248,10 @@ public sealed class ReplicaChecks
 
         var links = new ReadReports([region]);
         yield return links;
-        foreach (var topic in mirrored.Where(topic => links.Result.Of(topic, region).Any(static mirror => mirror.State == MirrorState.Failed)))
+
+        // A link that has found a client's write on Apache Kafka opens the mirror again, and fails no more until the home gets a record.
+        foreach (var topic in mirrored.Where(topic => links.Result.Of(topic, region)
+            .Any(mirror => mirror.State == MirrorState.Failed || (mirror.Fault == MirrorFault.Diverged && topic.IsOnKafka(region)))))
         {
             if (IsCurrent(topic) && round.Replicas.GetValueOrDefault(topic.HomeId!.Value) is { IsComplete: true } own)
             {

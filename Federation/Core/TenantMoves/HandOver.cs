@@ -82,7 +82,7 @@ internal sealed class HandOver(MoveRun run, TopicCopies topics, GroupCopies grou
     }
 
     private All RefuseDirectWrites(List<string> written) => All.Calls(written.Count == 0 || run.Bug == MoveBug.DirectWritesIgnored ? []
-        : [new Fail($"a client writes to {MovePlan.Named(written)} on {run.From} directly. Connect it to the gateways, or stop it")]);
+        : [new Fail($"a client writes to {MovePlan.NamedOn(run.Machine.Image, run.From, written)} on {run.From} directly. Connect it to the gateways, or stop it")]);
 
     /// <summary>Members cannot commit on a cluster that does not know them, so they would read these records again.</summary>
     private IEnumerable<RegionCall> AwaitCommits()
@@ -156,7 +156,8 @@ internal sealed class HandOver(MoveRun run, TopicCopies topics, GroupCopies grou
             var sums = first.Groups.Result.ToDictionary(static group => group.Name, GroupCopies.SumOf);
             if (now.Groups.Result.FirstOrDefault(group => GroupCopies.CommitsHere(group, run.Machine.Image) && GroupCopies.SumOf(group) > sums.GetValueOrDefault(group.Name)) is { } reader)
             {
-                yield return new Fail($"a member of group {reader.Name} commits offsets on {run.From} directly. Connect it to the gateways, or stop it");
+                yield return new Fail($"a member of group {MovePlan.NamedOn(run.Machine.Image, run.From, [reader.Name])} commits offsets on {run.From} directly. "
+                    + "Connect it to the gateways, or stop it");
             }
 
             if (again.Result.Except(ids).FirstOrDefault() is { } changed && run.Bug != MoveBug.TransactionsNotAwaited)

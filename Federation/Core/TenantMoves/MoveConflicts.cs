@@ -15,9 +15,9 @@ internal static class MoveConflicts
                 ? $"bundle {bundle.Name} cannot move, because its commit log depends on the cluster's coordinators. Delete it with `fed bundle delete`, which keeps its topics, "
                     + "and create it again after the move"
             : topic.IsIn(region) && ClusterAbilities.Of(target).WhyNoReplica(topic, isInBundle: false) is { } why ? $"topic {topic.Name} cannot move to Apache Kafka: {why}"
-            : topic.CutOf(region) is not null ? $"{region} has not set its own records of topic {topic.Name} aside since the last failover; `fed status` says more"
             : topic.Forks.FirstOrDefault(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded }) is { } kept
                 ? $"{region} keeps records of topic {topic.Name} as {kept.Topic}. Settle them with `fed moves reconcile` and `fed moves discard` first"
+            : topic.CutOf(region) is not null ? $"{region} has not compared its records of topic {topic.Name} with the home's yet; `fed status` says more"
             : LossRules.Open(topic).Any(report => report.Home?.Region == region) ? $"topic {topic.Name} has an open loss report about {region}; `fed moves` shows it"
             : topic.FormerMirrorIn(region)?.HasReplica() == true ? $"{region} has not deleted its removed mirror of topic {topic.Name} yet"
             : null).FirstOrDefault(static why => why is not null);

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Importing;
 using Federation.Core.RegionControl;
 using Kernel;
 using Kernel.Ids;
@@ -62,12 +63,31 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     internal static string Named(IEnumerable<string> names) => names.Take(MaxNamed + 1).ToList() is var some && some.Count > MaxNamed
         ? $"{string.Join(", ", some.Take(MaxNamed))}, …" : string.Join(", ", some);
 
+    /// <summary>Some topics or groups, as a cluster's own brokers name them.</summary>
+    internal static string NamedOn(FederationImage image, string cluster, IEnumerable<string> names) => Named(names.Select(name => ImportRules.NameOn(image, cluster, name)));
+
+    /// <summary>The settings to try on the target: each value of those that decide which records are deleted, and one value of each other one.</summary>
+    internal static List<KeyValuePair<string, string>> SettingsToTry(IEnumerable<SampledTopic> topics) =>
+    [
+        .. topics.SelectMany(static topic => topic.Settings.Concat(topic.Defaults.Where(static setting => KeepsRecords(setting.Key))))
+            .DistinctBy(static setting => (setting.Key, KeepsRecords(setting.Key) ? setting.Value : null)),
+    ];
+
+    /// <summary>Without such a setting, the target's default would delete records after the move. Null if the target accepts them all.</summary>
+    internal static string? WhyNotKept(string cluster, IEnumerable<KeyValuePair<string, string>> settings, IEnumerable<TopicTrial> trials) => settings.Zip(trials)
+        .Where(static tried => KeepsRecords(tried.First.Key) && tried.Second.Error is ErrorCode.InvalidConfig or ErrorCode.PolicyViolation)
+        .Select(tried => $"{cluster} does not accept {tried.First.Key}={tried.First.Value}, and might delete records that are kept now. "
+            + $"Give the topics a value that it accepts: {tried.Second.Message ?? $"{tried.Second.Error}"}").FirstOrDefault();
+
+    private static bool KeepsRecords(string setting) => setting is "cleanup.policy" or "retention.ms" or "retention.bytes";
+
     private string? WhyNotCopied(ClusterTopics source, ClusterTopics target, ClusterKind kind)
     {
         var (old, topics) = (machine.Image.OldCopyOn(machine.Image.FindCluster(to)!, tenant.Name), source.Topics.Values);
         var others = target.Topics.Values.Where(topic => old?.Topics.GetValueOrDefault(topic.Name)?.SourceId != topic.Id).Select(static topic => topic.Name).ToList();
-        return others.Count > 0 ? $"{to} has topics of tenant {tenant} that no move has left there: {Named(others)}. A move never replaces them: save their records, and delete them on that cluster"
-            : old is { AcceptsLoss: false } && OldCopies.WhyWritten(tenant, old, target) is { } written ? written
+        return others.Count > 0 ? $"{to} has topics of tenant {tenant} that no move has left there: {NamedOn(machine.Image, to, others)}. "
+                + "A move never replaces them: save their records, and delete them on that cluster"
+            : old is { AcceptsLoss: false } && OldCopies.WhyWritten(machine.Image, tenant, old, target) is { } written ? written
             : topics.Count > TenantMoveLimits.MaxTopics ? $"a tenant that moves has at most {TenantMoveLimits.MaxTopics} topics"
             : topics.FirstOrDefault(static topic => topic.Name.Length > Limits.MaxTopicNameChars) is { } named
                 ? $"with the tenant's prefix, the name of {named.Name} is longer than {Limits.MaxTopicNameChars} characters"
@@ -82,7 +102,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         var plain = new TryTopics([.. topics.Select(static topic => new TriedTopic(topic.Name, topic.Logs.Length, topic.Settings.Clear()))]) { Cluster = to };
 
         // Settings are tried under other names, because an old copy has the topics' own.
-        var settings = topics.SelectMany(static topic => topic.Settings).DistinctBy(static setting => setting.Key).ToList();
+        var settings = SettingsToTry(topics);
         var single = new TryTopics([.. settings.Select((setting, i) => new TriedTopic($"{defaults.Topics[0].Name}-{i}", 1, new Dictionary<string, string>([setting])))]) { Cluster = to };
         yield return All.Calls([defaults, plain, single]);
         if (plain.Result.Concat(defaults.Result).FirstOrDefault(static trial => trial.Error is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)) is { } refused)
@@ -97,7 +117,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
             _refusal ??= $"{to} gives topics {gets} replica(s), and they have up to {had} on {From}. Raise default.replication.factor on {to}";
         }
 
-        var leftOut = settings.Where((_, i) => single.Result[i].Error != ErrorCode.None).Select(static setting => setting.Key).ToList();
+        _refusal ??= WhyNotKept(to, settings, single.Result);
+        var leftOut = settings.Where((_, i) => single.Result[i].Error != ErrorCode.None).Select(static setting => setting.Key).Distinct().ToList();
         Note(gets > 0 && gets < had, $"topics get {gets} replica(s) on {to}, and have up to {had} on {From}");
         Note(leftOut.Count > 0, $"{to} may not accept these settings of topics, which are then left out: {string.Join(", ", leftOut)}");
         var kept = DefaultsToKeep(source, defaults.Result[0]);
@@ -148,7 +169,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         Note(source == ClusterKind.ApacheKafka, $"Apache Kafka cannot refuse clients that bypass the gateways. If they write to {From} after the switch, `fed status` reports it");
         Note(ids > 0, "a transactional producer may have to abort its first transaction after the switch, and then continues");
         Note(ids > TenantMoveLimits.MaxIds, $"only the producers of the {TenantMoveLimits.MaxIds} most recently used transactional ids continue; the others have to be created again");
-        Note(machine.Image.FindCluster(From)?.Owner is not null, $"the topic _schemas of another schema registry is not the tenant's, and stays on {From}");
+        Note(machine.Image.FindCluster(From)?.Owner is not null, $"if another schema registry has its topic _schemas on {From}, that topic stays there");
     }
 
     private void Note(bool applies, string text)

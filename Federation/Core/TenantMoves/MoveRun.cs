@@ -75,7 +75,7 @@ internal sealed class MoveRun(RegionMachine machine, TenantId tenant, TenantMove
         if (waits.Find(static wait => wait is not { Failure: null, Result: [] }) is { } silent)
         {
             yield return new Fail(silent.Failure is { } failure ? $"the gateways of {silent.Region} forward the tenant's writes, and cannot be asked to hold them: {failure.Message}"
-                : $"{string.Join(", ", silent.Result)} in {silent.Region} does not follow the control ledger: start it, or run `fed region forget` if it will not return");
+                : $"{string.Join(", ", silent.Result)} in {silent.Region} does not follow the control ledger: start it, or run `fed region forget {silent.Region} NODE` if it will not return");
         }
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -39,13 +40,22 @@ public sealed class OldCopies
     internal MoveBug Bug { get; init; }
 
     /// <summary>Which topics have records that the tenant's present cluster lacks; null if none has.</summary>
-    internal static string? WhyWritten(TenantId tenant, OldCopy old, ClusterTopics present)
+    internal static string? WhyWritten(FederationImage image, TenantId tenant, OldCopy old, ClusterTopics present)
     {
         var written = present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name) is { IsMirror: false } left && left.SourceId == topic.Id && topic.EndSum > left.EndSum).ToList();
         return written.Count == 0 ? null
-            : $"a client has written {written.Sum(topic => topic.EndSum - old.Topics[topic.Name].EndSum)} record(s) to {MovePlan.Named(written.Select(static topic => topic.Name))} on "
-                + $"{old.Cluster} since tenant {tenant} has left it. Connect the client to the gateways, save these records, and run `{HowToDelete(tenant, old)} --accept-loss`";
+            : $"a client has written {written.Sum(topic => topic.EndSum - old.Topics[topic.Name].EndSum)} record(s) to "
+                + $"{MovePlan.NamedOn(image, old.Cluster, written.Select(static topic => topic.Name))} on {old.Cluster} since tenant {tenant} has left it. They are the last ones of their partitions. "
+                + $"Connect the client to the gateways, save these records, and run `{HowToDelete(tenant, old)} --accept-loss`";
     }
+
+    /// <summary>
+    /// Whether a group belongs to the old copy. One that reads a newer topic with an old name does not. Nor does one on Apache Kafka whose members consume nothing, such as the
+    /// group in which another schema registry elects its leader.
+    /// </summary>
+    internal static bool IsLeft(GroupSample group, OldCopy old, ClusterTopics present) => group.Offsets.Count > 0
+        ? group.Offsets.Keys.All(partition => old.Topics.TryGetValue(partition.Topic, out var moved) && (present.Topics.GetValueOrDefault(partition.Topic)?.Id ?? moved.SourceId) == moved.SourceId)
+        : old.Groups.ContainsKey(group.Name) && (old.Kind != ClusterKind.ApacheKafka || group.Members.All(static member => member.Assigned is not null));
 
     /// <summary>The procedure that deletes a topic, and no later one with its name.</summary>
     internal static IEnumerable<RegionCall> Delete(string cluster, SampledTopic topic)
@@ -113,11 +123,11 @@ public sealed class OldCopies
         var (present, groups) = (new ClusterTopics(tenant, old.Cluster, old.Kind), new ReadGroups(tenant));
         yield return All.Calls([present.Read(), groups]);
         present.RequireLeaders();
-        var left = groups.Result.Where(group => (group.Offsets.Count > 0 || old.Groups.ContainsKey(group.Name)) && group.Offsets.Keys.All(partition => old.Topics.ContainsKey(partition.Topic))).ToList();
+        var left = groups.Result.Where(group => IsLeft(group, old, present)).ToList();
         var readers = left.Where(group => GroupCopies.CommitsHere(group, _machine.Image)
             && (old.Groups.TryGetValue(group.Name, out var sum) ? GroupCopies.SumOf(group) > sum : group.Members.Count > 0)).Select(static group => group.Name).ToList();
-        var use = WhyWritten(tenant, old, present) ?? (readers.Count == 0 ? null
-            : $"a member of group {MovePlan.Named(readers)} has committed offsets on {old.Cluster} since tenant {tenant} has left it, and gets no new records there. "
+        var use = WhyWritten(_machine.Image, tenant, old, present) ?? (readers.Count == 0 ? null
+            : $"a member of group {MovePlan.NamedOn(_machine.Image, old.Cluster, readers)} has committed offsets on {old.Cluster} since tenant {tenant} has left it, and gets no new records there. "
                 + $"Connect it to the gateways, and run `{HowToDelete(tenant, old)} --accept-loss`");
         if (use is not null && !old.AcceptsLoss && Bug != MoveBug.OldCopyNotCompared)
         {
@@ -126,7 +136,7 @@ public sealed class OldCopies
         else if (old.IsGivenUp && _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.Contains(old) == true)
         {
             yield return All.Calls(processes.Result.Count == 0 ? []
-                : [new Fail($"{string.Join(", ", processes.Result)} does not follow the control ledger: start it, or run `fed region forget` if it will not return")]);
+                : [new Fail($"{string.Join(", ", processes.Result)} does not follow the control ledger: start it, or run `fed region forget {_machine.Region} NODE` if it will not return")]);
 
             // Topics come last: Apache Kafka needs half a minute to fail the deletion of a share group whose topic has just been deleted.
             yield return new All(left.Select(group => new[] { new DeleteGroup(group) { MayFail = old.AcceptsLoss } }), AtOnce);

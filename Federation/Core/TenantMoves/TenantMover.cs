@@ -112,7 +112,8 @@ public sealed class TenantMover
         var present = run.Target();
         yield return present.Read();
         yield return present.Topics.Count == 0 ? run.GoTo(Copying)
-            : new Fail($"{run.To} has topics of tenant {run.Tenant} that this move has not created: {MovePlan.Named(present.Topics.Keys)}. Save their records, and delete them on that cluster");
+            : new Fail($"{run.To} has topics of tenant {run.Tenant} that this move has not created: {MovePlan.NamedOn(_machine.Image, run.To, present.Topics.Keys)}. "
+                + "Save their records, and delete them on that cluster");
     }
 
     /// <summary>One round of copying. If the target soon has what the source had at its beginning, the rest will be copied quickly too.</summary>

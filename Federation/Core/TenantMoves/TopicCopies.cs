@@ -58,7 +58,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
         if (wanted.Values.Where(topic => !run.Move.Topics.ContainsKey(topic.Name)).ToList() is { Count: > 0 } added)
         {
             yield return added.Find(topic => target.Topics.GetValueOrDefault(topic.Name) is { } other && !unwanted.Contains(other)) is { } taken
-                ? new Fail($"{run.To} has another topic {taken.Name}, which is left unchanged. Save its records, and delete it on that cluster")
+                ? new Fail($"{run.To} has another topic {MovePlan.NamedOn(run.Machine.Image, run.To, [taken.Name])}, which is left unchanged. Save its records, and delete it on that cluster")
                 : run.Note(MoveNotes.None with { Topics = added });
         }
 
@@ -84,6 +84,22 @@ internal sealed class TopicCopies(MoveRun run, long number)
         var target = run.Target();
         yield return target.Read();
         yield return Delete([.. target.Topics.Values.Where(IsOwn)]);
+    }
+
+    /// <summary>The procedure that deletes a copy.</summary>
+    /// <param name="isSure">Otherwise the ledger has only its name, and a client may have created the topic.</param>
+    internal static IEnumerable<RegionCall> Delete(string cluster, SampledTopic copy, bool isSure)
+    {
+        var isOwn = isSure;
+        if (!isSure)
+        {
+            yield return All.One(KafkaSettings.ReadMark(new(copy.Name), found => isOwn = found)) with { Cluster = cluster };
+        }
+
+        if (isOwn)
+        {
+            yield return All.One(OldCopies.Delete(cluster, copy));
+        }
     }
 
     /// <summary>Why the mirror has not reached the offsets of a reading yet; null if it has.</summary>
@@ -134,7 +150,8 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
 
-    private All Delete(List<SampledTopic> copies) => new(copies.Select(copy => OldCopies.Delete(run.To, copy)), TopicsAtOnce);
+    private All Delete(List<SampledTopic> copies) =>
+        new(copies.Select(copy => Delete(run.To, copy, isSure: !run.IsToKafka || run.Move.Topics.GetValueOrDefault(copy.Name)?.KafkaId is not null)), TopicsAtOnce);
 
     private IEnumerable<RegionCall> Create(MovedTopic entry, SampledTopic sample)
     {

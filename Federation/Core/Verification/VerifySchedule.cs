@@ -74,7 +74,7 @@ public sealed class VerifySchedule(RegionId region)
     public IReadOnlyList<Finding> Findings(FederationImage image) =>
     [
         .. _partitions.Where(known => known.Value.IsConfirmed && IsCurrent(known.Value.Topic, image)).OrderBy(static known => known.Key.Partition).GroupBy(static known => known.Key.Topic)
-            .Select(same => MirrorChecks.Differs(same.First().Value.Topic, region.Name, same.Count(), same.First().Key.Partition, same.First().Value.Difference!)),
+            .Select(same => MirrorChecks.Differs(image, same.First().Value.Topic, region.Name, same.Count(), same.First().Key.Partition, same.First().Value.Difference!)),
     ];
 
     private bool IsCurrent(FederatedTopic topic, FederationImage image) =>

@@ -1,5 +1,6 @@
 using Federation.Core.ApacheKafka;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 using Protocol.Transport;
@@ -15,6 +16,22 @@ namespace Federation.Gateway.Apis;
 /// <summary>OffsetCommit.</summary>
 internal sealed class OffsetCommitApi : CoordinatorApi<OffsetCommitRequest, OffsetCommitResponse>
 {
+    /// <summary>A tenant's new cluster lacks the groups that had no offsets. Their members have to join again, as those of other groups do.</summary>
+    public static void ForMembers(Arrival arrival, OffsetCommitRequest request, OffsetCommitResponse response)
+    {
+        if (ReferenceEquals(arrival, Arrival.None))
+        {
+            return;
+        }
+
+        foreach (var partition in response.Topics.SelectMany(static topic => topic.Partitions))
+        {
+            partition.ErrorCode = ConsumerGroupHeartbeatApi.ForMember(partition.ErrorCode, request.GenerationIdOrMemberEpoch);
+        }
+    }
+
+    protected override void Change(GatewayRequest r, OffsetCommitRequest request, OffsetCommitResponse response) => ForMembers(r.Connection.Moves.Arrival, request, response);
+
     protected override string CoordinatorKey(OffsetCommitRequest request) => request.GroupId;
 
     protected override IEnumerable<Guid> TopicIds(OffsetCommitRequest request) => request.Topics.Select(static topic => topic.TopicId);

@@ -25,7 +25,8 @@ internal sealed class HomesPart : IRegionPart
     public IReadOnlyList<Finding> Findings() =>
     [
         .. _reconciler.Troubles.Select(static topic => FindingKind.HomeChangeStuck.About(FindingSubject.Topic(topic.Key), $"home of {topic.Key}: {topic.Value}")),
-        .. _reconciler.MissingMirrors.Select(static topic => FindingKind.MirrorRefused.About(FindingSubject.Topic(topic.Key), $"mirror of {topic.Key}: {topic.Value}")),
+        .. _reconciler.MissingMirrors.Select(static topic => FindingKind.MirrorRefused.About(
+            FindingSubject.Topic(topic.Key), $"mirror of {topic.Key}: {topic.Value}", "Remove this reason. The region then creates the mirror by itself.")),
         .. _reconciler.KeptMirrors.Select(topic => RemovalChecks.OfKept(_context.Region, topic.Key, topic.Value, _context.Ledger.Image)),
         .. _reconciler.KeptLeftovers.Select(static topic => FindingKind.TopicRemovalStuck.About(FindingSubject.Topic(topic.Key), $"deleted topic {topic.Key}: {topic.Value}")),
         .. _forks.Trouble is { } fork ? [FindingKind.ForkStuck.About(FindingSubject.OwnRegion, fork)] : Array.Empty<Finding>(),

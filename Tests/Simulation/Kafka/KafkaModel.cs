@@ -22,7 +22,7 @@ internal sealed record ModelTopic(string Name, Guid Id)
 internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<object>
 {
     private const string TimestampType = "message.timestamp.type";
-    private static readonly string[] Settings = ["cleanup.policy", "retention.ms", "max.message.bytes", "compression.type", TimestampType];
+    private static readonly string[] Settings = ["cleanup.policy", "retention.ms", "max.message.bytes", "compression.type", "delete.retention.ms", TimestampType];
     private long _producerIds;
 
     public SortedDictionary<string, ModelTopic> Topics { get; } = new(StringComparer.Ordinal);

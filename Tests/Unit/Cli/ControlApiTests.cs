@@ -140,7 +140,7 @@ public sealed class ControlApiTests
         await using var server = await Fed.ServerAsync(200, Json, answer);
         var run = await Fed.RunProgramAsync("NO_COLOR", "1", "moves", "--url", $"{server.Url}");
         Assert.EndsWith(
-            "demo.orders: eu still keeps 12 records of an earlier failover as fork orders.fork-2-11111111\n", run.Errors.ReplaceLineEndings("\n"), StringComparison.Ordinal);
+            "demo.orders: eu still keeps 12 records that the home lacks as fork orders.fork-2-11111111\n", run.Errors.ReplaceLineEndings("\n"), StringComparison.Ordinal);
     }
 
     [Fact]

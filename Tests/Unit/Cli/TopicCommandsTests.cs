@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Federation.Control;
+using Federation.Control.Topics;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Hosting;
@@ -46,6 +48,17 @@ public sealed class TopicCommandsTests
         });
         var outcome = await adopting;
         Assert.Equal((missing is null, missing is null ? "ready" : "catching-up", missing), (outcome.IsComplete, outcome.Topic!.State, outcome.Topic.Reason));
+    }
+
+    [Fact]
+    public async Task An_adoption_waits_for_a_cluster_that_loads_its_groups()
+    {
+        var (time, region) = (new FakeTimeProvider(), new FakeRegion("us") { Mirrors = [new("demo.t", 0, "eu", "us", MirrorState.Following, 30, 30, 0, null)], GroupFailures = 1 });
+        var topic = new FederatedTopic(new("demo"), "t", 1, new("eu"), [new("us")], 1, ImmutableSortedDictionary<string, string>.Empty);
+        var waiting = new MirrorCatchUp(topic, _ => region, new Clock(time)).WaitAsync(CancellationToken.None);
+        Assert.False(waiting.IsCompleted);
+        time.Advance(TimeSpan.FromSeconds(1));
+        await waiting;
     }
 
     [Fact]

@@ -99,6 +99,22 @@ public sealed class ControlNodeTests
         Assert.Empty(store.Image.Topics);
     }
 
+    /// <summary>After a restore of the ledger, an adopted topic may have its mirror already.</summary>
+    [Theory]
+    [InlineData(false, false, FederationError.Conflict)]
+    [InlineData(true, false, FederationError.Conflict)]
+    [InlineData(true, true, FederationError.None)]
+    public async Task A_topic_is_refused_if_another_one_has_the_name_of_its_mirror(bool adopts, bool isMirror, FederationError expected)
+    {
+        var (store, id) = (new MemoryLedger(Clock.System), Guid.NewGuid());
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("eu")));
+        store.Execute(new FederationCommand.JoinRegion(new RegionId("us")));
+        var (eu, us) = (new FakeRegion("eu") { Existing = adopts ? 1 : 0, Ids = [id] }, new FakeRegion("us") { Existing = 1, Ids = [isMirror ? id : Guid.NewGuid()] });
+        var node = new ControlNode(new ControlOptions { Regions = () => [], PeerOf = region => region.Name == "eu" ? eu : us, Clock = Clock.System }, store);
+        var create = new FederationCommand.CreateTopic("demo", "t", 1, "eu", ["us"], new Dictionary<string, string>());
+        Assert.Equal(expected, (await node.CreateTopicAsync(create, adopts, mustExist: adopts, isDryRun: true, CancellationToken.None)).Error);
+    }
+
     [Fact]
     public async Task A_topic_is_not_called_invalid_if_its_cluster_cannot_decide()
     {

@@ -67,7 +67,7 @@ internal sealed class FakeRegion(string name) : IRegionPeer
         OnTry(topic);
         if (Existing > 0)
         {
-            return Task.FromResult(new TopicVerdict(ErrorCode.TopicAlreadyExists, null, Existing));
+            return Task.FromResult(new TopicVerdict(ErrorCode.TopicAlreadyExists, null, Existing) { TopicId = Ids?.FirstOrDefault() });
         }
 
         return Task.FromResult(new TopicVerdict(NoMirrors is null || topic.Home == Region ? ErrorCode.None : ErrorCode.UnsupportedVersion, NoMirrors, 0));
@@ -115,8 +115,11 @@ internal sealed class FakeRegion(string name) : IRegionPeer
     /// <summary>The consumer groups of its cluster.</summary>
     public GroupResource[] Groups { get; set; } = [];
 
-    public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) =>
-        Task.FromResult(new GroupList([.. Groups.Where(group => (tenant ?? group.Tenant) == group.Tenant && (name ?? group.Name) == group.Name)], []));
+    /// <summary>How many requests for its groups fail first.</summary>
+    public int GroupFailures { get; set; }
+
+    public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) => GroupFailures-- > 0 ? Task.FromException<GroupList>(new IOException("they are loading"))
+        : Task.FromResult(new GroupList([.. Groups.Where(group => (tenant ?? group.Tenant) == group.Tenant && (name ?? group.Name) == group.Name)], []));
 
     /// <summary>Answers the steps of commands about groups. By default, its cluster has no topics and accepts every change.</summary>
     public Func<GroupCall, GroupAnswer> OnGroupCall { get; init; } = static _ => new();

@@ -87,6 +87,20 @@ public sealed class HomeReconcilerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_problem_that_has_passed_is_not_reported_while_the_task_goes_on()
+    {
+        var moving = _moves.MoveAsync(new MoveBody { Topics = ["orders"], To = "us" }, TestContext.Current.CancellationToken);
+        await _eu.IsReplicaOf(Us);
+        _us.Error = new IOException("no answer");
+        await Wait.UntilAsync(() => ((HomeReconciler)_reconcilers[1]).Troubles.Count > 0);
+        _us.Error = null;
+        await Wait.UntilAsync(() => ((HomeReconciler)_reconcilers[1]).Troubles.Count == 0);
+
+        _us.Ends = [30, 40];
+        await moving;
+    }
+
+    [Fact]
     public async Task An_unexpected_error_does_not_end_a_move()
     {
         _eu.Error = new InvalidOperationException("not a network error");

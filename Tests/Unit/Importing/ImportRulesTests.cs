@@ -31,6 +31,14 @@ public sealed class ImportRulesTests
     }
 
     [Fact]
+    public void A_cluster_is_not_released_while_it_has_a_mirror()
+    {
+        _ledger.Do(Import);
+        _ledger.Do(new CreateTopic("legacy", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
+        Refused(new DeleteTenant("legacy", WithTopics: true), "`fed topic move orders --tenant legacy --to eu`");
+    }
+
+    [Fact]
     public void An_import_that_cannot_be_complete_changes_nothing()
     {
         Refused(Import with { Acls = [.. Enumerable.Range(0, AclSet.MaxAcls + 1).Select(static number => ImportPlanTests.Allow($"User:{number}"))] }, "10001 ACLs cannot be imported");

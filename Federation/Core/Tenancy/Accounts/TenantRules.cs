@@ -208,6 +208,7 @@ public static class TenantRules
             ? Refuse(
                 FederationError.Conflict,
                 $"tenant {name} has {topics.Count} federated topic{(topics.Count == 1 ? "" : "s")}, as {topics[0]}. `fed tenant delete {name}` deletes them, too; over HTTP, ?topics=delete does")
+            : Importing.ImportRules.WhyNotReleased(image, account.Id) is { } why ? Refuse(FederationError.Conflict, why)
             : Accept(
             [
                 .. Importing.ImportRules.Release(image, account.Id),

@@ -16,7 +16,8 @@ namespace Tests.World;
 /// </summary>
 public sealed class StoredDataTests
 {
-    private const string Brokers = "brokers ";
+    /// <summary>The options of `fed up` that the first line of a text may have, as in `brokers 3`.</summary>
+    private static readonly string[] Sizes = ["brokers", "clusters"];
 
     /// <summary>The control ledger as a backup, and as a node of a control quorum stores it.</summary>
     private static readonly (string Backup, string Quorum) Copies = ("control.backup", "control-quorum");
@@ -30,20 +31,20 @@ public sealed class StoredDataTests
     {
         var stored = Path.Combine(AppContext.BaseDirectory, "Stored", format);
         var expected = await File.ReadAllTextAsync($"{stored}.txt");
-        var brokers = expected.StartsWith(Brokers, StringComparison.Ordinal) ? expected[Brokers.Length..expected.IndexOf('\n', StringComparison.Ordinal)] : "1";
-        await using var federation = NewFederation(brokers);
+        var size = Sizes.Contains(expected.Split(' ')[0]) ? expected.Split('\n')[0] : "";
+        await using var federation = NewFederation(size);
         await ExtractAsync(stored, federation);
         CheckControlCopies(federation.DataFolder, int.Parse(format.Split('-')[1], CultureInfo.InvariantCulture));
         await federation.StartAsync();
         var asked = ContentsAsked.By(expected);
-        Assert.Equal(expected, await DescribeAsync(federation, brokers, asked));
+        Assert.Equal(expected, await DescribeAsync(federation, size, asked));
 
         // New data is stored beside the old data, and both can be read after a restart.
         await federation.CreateTopicAsync("added-later");
-        var before = await DescribeAsync(federation, brokers, asked);
+        var before = await DescribeAsync(federation, size, asked);
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
-        Assert.Equal(before, await DescribeAsync(federation, brokers, asked));
+        Assert.Equal(before, await DescribeAsync(federation, size, asked));
     }
 
     [Theory]
@@ -53,7 +54,7 @@ public sealed class StoredDataTests
         var stored = Path.Combine(AppContext.BaseDirectory, "Stored", format);
         var expected = await File.ReadAllTextAsync($"{stored}.txt");
         await using var federation = NewFederation(
-            "1", "--set", "log.cleaner.backoff.ms=100", "--set", "log.cleaner.max.compaction.lag.ms=3600000", "--set", "log.cleaner.delete.retention.ms=0");
+            "", "--set", "log.cleaner.backoff.ms=100", "--set", "log.cleaner.max.compaction.lag.ms=3600000", "--set", "log.cleaner.delete.retention.ms=0");
         await ExtractAsync(stored, federation);
         string[] Folders(string topic) => Directory.GetDirectories(federation.DataFolder, $"{topic}-*", SearchOption.AllDirectories);
         static bool IsCleaned(string folder) => File.Exists(Path.Combine(folder, "cleaner-checkpoint"));
@@ -65,21 +66,22 @@ public sealed class StoredDataTests
         await Wait.UntilAsync(() => Task.FromResult(offsets.All(IsCleaned)), () => $"the offsets are not compacted\n{federation.Output}");
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
-        Assert.Equal(expected, await DescribeAsync(federation, "1", ContentsAsked.By(expected)));
+        Assert.Equal(expected, await DescribeAsync(federation, "", ContentsAsked.By(expected)));
         Assert.Equal([false, false], Folders("demo._schemas").Select(IsCleaned));
     }
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-8", "1")]
-    public async Task A_federation_is_stored(string format, string brokers)
+    [InlineData("format-9-clusters", "clusters 2")]
+    public async Task A_federation_is_stored(string format, string size)
     {
-        await using var federation = NewFederation(brokers, "--set", "log.cleaner.backoff.ms=100");
+        await using var federation = NewFederation(size, "--set", "log.cleaner.backoff.ms=100");
         await federation.StartAsync();
-        var asked = await new StoredFederation(federation).FillAsync();
+        var filled = new StoredFederation(federation);
+        var asked = await (size.StartsWith("clusters", StringComparison.Ordinal) ? filled.FillClustersAsync() : filled.FillAsync());
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
-        var contents = await DescribeAsync(federation, brokers, asked);
+        var contents = await DescribeAsync(federation, size, asked);
         Assert.Equal(0, await federation.StopAsync());
 
         var ledger = ControlRecovery.Read(Path.Combine(federation.DataFolder, "control"), "eu", Clock.System);
@@ -97,8 +99,8 @@ public sealed class StoredDataTests
     }
 
     /// <summary>Keeps old records and offsets, which would otherwise expire at once.</summary>
-    private static FederationProcess NewFederation(string brokers, params string[] more) =>
-        new(["eu", "us"], ["--brokers", brokers, "--set", "offsets.retention.minutes=50000000", "--set", "log.retention.ms=-1", .. more]);
+    private static FederationProcess NewFederation(string size, params string[] more) =>
+        new(["eu", "us"], [.. size.Length == 0 ? [] : $"--{size}".Split(' '), "--set", "offsets.retention.minutes=50000000", "--set", "log.retention.ms=-1", .. more]);
 
     private static async Task ExtractAsync(string stored, FederationProcess federation)
     {
@@ -106,8 +108,8 @@ public sealed class StoredDataTests
         await TarFile.ExtractToDirectoryAsync(archive, federation.DataFolder, overwriteFiles: true);
     }
 
-    private static async Task<string> DescribeAsync(FederationProcess federation, string brokers, ContentsAsked asked) =>
-        (brokers == "1" ? "" : $"{Brokers}{brokers}\n") + await FederationContents.DescribeAsync(federation, asked);
+    private static async Task<string> DescribeAsync(FederationProcess federation, string size, ContentsAsked asked) =>
+        (size.Length == 0 ? "" : $"{size}\n") + await FederationContents.DescribeAsync(federation, asked);
 
     /// <summary>A backup and a node of a control quorum can be read, and have the same state as the ledger from which they were made.</summary>
     private static void CheckControlCopies(string folder, int format)

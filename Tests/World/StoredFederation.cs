@@ -32,6 +32,24 @@ internal sealed class StoredFederation(FederationProcess federation)
         return new(groups, [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]) { Queues = ["queue"] };
     }
 
+    /// <summary>Like <see cref="FillAsync"/>, with the records that only a federation with two clusters in each region stores.</summary>
+    public async Task<ContentsAsked> FillClustersAsync()
+    {
+        await FedAsync("topic create orders --partitions 1 --home eu --mirror us");
+        Write(Client("eu"), "orders");
+        await FedAsync("tenant create acme --cluster eu,us-2");
+        await FedAsync("topic create invoices --tenant acme --partitions 2 --home eu --mirror us");
+        using var issued = JsonDocument.Parse(await FedAsync("credential create app --tenant acme -o json"));
+        var user = $"{issued.RootElement.GetProperty("username").GetString()} {issued.RootElement.GetProperty("password").GetString()}";
+        Write(FederationContents.SignedIn(federation, "eu", user), "invoices");
+        await FedAsync("tenant move acme --to-cluster eu-2");
+        Write(FederationContents.SignedIn(federation, "us", user), "invoices");
+        await FedAsync("cluster drain us-2");
+        await FedAsync("mirror limit 50MB/s --from eu --to us");
+        string[] paths = ["/v1/topics", "/v1/tenants", "/v1/tenant-moves", "/v1/mirrors/limits"];
+        return new([], [user], [.. paths.Select(static path => KeyValuePair.Create<string, JsonNode?>(path, null))]);
+    }
+
     /// <summary>A home returns with an empty disk, and copies its records back. One loss report stays open, and an operator closes the other.</summary>
     private async Task LoseDiskAsync()
     {

@@ -18,6 +18,9 @@ public sealed class DifferTests(ITestOutputHelper output)
     // How often scenarios with a finding are run once more: see DifferRun.Findings.
     private const int Repeats = 3;
 
+    // With an interval, the answers of both brokers depend on how much time passes between two steps of a scenario.
+    private const string AssignsAtOnce = "group.consumer.assignment.interval.ms=0";
+
     // What the oracle's start script sets for a single broker; both must have the same, and tell the same sources for it.
     private static readonly string[] AsTheOracle =
     [
@@ -41,12 +44,12 @@ public sealed class DifferTests(ITestOutputHelper output)
 
         // Kafka shows records to consumers when the system has them. With --flush batch they are shown when they are on the disk, which a fetch right behind an
         // acks=1 answer may come before.
-        await using var broker = new BrokerProcess(folder, ["--flush", "os", .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
+        await using var broker = new BrokerProcess(folder, ["--flush", "os", "--set", AssignsAtOnce, .. AsTheOracle.SelectMany(setting => new[] { "--set", setting })]);
         try
         {
             await broker.StartAsync();
             var only = Environment.GetEnvironmentVariable("DIFFER_ONLY");
-            var reports = await CompareAsync(broker.Bootstrap, only ?? Scenarios, [Allowed], output);
+            var reports = await CompareAsync(broker.Bootstrap, only ?? Scenarios, [Allowed], output, "--set", AssignsAtOnce);
             if (only is null)
             {
                 var unused = Unused(Allowed, reports);
@@ -62,7 +65,8 @@ public sealed class DifferTests(ITestOutputHelper output)
 
     /// <summary>Sends the scenarios to a new Apache Kafka broker and to ours, and fails if a difference is left. Returns the differ's reports.</summary>
     /// <param name="allowed">Files with the differences that are meant.</param>
-    internal static async Task<IReadOnlyList<string>> CompareAsync(string ours, string scenarios, string[] allowed, ITestOutputHelper output)
+    /// <param name="oracleOptions">Further options for the start of Apache Kafka.</param>
+    internal static async Task<IReadOnlyList<string>> CompareAsync(string ours, string scenarios, string[] allowed, ITestOutputHelper output, params string[] oracleOptions)
     {
         RealParts.Program("java");
         var differ = RealParts.SharedFile("peers/differ/run");
@@ -71,7 +75,7 @@ public sealed class DifferTests(ITestOutputHelper output)
         var kafka = Path.Combine(folder, "kafka");
         try
         {
-            var oracle = (await Run.AsyncOk(cluster, ["up", kafka, "--port", $"{Ports.Block(2)}"])).Trim();
+            var oracle = (await Run.AsyncOk(cluster, ["up", kafka, "--port", $"{Ports.Block(2)}", .. oracleOptions])).Trim();
             var allow = Path.Combine(folder, "allow.txt");
             await File.WriteAllLinesAsync(allow, allowed.SelectMany(static file => File.ReadLines(file)));
             var runs = new List<DifferRun>();

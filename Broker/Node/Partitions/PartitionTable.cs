@@ -110,10 +110,10 @@ public sealed class PartitionTable
     {
         if (partition.Role != ReplicaRole.None && !assignment.Replicas.Contains(Options.NodeId))
         {
-            // This broker's replica was moved to another broker.
+            // This broker's replica was moved to another broker. Coordinators and fetchers learn that from the object without a log that takes its place.
             partition.Topic.Remove(partition.Index);
             Delete([partition], $"{partition.Name}");
-            return;
+            (partition, isNew) = (partition.Topic.Partitions[partition.Index], true);
         }
 
         if (partition.Assign(assignment) || (isNew && partition.Assignment is not null))

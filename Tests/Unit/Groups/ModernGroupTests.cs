@@ -32,6 +32,19 @@ public class ModernGroupTests
     }
 
     [Fact]
+    public void A_member_that_joins_within_the_assignment_interval_waits_for_its_end()
+    {
+        var a = Join("a");
+        Send(Joining("b"));
+        _world.Advance(TimeSpan.FromMilliseconds(999));
+        Assert.Null(Beat("a", a.MemberEpoch).Partitions);
+        Assert.Equal(GroupState.Assigning, Describe().State);
+
+        _world.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal(2, Beat("a", a.MemberEpoch).Partitions!.Count);
+    }
+
+    [Fact]
     public void A_member_that_does_not_revoke_in_time_is_removed_although_it_sends_heartbeats()
     {
         var (a, b) = (Join("a"), Join("b"));

@@ -77,6 +77,8 @@ public sealed class OpenAccessTests(BridgeWorld world)
         Assert.InRange((long)stopped["lagRecords"]!, 299, long.MaxValue);
         Assert.Empty(Assert.IsType<JsonArray>((await world.Eu.GetAsync("/v1/topics/positions?tenant=demo-fleet")).Ok()["mirrors"]));
 
+        // Otherwise the first segment is closed, and uploaded, only after a minute.
+        await world.FedAsync("topic", "alter", "positions", "--tenant", "demo-fleet", "--config", "segment.ms=1000");
         await Wait.UntilAsync(async () => (await world.Eu.GetAsync("/v1/traffic/topics?topic=demo-fleet/positions")).Ok()["topics"]!.AsArray().Any(static topic => (long)topic!["remoteBytes"]! > 0));
 
         // The other mistakes show only while the applications run.

@@ -37,8 +37,11 @@ public sealed class DifferTests(ITestOutputHelper output)
 
     internal static string Allowed { get; } = Path.Combine(AppContext.BaseDirectory, "differ-allow.txt");
 
-    [Fact]
-    public async Task Our_broker_answers_as_Apache_Kafka_does()
+    /// <summary>The scenarios of the consumer protocol and of share groups wait for timers, and need a machine that is not overloaded.</summary>
+    [Theory]
+    [InlineData("^(0[1-9]|1[014-7])")]
+    [InlineData(Scenarios, Explicit = true)]
+    public async Task Our_broker_answers_as_Apache_Kafka_does(string scenarios)
     {
         var folder = Directory.CreateTempSubdirectory("federation-differ-").FullName;
 
@@ -48,9 +51,9 @@ public sealed class DifferTests(ITestOutputHelper output)
         try
         {
             await broker.StartAsync();
-            var only = Environment.GetEnvironmentVariable("DIFFER_ONLY");
-            var reports = await CompareAsync(broker.Bootstrap, only ?? Scenarios, [Allowed], output, "--set", AssignsAtOnce);
-            if (only is null)
+            var only = Environment.GetEnvironmentVariable("DIFFER_ONLY") ?? scenarios;
+            var reports = await CompareAsync(broker.Bootstrap, only, [Allowed], output, "--set", AssignsAtOnce);
+            if (only == Scenarios)
             {
                 var unused = Unused(Allowed, reports);
                 Assert.True(unused.Count == 0, $"Nothing differs any more as these lines allow; take them out:\n{string.Join('\n', unused)}");

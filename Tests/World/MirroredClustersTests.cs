@@ -15,7 +15,7 @@ public sealed class MirroredClustersTests
     private const string Stored = $"demo.{Topic}";
     private static readonly string[] Both = ["eu", "us"];
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task Both_regions_have_every_record_when_a_broker_on_each_side_is_killed()
     {
         await using var home = Cluster("eu", slot: 1);

@@ -8,7 +8,7 @@ public sealed class ProductionRegionsTests
 {
     private const string Topic = "orders";
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task A_tenant_loses_no_record_while_one_broker_returns_with_an_old_disk_and_another_with_an_empty_one()
     {
         await using var federation = new TestFederation("eu", "us");

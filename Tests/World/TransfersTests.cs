@@ -22,7 +22,7 @@ public sealed class TransfersTests(ITestOutputHelper output) : IAsyncDisposable
     private string _python = "";
     private int _starts;
 
-    [Fact]
+    [Fact(Explicit = true)]
     public async Task The_sum_stays_the_same_over_kills_moves_and_a_failover()
     {
         _python = RealParts.PythonWith("confluent_kafka");

@@ -33,7 +33,7 @@ internal static class UpRow
         return
         [
             new("CPU of `fed up` while it mirrors 1,000 records/s", " %", loaded, Aim.AtMost(25)),
-            new("p99 of their lag", " ms", lags, Aim: null),
+            new("p99 until the other region reads them", " ms", lags, Aim: null),
             new("CPU of `fed up` when idle", " %", idle, Aim.AtMost(1)),
         ];
     }

@@ -18,6 +18,9 @@ public sealed record KafkaAppend(IReadOnlyList<ReadOnlyMemory<byte>> Batches, lo
 {
     public bool IsCompacted { get; init; }
 
+    /// <inheritdoc cref="MirrorEffect.Append.CoversLastOffset"/>
+    public bool CoversLastOffset { get; init; }
+
     /// <summary>No consumer reads the topic, and it is not compacted yet. So an empty log may reach its start with empty records, which is much faster than with markers.</summary>
     public bool IsHidden { get; init; }
 }
@@ -92,8 +95,9 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             }
         }
 
+        // A client's write may have shifted the last record to an offset that the other log leaves out, such as that of an aborted record.
         var batches = new Queue<ReadOnlyMemory<byte>>(append.Batches);
-        if (End > Start && batches.TryPeek(out var first) && new RecordBatchHeader(first.Span).BaseOffset < End)
+        if (End > Start && batches.TryPeek(out var first) && (new RecordBatchHeader(first.Span).BaseOffset < End || (append.CoversLastOffset && append.LogStart < End)))
         {
             yield return All.One(CompareLast(append));
         }

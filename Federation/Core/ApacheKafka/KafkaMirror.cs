@@ -111,7 +111,8 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
         }
 
         var batches = RebuiltBatches.Split(append.Payloads.Select(static payload => payload.Bytes));
-        var attempt = All.One(log.Append(new(batches, append.CompleteFrom, append.SourceLogStart) { IsCompacted = topic.IsCompacted })) with { MayFail = true };
+        var records = new KafkaAppend(batches, append.CompleteFrom, append.SourceLogStart) { IsCompacted = topic.IsCompacted, CoversLastOffset = append.CoversLastOffset };
+        var attempt = All.One(log.Append(records)) with { MayFail = true };
         yield return attempt;
         topic.Busy.Remove(append.Partition);
         topic.UsedAt = _machine.Now;

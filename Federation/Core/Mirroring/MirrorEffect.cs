@@ -52,6 +52,9 @@ public abstract record MirrorEffect
     {
         /// <inheritdoc cref="OpenCopy.Target"/>
         public Homes.FederatedTopic? Target { get; init; }
+
+        /// <summary>The source was read from the mirror's last offset on. So if the payloads lack that offset, the source has no record there.</summary>
+        public bool CoversLastOffset { get; init; }
     }
 
     /// <summary>The payload is not wanted.</summary>

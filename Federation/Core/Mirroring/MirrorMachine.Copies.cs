@@ -253,12 +253,15 @@ public sealed partial class MirrorMachine
             partition.TrimmedTo = logStart;
         }
 
+        var coversLastOffset = partition.IsFirstAppendDue && payloads.Count > 0;
+        partition.IsFirstAppendDue &= payloads.Count == 0;
         partition.AppendStream = _stream;
         partition.AppendAttempt = ++_lastAttempt;
         outbox.Add(new MirrorEffect.Append(
             topic.Name, topic.TopicId, partition.Index, partition.AppendAttempt, topic.Target.FencingEpoch, logStart, partition.CopyEnd, payloads.DrainToImmutable())
         {
             Target = topic.Target,
+            CoversLastOffset = coversLastOffset,
         });
     }
 

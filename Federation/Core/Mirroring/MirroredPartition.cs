@@ -72,6 +72,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>The copy's last batch has been compared with the source's, or there is none.</summary>
     public bool IsTailCompared { get; private set; }
 
+    /// <summary>The mirror had records when it was opened, and no batch was appended since.</summary>
+    public bool IsFirstAppendDue { get; set; }
+
     /// <summary>The source; -1 before it said.</summary>
     public long SourceEnd { get; private set; } = -1;
     public long SourceStart { get; private set; } = -1;
@@ -121,6 +124,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
         CopyStart = logStart;
         CopyEnd = Expected = logEnd;
         IsTailCompared = logEnd <= logStart;
+        IsFirstAppendDue = !IsTailCompared;
         TrimmedTo = -1;
         _isFirstObservation = true;
         Phase = CopyPhase.Following;

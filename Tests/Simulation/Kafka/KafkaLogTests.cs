@@ -53,6 +53,15 @@ public sealed class KafkaLogTests
     }
 
     [Theory]
+    [InlineData(0, "the mirror on Apache Kafka has another record at offset 0")]
+    [InlineData(1, null)]
+    public void A_last_record_that_the_home_lacks_stops_the_mirror_unless_the_home_has_deleted_it(long logStart, string? failure)
+    {
+        Assert.Null(Append(offset: 0, logStart: 0));
+        Assert.Equal(failure, Append(offset: 2, logStart, new KafkaLog(_machine, _topic, 0), from: 1, coversLastOffset: true));
+    }
+
+    [Theory]
     [InlineData(Limits.MaxKafkaGap + 1, 0)]
     [InlineData(Limits.MaxKafkaLogStart + 1, Limits.MaxKafkaLogStart + 1)]
     public void Too_many_offsets_are_refused_before_anything_is_written(long offset, long logStart)
@@ -62,10 +71,10 @@ public sealed class KafkaLogTests
     }
 
     /// <summary>Appends one record. Returns why that has failed, or null.</summary>
-    private string? Append(long offset, long logStart, KafkaLog? log = null, long from = 0)
+    private string? Append(long offset, long logStart, KafkaLog? log = null, long from = 0, bool coversLastOffset = false)
     {
         var batch = ModelLog.BatchOf([(1, 1)], new() { BaseOffset = offset });
-        var append = RegionCall.All.One((log ?? _log).Append(new([batch], from, logStart) { IsHidden = true })) with { MayFail = true };
+        var append = RegionCall.All.One((log ?? _log).Append(new([batch], from, logStart) { CoversLastOffset = coversLastOffset, IsHidden = true })) with { MayFail = true };
         var (outbox, calls) = (new Outbox<RegionCall>(), new Queue<KafkaCall>());
         _machine.Start([_topic.Find(), append]);
         KafkaCall? call = null;

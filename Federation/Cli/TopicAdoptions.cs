@@ -17,7 +17,7 @@ internal sealed class TopicAdoptions(ControlClient client, CreateTopicBody wante
 
     private readonly string _tenant = wanted.Tenant ?? Kernel.Ids.TenantId.Development.Name;
 
-    /// <summary>Whether a name stands for several topics. No topic has these characters.</summary>
+    /// <summary>Whether a name is a pattern. No topic has these characters.</summary>
     public static bool IsPattern(string name) => name.AsSpan().ContainsAny("*?,");
 
     /// <summary>Prints a report, and returns the exit code of the first topic that has failed, if any.</summary>

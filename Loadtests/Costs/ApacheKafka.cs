@@ -73,7 +73,7 @@ internal sealed class ApacheKafka(string peers, int brokers) : IAsyncDisposable
             using var broker = Process.GetProcessById(pid);
             broker.Kill();
 
-            // The broker is no child of this process. In a container without an init process, nobody removes it from the list of processes.
+            // The broker is no child of this process. In a container without an init process, it stays in the list of processes after it has ended.
             await broker.WaitForExitAsync().WaitAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         catch (ArgumentException)

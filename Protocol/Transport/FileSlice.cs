@@ -132,7 +132,7 @@ public sealed class FileSlice(SafeFileHandle file, long offset, int lengthBytes,
     {
         lock (_gate)
         {
-            // If the slice was disposed while it was copied, the new copy is the one that nobody needs.
+            // If the slice was disposed while it was copied, the new copy is released instead.
             if (copy is null || !_isReleased)
             {
                 (_copy, copy, _failure, _isReleased) = (copy, _copy, failure, true);

@@ -235,7 +235,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
 
     private async Task FailOverAsync()
     {
-        // These records stand for those that the region has acknowledged, and has not sent to the others.
+        // These records simulate those that the region has acknowledged, and has not sent to the others.
         var end = Read(_eu.Bootstrap, "demo.orders").Count(static record => record.Partition == 0);
         await _regions["eu"].KillAsync();
         using (var late = Producer(_eu.Bootstrap))

@@ -59,7 +59,7 @@ internal sealed class LazyFile(IStorage storage, OpenFiles openFiles, string pat
     }
 
     /// <summary>Call this before the file is truncated. Responses that wait to be sent must not get the batches that are later written in the place of theirs.</summary>
-    /// <param name="successor">Stands for the file from now on.</param>
+    /// <param name="successor">The object through which readers open the file afterwards.</param>
     public void NoteTruncation(long lengthBytes, LazyFile successor) => _truncation = new(lengthBytes, successor);
 
     /// <summary>Whether no truncation has removed bytes before a position, also not one of a successor.</summary>

@@ -11,7 +11,7 @@ namespace Federation.Core.ApacheKafka;
 
 /// <summary>
 /// Carries out one call of the region's procedures on Apache Kafka. Federation's brokers store each replica's home and fencing epoch, and refuse writes by them. Kafka
-/// does neither. So the ledger stands in for that state, and gateways refuse the writes. Create one for each call. Pure.
+/// does neither. So the ledger keeps that state, and gateways refuse the writes. Create one for each call. Pure.
 /// </summary>
 /// <param name="machine">Runs the procedure.</param>
 /// <param name="find">Returns the ledger's topic with a <see cref="FederatedTopic.HomeId"/>; null if there is none.</param>

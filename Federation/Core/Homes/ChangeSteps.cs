@@ -2,7 +2,7 @@ namespace Federation.Core.Homes;
 
 /// <summary>
 /// The keys of the last changes of a dictionary in the ledger, so that a reader need not compare all entries. It refers to no values, so old images can be collected. A new
-/// one stands for a dictionary whose changes are unknown. Only in memory. Immutable.
+/// one describes a dictionary whose changes are unknown. Only in memory. Immutable.
 /// </summary>
 internal sealed class ChangeSteps
 {

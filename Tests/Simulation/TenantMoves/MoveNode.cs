@@ -8,7 +8,7 @@ using Hosting;
 
 namespace Tests.Simulation.TenantMoves;
 
-/// <summary>A process of the region with a gateway. The first one is also its control node. Its restart stands for a change of the active process, which the lease makes alike.</summary>
+/// <summary>A process of the region with a gateway. The first one is also its control node. Its restart also simulates a takeover by a standby.</summary>
 internal sealed class MoveNode(MoveSimulation world, int address) : SimulatedProcess, IControlLedger
 {
     private const int AnswerLimitMs = 700;

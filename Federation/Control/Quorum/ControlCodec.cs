@@ -61,8 +61,18 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     // The serializer needs a tenth of a second to prepare all types of an image. A new federation starts without it.
     private static ReadOnlySpan<byte> EmptyImage => "{}"u8;
 
-    public void WriteImage(IBufferWriter<byte> to, FederationImage image) =>
-        to.Write(ReferenceEquals(image, FederationImage.Empty) ? EmptyImage : JsonSerializer.SerializeToUtf8Bytes(image, LedgerJson.Options));
+    public void WriteImage(IBufferWriter<byte> to, FederationImage image)
+    {
+        if (ReferenceEquals(image, FederationImage.Empty))
+        {
+            to.Write(EmptyImage);
+            return;
+        }
+
+        // A snapshot can have tens of megabytes, so it gets no second buffer.
+        using var writer = new Utf8JsonWriter(to);
+        JsonSerializer.Serialize(writer, image, LedgerJson.Options);
+    }
 
     public FederationImage ReadImage(ReadOnlySpan<byte> bytes)
     {

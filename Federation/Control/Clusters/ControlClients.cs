@@ -11,5 +11,5 @@ internal static class ControlClients
 
     /// <param name="limit">The time limit of calls without one of their own; null: <see cref="ClusterConnector.DefaultLimit"/>.</param>
     public static ClusterConnector For(ClusterAddress cluster, Clock clock, TimeSpan? limit = null) =>
-        new(cluster, ClientId, clock.Provider) { Limit = limit ?? ClusterConnector.DefaultLimit };
+        new(cluster, ClientId, clock.Provider) { Limit = limit ?? ClusterConnector.DefaultLimit, ReusesConnections = true };
 }

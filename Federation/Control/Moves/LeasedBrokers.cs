@@ -43,10 +43,12 @@ public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyM
 
     public async Task GrantAsync(Func<Task<IReadOnlyList<Guid>>> renew, TimeSpan duration, CancellationToken cancel)
     {
-        var brokers = (await Task.WhenAll((await FindAsync(cancel).ConfigureAwait(false)).Select(broker => OpenAsync(broker, cancel))).ConfigureAwait(false))
-            .OfType<Broker>().ToList();
-        try
+        var addresses = await FindAsync(cancel).ConfigureAwait(false);
+        var calls = _connector.Open();
+        await using (calls.ConfigureAwait(false))
         {
+            var brokers = (await Task.WhenAll(addresses.Select(broker => ReadClockAsync(calls.To(broker), cancel))).ConfigureAwait(false))
+                .OfType<Broker>().ToList();
             if (brokers.Count == 0)
             {
                 throw new IOException("no broker of the cluster answers, or they are of an older version");
@@ -62,31 +64,15 @@ public sealed class LeasedBrokers(ClusterAddress cluster, Clock clock, ReadOnlyM
                 throw new IOException("a broker refuses the lease, because it was started with the secret of another federation");
             }
         }
-        finally
-        {
-            foreach (var broker in brokers)
-            {
-                await broker.Connection.DisposeAsync().ConfigureAwait(false);
-            }
-        }
     }
 
     /// <summary>The cluster's brokers. If this fails, the next attempt asks another one.</summary>
     private async Task<IReadOnlyList<DnsEndPoint>> FindAsync(CancellationToken cancel) =>
         (await _connector.UseAsync(calls => calls.LayoutAsync([], cancel)).ConfigureAwait(false)).Brokers;
 
-    /// <summary>Connects to a broker and reads its clock; null if it does not answer.</summary>
-    private async Task<Broker?> OpenAsync(DnsEndPoint broker, CancellationToken cancel)
-    {
-        var connection = cluster.Connect(broker, ControlClients.ClientId, hasFixedVersions: true, Limit, clock.Provider);
-        if (await AskAsync(connection, new(), cancel).ConfigureAwait(false) is { } start)
-        {
-            return new(connection, start);
-        }
-
-        await connection.DisposeAsync().ConfigureAwait(false);
-        return null;
-    }
+    /// <summary>Null if the broker does not answer.</summary>
+    private static async Task<Broker?> ReadClockAsync(ClusterConnection broker, CancellationToken cancel) =>
+        await AskAsync(broker, new(), cancel).ConfigureAwait(false) is { } start ? new(broker, start) : null;
 
     /// <summary>A broker's answer; null if it fails or takes too long.</summary>
     private static async Task<GrantLeaseResponse?> AskAsync(ClusterConnection broker, GrantLeaseRequest request, CancellationToken cancel)

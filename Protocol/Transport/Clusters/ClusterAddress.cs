@@ -23,6 +23,9 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
     /// <summary>Translates the names of an imported cluster; null for any other cluster.</summary>
     public ImportedNames? Names { get; private init; }
 
+    /// <summary>See <see cref="ClusterConnector.ReusesConnections"/>. Copies of this value share them.</summary>
+    internal IdleConnections Idle { get; } = new();
+
     /// <summary>A cluster with qualified names that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
     public static ClusterAddress OfProcess(IReadOnlyList<DnsEndPoint> bootstrap) => new(bootstrap) { Access = BrokerAccess.OfProcess };
 

@@ -63,7 +63,7 @@ public sealed class ClusterClient : IAsyncDisposable
         {
             if (!_connections.TryGetValue(broker, out var connection))
             {
-                connection = Cluster.Connect(broker, _connector.ClientId, _connector.HasFixedVersions, _connector.Limit, Time);
+                connection = _connector.Connect(broker, _connector.HasFixedVersions, _connector.Limit);
                 _connections.Add(broker, connection);
                 if (_isDisposed)
                 {
@@ -130,7 +130,14 @@ public sealed class ClusterClient : IAsyncDisposable
     /// broker closes the connection. So does a broker that stops, but it accepts no second connection. The answer must have no byte fields.
     /// </summary>
     /// <param name="within">The time limit; null: <see cref="ClusterConnection.AppendLimit"/>.</param>
-    public async Task<TResponse?> AskPrivateAsync<TRequest, TResponse>(DnsEndPoint broker, TRequest request, CancellationToken cancel, TimeSpan? within = null)
+    public Task<TResponse?> AskPrivateAsync<TRequest, TResponse>(
+        DnsEndPoint broker, TRequest request, CancellationToken cancel, TimeSpan? within = null)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : class, IWireMessage<TResponse>, new() => AskPrivateAsync<TRequest, TResponse>(broker, request, 0, within, cancel);
+
+    /// <summary>The same for another version of the request.</summary>
+    public async Task<TResponse?> AskPrivateAsync<TRequest, TResponse>(
+        DnsEndPoint broker, TRequest request, short version, TimeSpan? within, CancellationToken cancel)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : class, IWireMessage<TResponse>, new()
     {
@@ -138,14 +145,15 @@ public sealed class ClusterClient : IAsyncDisposable
 
         async Task<TResponse?> AskOnceAsync()
         {
-            var connection = Cluster.Connect(broker, _connector.ClientId, hasFixedVersions: true, time: Time);
+            var connection = _connector.Connect(broker, hasFixedVersions: true, within);
             await using (connection.ConfigureAwait(false))
             {
                 // Every broker answers this. A proxy accepts connections also while the broker behind it is down, and then closes them.
                 using var versions = await connection.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(new(), maxVersion: 0, cancel: cancel).ConfigureAwait(false);
                 try
                 {
-                    using var reply = await connection.CallAsync<TRequest, TResponse>(request, maxVersion: 0, within: within, cancel: cancel).ConfigureAwait(false);
+                    using var reply = await connection.CallAsync<TRequest, TResponse>(request, maxVersion: version, cancel: cancel)
+                        .ConfigureAwait(false);
                     return reply.Message;
                 }
                 catch (IOException e) when (connection.IsClosedByBroker(e))

@@ -30,6 +30,7 @@ public sealed class ClusterConnection(
     private readonly Lock _gate = new();
     private Task<FrameClient>? _open;
     private bool _isClosed;
+    private int _calls;
 
     /// <summary>The broker's address.</summary>
     public (string Host, int Port) Address => (host, port);
@@ -39,6 +40,11 @@ public sealed class ClusterConnection(
 
     /// <summary>The broker's cluster; null: one with qualified names that needs <see cref="BrokerAccess.OfProcess"/>.</summary>
     internal ClusterAddress? Cluster { get; init; }
+
+    /// <summary>Where it looks for an open connection first, and leaves its own when it is disposed; null: it shares none.</summary>
+    internal IdleConnections? Idle { get; init; }
+
+    private IdleConnections.Use Use => new(Broker, clientId, Cluster?.Access, Cluster?.Names?.Prefix);
 
     /// <summary>Whether the connection was open and has ended. The next call opens it again, and may reach another broker at the same address.</summary>
     public bool HasEnded
@@ -68,6 +74,54 @@ public sealed class ClusterConnection(
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : IWireMessage<TResponse>, new()
     {
+        Interlocked.Increment(ref _calls);
+        try
+        {
+            return await SendAsync<TRequest, TResponse>(request, minVersion, maxVersion, within, cancel).ConfigureAwait(false);
+        }
+        catch when (Idle is not null && HasEnded)
+        {
+            Idle.CloseAll(Use);
+            throw;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _calls);
+        }
+    }
+
+    /// <summary>Closes the connection for good. Requests that wait for an answer fail.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Task<FrameClient>? open;
+        lock (_gate)
+        {
+            _isClosed = true;
+            open = _open;
+            if (Idle is not null && Volatile.Read(ref _calls) == 0 && open is { IsCompletedSuccessfully: true } && open.Result.IsOpen)
+            {
+                _open = null;
+                Idle.Return(Use, open.Result, _time);
+                return;
+            }
+        }
+
+        await _closing.CancelAsync().ConfigureAwait(false);
+        if (open is not null)
+        {
+            await ((Task)open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (open.IsCompletedSuccessfully)
+            {
+                await open.Result.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private async ValueTask<FrameReply<TResponse>> SendAsync<TRequest, TResponse>(
+        TRequest request, short minVersion, short maxVersion, TimeSpan? within, CancellationToken cancel)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : IWireMessage<TResponse>, new()
+    {
         var client = await ConnectAsync().WaitAsync(cancel).ConfigureAwait(false);
         var limit = within ?? _answerLimit;
         using var end = new CancellationTokenSource(limit + client.ThrottledFor, _time);
@@ -91,27 +145,6 @@ public sealed class ClusterConnection(
         }
     }
 
-    /// <summary>Closes the connection for good. Requests that wait for an answer fail.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        Task<FrameClient>? open;
-        lock (_gate)
-        {
-            _isClosed = true;
-            open = _open;
-        }
-
-        await _closing.CancelAsync().ConfigureAwait(false);
-        if (open is not null)
-        {
-            await ((Task)open).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (open.IsCompletedSuccessfully)
-            {
-                await open.Result.DisposeAsync().ConfigureAwait(false);
-            }
-        }
-    }
-
     private Task<FrameClient> ConnectAsync()
     {
         lock (_gate)
@@ -128,6 +161,12 @@ public sealed class ClusterConnection(
 
     private async Task<FrameClient> MakeAsync()
     {
+        if (Idle?.Take(Use) is { } idle)
+        {
+            return idle;
+        }
+
+        Cluster?.Idle.CountOpened();
         using var late = new CancellationTokenSource(_connectLimit, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(late.Token, _closing.Token);
         FrameClient? client = null;

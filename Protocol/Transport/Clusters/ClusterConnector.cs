@@ -34,6 +34,9 @@ public sealed class ClusterConnector(ClusterAddress cluster, string clientId, Ti
     /// <summary>See <see cref="ClusterConnection"/>.</summary>
     public bool HasFixedVersions { get; init; }
 
+    /// <summary>Whether a disposed client leaves its connections open for some time, for the next clients of the cluster.</summary>
+    public bool ReusesConnections { get; init; }
+
     /// <summary>Whether the brokers that the cluster has named have their turn too, after the bootstrap brokers.</summary>
     public bool AsksAllBrokers { get; init; }
 
@@ -109,6 +112,14 @@ public sealed class ClusterConnector(ClusterAddress cluster, string clientId, Ti
             return _known.GetValueOrDefault(broker);
         }
     }
+
+    /// <summary>A connection that the caller disposes.</summary>
+    internal ClusterConnection Connect(DnsEndPoint broker, bool hasFixedVersions, TimeSpan? limit) =>
+        new(broker.Host, broker.Port, clientId, hasFixedVersions, limit, Time)
+        {
+            Cluster = cluster,
+            Idle = ReusesConnections ? cluster.Idle : null,
+        };
 
     internal void Learn(MetadataResponse answer)
     {

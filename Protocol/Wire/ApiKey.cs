@@ -120,6 +120,9 @@ public enum ApiKey : short
     /// <summary>Private: the homes and log end offsets of federated topics. See <see cref="Messages.DescribeHomesRequest"/>.</summary>
     DescribeHomes = 20007,
 
+    /// <summary>Private: changes the homes of many topics. See <see cref="Messages.AlterHomesRequest"/>.</summary>
+    AlterHomes = 20008,
+
     /// <summary>Private: a message of the cluster's metadata quorum. See <see cref="Messages.ClusterPeerRequest"/>.</summary>
     ClusterPeer = 20010,
 

@@ -4,6 +4,9 @@ namespace Broker.Core.Metadata;
 
 public abstract partial record ClusterCommand
 {
+    /// <summary>Changes the homes of different topics with one entry. Reply: <see cref="ClusterReply.HomesAltered"/>.</summary>
+    public sealed record AlterHomes(IReadOnlyList<AlterHome> Changes) : ClusterCommand;
+
     /// <summary>
     /// Makes this cluster the home of a federated topic, which accepts producers' writes, or a mirror of it. Refused if the epoch is below the topic's current
     /// one. Reply: <see cref="ClusterReply.HomeAltered"/>.

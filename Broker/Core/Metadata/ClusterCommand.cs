@@ -104,6 +104,9 @@ public abstract partial record ClusterReply
 
     /// <summary>The topic's current fencing epoch; -1 if there is no such topic.</summary>
     public sealed record HomeAltered(ErrorCode Error, string? Message, long FencingEpoch) : ClusterReply;
+
+    /// <summary>The result of each change, in the order of the command.</summary>
+    public sealed record HomesAltered(IReadOnlyList<HomeAltered> Results) : ClusterReply;
 }
 
 /// <summary>The result for one topic.</summary>

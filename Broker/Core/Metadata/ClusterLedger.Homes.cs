@@ -108,6 +108,17 @@ public sealed partial class ClusterLedger
         ? partition
         : partition with { LeaderChanges = Math.Max(0, FirstLeaderEpochOf(topic.HomeEpoch) - Image.LeaderEpochOf(topic)) };
 
+    /// <summary>All changes are decided on the same image, so a second one for a topic would not see the first.</summary>
+    private Decision<ClusterRecord, ClusterReply> AlterHomes(ClusterCommand.AlterHomes alter)
+    {
+        var seen = new HashSet<Guid>();
+        var repeated = new ClusterReply.HomeAltered(ErrorCode.InvalidRequest, "The request names the topic twice.", -1);
+        var decisions = alter.Changes.Select(change => seen.Add(change.TopicId) ? AlterHome(change) : new([], repeated)).ToList();
+        return new(
+            [.. decisions.SelectMany(static decision => decision.Records)],
+            new ClusterReply.HomesAltered(decisions.ConvertAll(static decision => (ClusterReply.HomeAltered)decision.Reply)));
+    }
+
     private ClusterImage WithHome(ClusterRecord.HomeAltered altered) => With(altered.TopicId, topic => topic with
     {
         Mirror = altered.Region is { } region ? new MirrorOrigin(region, altered.FencingEpoch) : null,

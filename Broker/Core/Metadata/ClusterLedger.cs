@@ -35,6 +35,7 @@ public sealed partial class ClusterLedger(StaticBrokerConfigs? configs = null) :
         ClusterCommand.OpenMirror open => OpenMirror(open),
         ClusterCommand.FenceMirror fence => FenceMirror(fence),
         ClusterCommand.AlterHome alter => AlterHome(alter),
+        ClusterCommand.AlterHomes alter => AlterHomes(alter),
         ClusterCommand.RegisterBroker register => Register(register),
         ClusterCommand.ChangeBroker change => ChangeBroker(change),
         ClusterCommand.RemoveBroker remove => RemoveBroker(remove),

@@ -21,31 +21,46 @@ internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partit
 
     protected override async ValueTask<AlterHomeResponse?> HandleAsync(RequestContext context, AlterHomeRequest request)
     {
-        if (secret is not null && !LinkProof.IsValid(secret().Span, request.TopicId, request.FencingEpoch, request.Proof.Span))
+        if (!IsProven(request))
         {
             return Refused(ErrorCode.ClusterAuthorizationFailed, LinkProof.Missing);
         }
 
-        // A mirror's log has its source's leader epochs. The ledger needs them to give this cluster's own records a higher one.
-        List<int> epochs = partitions.FindTopic(request.TopicId) is { } present
-            ? [.. Enumerable.Range(0, present.Partitions.Count).Select(i => present.FindReplica(i)?.LeaderEpoch ?? -1)]
-            : [];
         ClusterReply.HomeAltered reply;
         try
         {
-            reply = (ClusterReply.HomeAltered)await metadata.ExecuteAsync(
-                new ClusterCommand.AlterHome(request.TopicId, request.HomeRegion, request.FencingEpoch, epochs)
-                {
-                    NeedsLease = request.NeedsLease,
-                    LastFailover = request.LastFailover,
-                    DeletesMirror = request.DeletesMirror,
-                }).ConfigureAwait(false);
+            reply = (ClusterReply.HomeAltered)await metadata.ExecuteAsync(CommandOf(request)).ConfigureAwait(false);
         }
         catch (IOException e)
         {
             return Refused(MetadataCommands.ErrorOf(e), e.Message);
         }
 
+        return await FinishAsync(request, reply).ConfigureAwait(false);
+    }
+
+    /// <summary>Whether the request comes from a machine of the federation.</summary>
+    public bool IsProven(AlterHomeRequest request) =>
+        secret is null || LinkProof.IsValid(secret().Span, request.TopicId, request.FencingEpoch, request.Proof.Span);
+
+    /// <summary>The change of the metadata that the request asks for.</summary>
+    public ClusterCommand.AlterHome CommandOf(AlterHomeRequest request)
+    {
+        // A mirror's log has its source's leader epochs. The ledger needs them to give this cluster's own records a higher one.
+        List<int> epochs = partitions.FindTopic(request.TopicId) is { } present
+            ? [.. Enumerable.Range(0, present.Partitions.Count).Select(i => present.FindReplica(i)?.LeaderEpoch ?? -1)]
+            : [];
+        return new(request.TopicId, request.HomeRegion, request.FencingEpoch, epochs)
+        {
+            NeedsLease = request.NeedsLease,
+            LastFailover = request.LastFailover,
+            DeletesMirror = request.DeletesMirror,
+        };
+    }
+
+    /// <summary>The steps in this broker's logs after the change of the metadata.</summary>
+    public async ValueTask<AlterHomeResponse> FinishAsync(AlterHomeRequest request, ClusterReply.HomeAltered reply)
+    {
         if (reply.Error != ErrorCode.None)
         {
             return Refused(reply.Error, reply.Message);

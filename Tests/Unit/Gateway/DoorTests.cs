@@ -145,6 +145,7 @@ public class DoorTests
     [InlineData(ApiKey.MirrorOpen, 0)]
     [InlineData(ApiKey.MirrorAppend, 0)]
     [InlineData(ApiKey.AlterHome, 0)]
+    [InlineData(ApiKey.AlterHomes, 0)]
     [InlineData((ApiKey)4711, 0)]
     [InlineData((ApiKey)(-1), 0)]
     public async Task What_is_not_served_closes_the_connection(ApiKey key, short version)

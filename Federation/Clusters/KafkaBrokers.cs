@@ -37,7 +37,7 @@ public sealed class KafkaBrokers(ClusterConnector connector) : IKafkaBrokers
 
         try
         {
-            return await request.SendWith(new Sender(client, cancel)).ConfigureAwait(false);
+            return await SendAsync(client, request, cancel).ConfigureAwait(false);
         }
         finally
         {
@@ -61,18 +61,29 @@ public sealed class KafkaBrokers(ClusterConnector connector) : IKafkaBrokers
         }
     }
 
+    /// <summary>Sends one request over a client's connections.</summary>
+    internal static Task<object> SendAsync(ClusterClient client, KafkaCall request, CancellationToken cancel) =>
+        request.SendWith(new Sender(client, cancel));
+
     private sealed class Sender(ClusterClient client, CancellationToken cancel) : IKafkaSender<Task<object>>
     {
         public async Task<object> Send<TRequest, TResponse>(KafkaCall<TRequest, TResponse> request)
             where TRequest : IWireMessage<TRequest>, new()
             where TResponse : class, IWireMessage<TResponse>, new()
         {
-            if (request.Broker is null)
+            var (broker, message, version, timeout) = (request.Broker, request.Request, request.MaxVersion, request.Timeout);
+            if (broker is null)
             {
-                return await client.WithAnyBrokerAsync(() => client.AskAsync<TRequest, TResponse>(request.Request, request.MaxVersion, cancel)).ConfigureAwait(false);
+                return await client.WithAnyBrokerAsync(() => client.AskAsync<TRequest, TResponse>(message, version, cancel, timeout))
+                    .ConfigureAwait(false);
             }
 
-            using var reply = await client.CallAsync<TRequest, TResponse>(request.Broker, request.Request, request.MaxVersion, cancel).ConfigureAwait(false);
+            if (request.MayBeUnknown)
+            {
+                return (await client.AskPrivateAsync<TRequest, TResponse>(broker, message, version, timeout, cancel).ConfigureAwait(false))!;
+            }
+
+            using var reply = await client.CallAsync<TRequest, TResponse>(broker, message, version, cancel, timeout).ConfigureAwait(false);
             foreach (var partition in (reply.Message as FetchResponse)?.Responses.SelectMany(static topic => topic.Partitions) ?? [])
             {
                 partition.Records = new(partition.Records.Memory.ToArray());

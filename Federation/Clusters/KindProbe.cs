@@ -15,7 +15,9 @@ public sealed class KindProbe(ClusterAddress cluster, string clientId, TimeProvi
     // How long to wait for a broker before the next one is asked, too.
     private static readonly TimeSpan AskNextAfter = TimeSpan.FromMilliseconds(500);
 
+    private readonly Lock _gate = new();
     private volatile Answer? _last;
+    private Task<ClusterKind>? _probing;
 
     /// <summary>Throws <see cref="IOException"/> if no broker answers.</summary>
     public async Task<ClusterKind> AskAsync(CancellationToken cancel)
@@ -25,15 +27,27 @@ public sealed class KindProbe(ClusterAddress cluster, string clientId, TimeProvi
             return last.Kind;
         }
 
+        // In a failover, the procedures of many topics ask at the same time.
+        Task<ClusterKind> probing;
+        lock (_gate)
+        {
+            probing = _probing is { IsCompleted: false } running ? running : _probing = ProbeAsync();
+        }
+
+        return await probing.WaitAsync(cancel).ConfigureAwait(false);
+    }
+
+    private async Task<ClusterKind> ProbeAsync()
+    {
         using var late = new CancellationTokenSource(ClusterConnection.QueryLimit, time);
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {
-            var kind = await FirstAnswer.OfAsync(cluster.Bootstrap, AskAsync, static _ => { }, AskNextAfter, both.Token).ConfigureAwait(false);
+            var kind = await FirstAnswer.OfAsync(cluster.Bootstrap, AskAsync, static _ => { }, AskNextAfter, late.Token)
+                .ConfigureAwait(false);
             _last = new(kind, time.GetTimestamp());
             return kind;
         }
-        catch (Exception e) when (BrokerFailure.Is(e) && e is not IOException && !cancel.IsCancellationRequested)
+        catch (Exception e) when (BrokerFailure.Is(e) && e is not IOException)
         {
             throw new IOException(late.IsCancellationRequested ? $"no broker of {cluster} answered within {ClusterConnection.QueryLimit.TotalSeconds:0} s" : $"{cluster}: {e.Message}", e);
         }

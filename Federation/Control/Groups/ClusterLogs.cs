@@ -128,11 +128,11 @@ internal sealed class ClusterLogs(ClusterClient calls, ClusterLayout layout)
             Topics = [new() { Topic = topic, Partitions = [new() { Partition = partition, FetchOffset = range.From, PartitionMaxBytes = maxBytes }] }],
         };
         var leader = layout.Leaders.GetValueOrDefault((topic, partition)) ?? throw new IOException($"partition {partition} of {QualifiedName.Parse(topic).Name} has no leader");
-        using var reply = await calls.FetchAsync(leader, fetch, cancel, downloadLimit).ConfigureAwait(false);
-        var fetched = reply.Message.Responses is [{ Partitions: [var one] }] ? one : null;
+        var reply = await calls.FetchAsync(leader, fetch, cancel, downloadLimit).ConfigureAwait(false);
+        var fetched = reply.Responses is [{ Partitions: [var one] }] ? one : null;
         var page = fetched is { ErrorCode: 0 } ? PageOf(fetched.Records.Memory.Span, new(fetched.AbortedTransactions), range, maxBytes) : null;
         return page ?? throw new IOException($"partition {partition} of {QualifiedName.Parse(topic).Name} cannot be read from offset {range.From} on: "
-            + (fetched is { ErrorCode: 0 } ? "a batch is damaged" : $"{(ErrorCode)(fetched?.ErrorCode ?? reply.Message.ErrorCode)}"));
+            + (fetched is { ErrorCode: 0 } ? "a batch is damaged" : $"{(ErrorCode)(fetched?.ErrorCode ?? reply.ErrorCode)}"));
     }
 
     /// <summary>Appends records as one batch, with acks=all. Returns the offset of the first one, or the error with the broker's message.</summary>

@@ -1,4 +1,6 @@
 using System.Net;
+using Federation.Control.Clusters;
+using Federation.Core.ClusterCalls;
 using Federation.Core.RegionControl;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -20,7 +22,9 @@ internal sealed class BundleCluster(ClusterClient calls, ReadOnlyMemory<byte> se
 
     public async Task<object?> CarryOutAsync(RegionCall call) => call switch
     {
-        BundleCall.ReadRecords read => await new TopicReader(calls, read.Topic.ClusterName).ReadAsync(read.Partition, read.Offset, cancel).ConfigureAwait(false),
+        BundleCall.ReadRecords read => await calls.RunAsync<(byte[], long)>(
+            (machine, result) => new TopicLogs(machine, read.Topic.ClusterName).Read(read.Partition, read.Offset, result), cancel)
+            .ConfigureAwait(false),
         BundleCall.DescribeRanges describe => await DescribeAsync(describe).ConfigureAwait(false),
         BundleCall.AppendCheckpoint append => await AppendAsync(append).ConfigureAwait(false),
         BundleCall.TrimLog trim => await TrimAsync(trim).ConfigureAwait(false),

@@ -24,7 +24,7 @@ public sealed class HomeReconciler : IAsyncDisposable
     /// <param name="peerOf">Returns another region; null if no process of it is known. Without this function, logs are neither compared nor copied.</param>
     public HomeReconciler(RegionId region, IControlLedger ledger, IHomeCluster cluster, Clock clock, ILogger logger, Func<RegionId, IRegionPeer?>? peerOf = null)
     {
-        var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
+        var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls) { MaxSmallCalls = RegionDriver.MaxCommands };
         _tasks = new(machine, compares: peerOf is not null);
         _ = new ReplicaChecks(machine, _tasks);
         _ = new BundleUpkeep(machine);

@@ -1,3 +1,5 @@
+using Federation.Control.Ledger;
+using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Hosting;
 using Kernel.Ids;
@@ -18,7 +20,8 @@ internal sealed class RegionDriver : IAsyncDisposable
     public const int MaxCommands = 100;
 
     private readonly RegionMachine _machine;
-    private readonly RegionEffects _effects;
+    private readonly IControlLedger? _ledger;
+    private readonly Func<RegionCall, CancellationToken, Task<object?>> _carryOut;
     private readonly Clock _clock;
     private readonly Func<int?>? _leadingEpoch;
     private readonly ITimer _changed;
@@ -36,20 +39,41 @@ internal sealed class RegionDriver : IAsyncDisposable
     /// <summary>Begins with the procedures that the machine has.</summary>
     /// <param name="leadingEpoch">Returns the epoch in which this node leads the control quorum; null if it does not.</param>
     public RegionDriver(RegionMachine machine, RegionEffects effects, Clock clock, Func<int?>? leadingEpoch = null)
+        : this(machine, effects.Ledger, effects.CarryOutAsync, clock, leadingEpoch)
     {
-        (_machine, _effects, _clock, _leadingEpoch) = (machine, effects, clock, leadingEpoch);
+    }
+
+    private RegionDriver(
+        RegionMachine machine,
+        IControlLedger? ledger,
+        Func<RegionCall, CancellationToken, Task<object?>> carryOut,
+        Clock clock,
+        Func<int?>? leadingEpoch)
+    {
+        (_machine, _ledger, _carryOut, _clock, _leadingEpoch) = (machine, ledger, carryOut, clock, leadingEpoch);
         _changed = clock.Provider.CreateTimer(_ => Post(default), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _deadline = clock.Provider.CreateTimer(_ => Post(default), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        effects.Ledger.Changed += OnLedgerChanged;
+        ledger?.Changed += OnLedgerChanged;
         Post(default);
     }
 
     /// <summary>Runs one procedure that decides for the federation, until it has ended. Throws <see cref="IOException"/> if it fails.</summary>
-    public static async Task RunAsync(Func<RegionMachine, IEnumerable<RegionCall>> procedure, RegionEffects effects, Clock clock, CancellationToken cancel)
+    public static Task RunAsync(
+        Func<RegionMachine, IEnumerable<RegionCall>> procedure, RegionEffects effects, Clock clock, CancellationToken cancel) =>
+        RunAsync(procedure, effects.Ledger, effects.CarryOutAsync, clock, cancel);
+
+    /// <summary>The same with other effects.</summary>
+    /// <param name="ledger">Null if the procedure does not read the ledger.</param>
+    public static async Task RunAsync(
+        Func<RegionMachine, IEnumerable<RegionCall>> procedure,
+        IControlLedger? ledger,
+        Func<RegionCall, CancellationToken, Task<object?>> carryOut,
+        Clock clock,
+        CancellationToken cancel)
     {
         var machine = new RegionMachine(default(RegionId), MaxCommands);
         machine.Start(procedure(machine));
-        var driver = new RegionDriver(machine, effects, clock);
+        var driver = new RegionDriver(machine, ledger, carryOut, clock, leadingEpoch: null);
         await using (driver.ConfigureAwait(false))
         {
             using var cancelling = cancel.Register(() => driver._idle.TrySetCanceled(cancel));
@@ -58,13 +82,14 @@ internal sealed class RegionDriver : IAsyncDisposable
 
         if (machine.Failure is { } failure)
         {
+            cancel.ThrowIfCancellationRequested();
             throw new IOException(failure.Message);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
-        _effects.Ledger.Changed -= OnLedgerChanged;
+        _ledger?.Changed -= OnLedgerChanged;
         lock (_gate)
         {
             _isStopped = true;
@@ -103,7 +128,8 @@ internal sealed class RegionDriver : IAsyncDisposable
         var isIdle = false;
         while (TryTake(out var next))
         {
-            var step = new RegionInput(_effects.Ledger.Image, _leadingEpoch?.Invoke(), next.Call, next.Result, next.Failure);
+            var image = _ledger?.Image ?? FederationImage.Empty;
+            var step = new RegionInput(image, _leadingEpoch?.Invoke(), next.Call, next.Result, next.Failure);
             _machine.Step(step, _clock.Now, _outbox);
             lock (_gate)
             {
@@ -155,7 +181,7 @@ internal sealed class RegionDriver : IAsyncDisposable
         {
             try
             {
-                result = await _effects.CarryOutAsync(call, both.Token).ConfigureAwait(false);
+                result = await _carryOut(call, both.Token).ConfigureAwait(false);
             }
             catch (Exception e)
             {

@@ -225,12 +225,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
             throw new IOException($"{Region} has neither a fork {fork}, nor a federated topic {fork}");
         }
 
-        var calls = Clusters.OfName(fork).Admin.Open();
-        await using (calls.ConfigureAwait(false))
-        {
-            var log = new TopicReader(calls, fork);
-            return await (isHome && !wantsMore ? log.ReadAsync(partition, offset, cancel, maxBytes: 1) : log.ReadAsync(partition, offset, cancel)).ConfigureAwait(false);
-        }
+        var maxBytes = isHome && !wantsMore ? 1 : Core.ClusterCalls.TopicLogs.MaxReadBytes;
+        return await Clusters.OfName(fork).Admin.Homes.ReadAsync(fork, partition, offset, maxBytes, cancel).ConfigureAwait(false);
     }
 
     public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(IReadOnlyList<Guid> topics, CancellationToken cancel) => Clusters.ReadReplicasAsync(topics, cancel);

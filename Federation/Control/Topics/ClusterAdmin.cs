@@ -59,7 +59,7 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     internal ClusterAddress Cluster => cluster;
 
     /// <summary>The same cluster, for questions about the homes of its topics.</summary>
-    internal Moves.IHomeCluster Homes { get; } = new Moves.KafkaHomeCluster(cluster, clock);
+    internal Moves.KafkaHomeCluster Homes { get; } = new(cluster, clock);
 
     /// <summary>Describes the same cluster.</summary>
     internal ClusterInspector Inspector { get; } = new(cluster, clock);

@@ -4,11 +4,20 @@ using Protocol.Wire.Codec;
 
 namespace Federation.Core.ApacheKafka;
 
-/// <summary>One request of the public Kafka protocol. It is the only effect that procedures have on Apache Kafka. It may take effect also if it fails, and even later.</summary>
+/// <summary>
+/// One request of the Kafka protocol. It is the only effect that procedures have on a cluster. It may take effect also if it fails, and
+/// even later.
+/// </summary>
 /// <param name="Broker">Null for any broker.</param>
 /// <param name="MaxVersion">The highest version that the procedure understands.</param>
 public abstract record KafkaCall(DnsEndPoint? Broker, short MaxVersion) : RegionCall.Of<object>
 {
+    /// <summary>How long each broker that is asked may take; null: the timeout of the host's connections.</summary>
+    internal TimeSpan? Timeout { get; init; }
+
+    /// <summary>For a private request to a certain broker: if the broker does not know the request, the result is null.</summary>
+    internal bool MayBeUnknown { get; init; }
+
     /// <summary>Passes the call, with the types of its messages, to a host.</summary>
     public abstract T SendWith<T>(IKafkaSender<T> sender);
 }

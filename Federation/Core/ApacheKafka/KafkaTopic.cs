@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.ClusterCalls;
 using Federation.Core.RegionControl;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -32,7 +33,6 @@ public sealed class KafkaTopic(string name)
     private const short ListOffsetsVersion = 7;
     private const short CreateVersion = 7;
     private const short GrowVersion = 3;
-    private const short DeleteVersion = 6;
     private const int TopicsPerRequest = 1_000;
 
     // With this replica id, a broker returns the end of its own log.
@@ -66,7 +66,7 @@ public sealed class KafkaTopic(string name)
                 var found = answers[topic.Name].FirstOrDefault();
                 if (found is null || (ErrorCode)found.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicOrPartition))
                 {
-                    yield return new Fail($"Apache Kafka does not describe {topic.Name}: {(ErrorCode?)found?.ErrorCode}");
+                    yield return new Fail($"the cluster does not describe {topic.Name}: {(ErrorCode?)found?.ErrorCode}");
                 }
 
                 (topic.Id, topic.Brokers) = (found!.ErrorCode == 0 ? found.TopicId : Guid.Empty, [.. brokers.Values]);
@@ -144,11 +144,11 @@ public sealed class KafkaTopic(string name)
     /// <summary>Deletes the topic that was found, and no other one with its name.</summary>
     public IEnumerable<RegionCall> Delete()
     {
-        var delete = new KafkaCall<DeleteTopicsRequest, DeleteTopicsResponse>(null, new() { TimeoutMs = TimeoutMs, Topics = [new() { TopicId = Id }] }, DeleteVersion);
-        yield return delete;
-        if (delete.Answer.Responses[0] is var result && (ErrorCode)result.ErrorCode is not (ErrorCode.None or ErrorCode.UnknownTopicId))
+        string? refusal = null;
+        yield return All.One(ReplicaChanges.Delete(Id, why => refusal = why));
+        if (refusal is not null)
         {
-            yield return new Fail($"Apache Kafka does not delete {name}: {result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}"}");
+            yield return new Fail($"Apache Kafka does not delete {name}: {refusal}");
         }
     }
 

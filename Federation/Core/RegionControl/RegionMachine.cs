@@ -21,10 +21,12 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 {
     private readonly Queue<Job> _ready = new();
     private readonly Queue<Job> _queued = new();
+    private readonly Queue<Job> _queuedSmall = new();
     private readonly Dictionary<RegionCall, Job> _calling = new(ReferenceEqualityComparer.Instance);
     private readonly PriorityQueue<(Job Job, RegionCall Pause), (Instant At, long Order)> _timers = new();
     private readonly List<(Job Job, RegionCall.Pause Pause)> _watching = [];
     private long _order;
+    private int _smallCalls;
     private int _running;
 
     public RegionId Region => region;
@@ -50,6 +52,12 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
     /// <summary>A bug that the procedures for bundles have. Only tests set it.</summary>
     internal Cuts.CutBug CutBug { get; init; }
 
+    /// <summary>
+    /// How many steps of moves the host carries out beside the other calls; 0: they count like those. They carry no records, and the host
+    /// and the ledger combine those of many topics.
+    /// </summary>
+    internal int MaxSmallCalls { get; init; }
+
     public Instant? Deadline => _timers.TryPeek(out _, out var next) ? next.At : null;
 
     /// <summary>Adds a procedure. It begins in the present step, or in the next one.</summary>
@@ -67,6 +75,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
         (Image, LeadingEpoch, Now, WallMs) = (input.Image, input.LeadingEpoch, now.Monotonic, now.WallMs);
         if (input.Call is { } call && _calling.Remove(call, out var caller))
         {
+            _smallCalls -= IsSmall(call) ? 1 : 0;
             call.Complete(input.Result);
             End(caller, input.Failure);
         }
@@ -88,10 +97,14 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
             Advance(job);
         }
 
-        while (_calling.Count < maxCalls && _queued.TryDequeue(out var job))
+        while (_calling.Count - _smallCalls < maxCalls && _queued.TryDequeue(out var job))
         {
-            _calling.Add(job.Call!, job);
-            outbox.Add(job.Call!);
+            Begin(job, outbox);
+        }
+
+        for (; _smallCalls < MaxSmallCalls && _queuedSmall.TryDequeue(out var job); _smallCalls++)
+        {
+            Begin(job, outbox);
         }
     }
 
@@ -114,6 +127,15 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
 
             logged = attempt.Failure?.Message;
         }
+    }
+
+    private bool IsSmall(RegionCall call) =>
+        MaxSmallCalls > 0 && call is RegionCall.Execute or RegionCall.CountPartitions or RegionCall.ReadReplicas or RegionCall.AlterHome;
+
+    private void Begin(Job job, Outbox<RegionCall> outbox)
+    {
+        _calling.Add(job.Call!, job);
+        outbox.Add(job.Call!);
     }
 
     // Renewals of leases change the ledger too, but not its topics.
@@ -187,7 +209,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
                 Fill(new Group(job, new(all.Procedures), all.AtOnce));
                 break;
             default:
-                _queued.Enqueue(job);
+                (IsSmall(job.Call) ? _queuedSmall : _queued).Enqueue(job);
                 break;
         }
     }

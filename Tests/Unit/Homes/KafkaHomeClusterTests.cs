@@ -19,14 +19,23 @@ public class KafkaHomeClusterTests
     private static readonly HomeTask ReplicaOfUs = new(new RegionId("us"), 2, HomeStep.None, []);
 
     /// <summary>Brokers answer only for the partitions that they lead. A missing partition may have records that the home lacks.</summary>
-    [Fact]
-    public async Task A_cluster_answers_only_when_every_partition_has_a_leader()
+    [Theory]
+    [InlineData("answers")]
+    [InlineData("has to wait")]
+    [InlineData("is older")]
+    public async Task A_cluster_answers_only_when_every_partition_has_a_leader(string atAlterHomes)
     {
         await using var broker = new FakeBroker();
         var led = new List<int> { 1 };
-        broker.Answer = request => new(request.Message is MetadataRequest question ? Metadata(broker, question, led) : new AlterHomeResponse
+        List<AlterHomeResponse.PartitionEnds> Ends() =>
+            led.ConvertAll(static i => new AlterHomeResponse.PartitionEnds { Index = i, LogEndOffset = 10 + i });
+        broker.Answer = request => new((request.Message, atAlterHomes) switch
         {
-            Partitions = led.ConvertAll(i => new AlterHomeResponse.PartitionEnds { Index = i, LogEndOffset = 10 + i }),
+            (MetadataRequest question, _) => Metadata(broker, question, led),
+            (AlterHomesRequest, "answers") => new AlterHomesResponse { Topics = [new() { TopicId = TopicId, Partitions = Ends() }] },
+            (AlterHomesRequest, "has to wait") => new AlterHomesResponse(),
+            (AlterHomeRequest, not "answers") => new AlterHomeResponse { Partitions = Ends() },
+            _ => throw new IOException("the broker closes the connection"),
         });
         var cluster = new KafkaHomeCluster([new("127.0.0.1", broker.EndPoint.Port)], Clock.System);
         var failure = await Assert.ThrowsAsync<IOException>(() => cluster.AlterHomeAsync(TopicId, ReplicaOfUs, [], TestContext.Current.CancellationToken));
@@ -107,8 +116,8 @@ public class KafkaHomeClusterTests
         var cluster = new KafkaHomeCluster([new("127.0.0.1", first.EndPoint.Port), new("127.0.0.1", second.EndPoint.Port)], Clock.System);
         var topic = new FederatedTopic(new TenantId("demo"), "orders", 1, new("us"), [new RegionId("eu")], 2, ImmutableSortedDictionary<string, string>.Empty) { HomeId = TopicId };
         var fork = new TopicFork(new("eu"), 2, "orders.fork-2", [new(0, 10, 15)]);
-        await Assert.ThrowsAnyAsync<IOException>(() => cluster.DiscardAsync(topic, fork, TestContext.Current.CancellationToken));
         Assert.Null(await cluster.DiscardAsync(topic, fork, TestContext.Current.CancellationToken));
+        Assert.Single(second.RequestsOf(ApiKey.DeleteTopics));
     }
 
     [Fact]

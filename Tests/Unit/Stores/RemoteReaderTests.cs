@@ -30,7 +30,7 @@ public sealed class RemoteReaderTests : IAsyncDisposable
 
     [Fact]
     public async Task Forks_and_bundles_do_not_take_the_download_for_the_end_of_the_log() =>
-        Assert.NotEmpty((await new TopicReader(_calls, "demo.t").ReadAsync(0, 0, default)).Records);
+        Assert.NotEmpty((await new KafkaHomeCluster(_calls.Cluster, Clock.System).ReadAsync("demo.t", 0, 0, 1000, default)).Records);
 
     [Fact]
     public async Task A_digest_does_not_take_the_download_for_a_gap()

@@ -1,24 +1,24 @@
 using Federation.Core.Homes;
-using Protocol.Transport.Clusters;
+using Federation.Core.RegionControl;
 using Protocol.Wire.Messages;
 
-namespace Federation.Control.Moves;
+namespace Federation.Core.ClusterCalls;
 
 /// <summary>Asks all brokers of a cluster for the states of federated topics. Each broker knows the end offsets of the partitions that it leads.</summary>
 internal static class ReplicaReader
 {
     /// <summary>
-    /// Returns the topics that the cluster has; null if it does not know the request. Throws <see cref="IOException"/> when a broker does not answer: it may have a topic that the
-    /// others do not know yet.
+    /// Completes each call with the topics that the cluster has, or with null if it does not know the request. Fails if a broker does not
+    /// answer: it may have a topic that the others do not know yet.
     /// </summary>
-    public static async Task<IReadOnlyList<ReplicaState>?> ReadAsync(ClusterClient calls, IReadOnlyList<Guid> topics, CancellationToken cancel)
+    public static IEnumerable<RegionCall> Read(ClusterBrokers brokers, List<RegionCall.ReadReplicas> calls)
     {
-        var brokers = (await calls.LayoutAsync([], cancel).ConfigureAwait(false)).Brokers;
-        var request = new DescribeHomesRequest { Topics = [.. topics] };
-        var answers = await Task.WhenAll(brokers.Select(broker => calls.AskPrivateAsync<DescribeHomesRequest, DescribeHomesResponse>(broker, request, cancel))).ConfigureAwait(false);
-        return answers.Length == 0 ? throw new IOException("the cluster has no broker yet")
-            : Array.Exists(answers, static answer => answer is null) ? null
-            : Join(answers.OfType<DescribeHomesResponse>());
+        var request = new DescribeHomesRequest { Topics = [.. calls.SelectMany(static call => call.Topics).Distinct()] };
+        return calls.Count == 0 ? [] : brokers.AskAll<DescribeHomesRequest, DescribeHomesResponse>(request, answers =>
+        {
+            var replicas = answers is null ? null : Join(answers).ToLookup(static replica => replica.TopicId);
+            calls.ForEach(call => call.Complete(replicas is null ? null : call.Topics.Distinct().SelectMany(id => replicas[id]).ToList()));
+        });
     }
 
     /// <summary>Brokers learn of changes one after the other, so the highest fencing epoch counts.</summary>

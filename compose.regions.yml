@@ -6,7 +6,7 @@
 # FED_TOKEN is the operator's token, and REDIS_PASSWORD that of the Redis servers. Set them to secrets of your own before the regions start, if others use this machine.
 # The first machine of region i is published on this machine at Kafka 9092 + 100*i, Kafka with TLS and credentials 9093 + 100*i, HTTP 8080 + 100*i, and gRPC 8084 + 100*i, as with `fed up`.
 # The second machine has these ports + 10, and the third + 20. Set the variables to use other ports.
-# `--profile observe` adds Prometheus and Grafana. docs/containers.md has more.
+# `--profile observe` adds Prometheus and Grafana. docs/reference/containers.md has more.
 x-container: &container
   restart: unless-stopped
   read_only: true

@@ -2,7 +2,7 @@
 #
 #   docker compose -f compose.regions.yml -f compose.tiering.yml up -d --build
 #
-# For S3 or a compatible server, replace the folder by these variables, with a bucket or a prefix for each region. docs/settings.md has all of them.
+# For S3 or a compatible server, replace the folder by these variables, with a bucket or a prefix for each region. docs/reference/settings.md has all of them.
 #   FED_BROKER_TIERING_BUCKET: records-eu-west
 #   FED_BROKER_TIERING_ENDPOINT: https://s3.example:9000
 #   FED_BROKER_TIERING_ACCESS_KEY: ${S3_ACCESS_KEY}

@@ -1,5 +1,5 @@
 // A member of the share group sample-queue. It exits when it gets the record "order-617", as a service with a bug would.
-// Start it again each time: the group delivers all other records, and parks that one. docs/share-groups.md has the commands.
+// Start it again each time: the group delivers all other records, and parks that one. docs/applications/dead-letters.md has the commands.
 //
 //   java -cp "$KAFKA_HOME/libs/*" Samples/SharePoisonPill.java [CLIENT.properties]
 

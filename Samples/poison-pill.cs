@@ -1,4 +1,5 @@
-// A consumer that exits at one record of 1,000, however often it is started again. docs/dead-letters.md shows how to find and park the record.
+// A consumer that exits at one record of 1,000, however often it is started again. docs/applications/dead-letters.md shows how to find and
+// park the record.
 //
 //   ./fed up
 //   ./fed topic create sample-orders --partitions 1 --home eu --mirror us

@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Federation.Bridge;
 
-/// <summary>A kind of error, as HTTP and gRPC report it. docs/http.md lists them.</summary>
+/// <summary>A kind of error, as HTTP and gRPC report it. docs/reference/records-api.md lists them.</summary>
 /// <param name="Reason">The word for programs.</param>
 /// <param name="Code">The error code of Confluent's REST Proxy. Its first three digits are the HTTP status.</param>
 internal sealed record ProblemKind(string Reason, int Code, StatusCode Grpc)

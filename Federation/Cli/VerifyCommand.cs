@@ -99,7 +99,8 @@ internal static class VerifyCommand
 
         if (partitions.Any(static p => p.State == Differs))
         {
-            Output.Say("Do not delete the topic: each region may have the only copy of some records. See mirror-differs in docs/findings.md.");
+            Output.Say("Do not delete the topic: each region may have the only copy of some records. "
+                + "See docs/runbooks/repair-a-mirror.md.");
         }
     }
 }

@@ -1,5 +1,5 @@
 # Sourced behind a subject's functions: its start then fills the page cache first, as it is on any machine where a broker has run for a while. Each
-# new page then takes the place of an old one. Memory that is free instead may cost its first touch (docs/benchmarks.md says what that did to a race).
+# new page then takes the place of an old one. Memory that is free instead may cost its first touch (docs/internals/benchmarks.md says what that did to a race).
 # FILL: a folder for nine tenths of the memory in files, left to the caller to remove.
 fill=${FILL:-${TMPDIR:-/tmp}/race-fill}
 

@@ -9,7 +9,8 @@ namespace Tests.World;
 
 /// <summary>
 /// One of three broker processes has a fault, while idempotent producers write to a topic with replication factor 3. The two other brokers continue, and the broker
-/// rejoins the ISR after the fault. No acknowledged record is lost, duplicated or reordered. The tests print what they measure, for docs/benchmarks.md.
+/// rejoins the ISR after the fault. No acknowledged record is lost, duplicated or reordered. The tests print what they measure, for
+/// docs/internals/benchmarks.md.
 /// <para>BROKER_FAULTS sets how often each fault happens, PAUSE_SECONDS how long a broker is paused, and RECORDS_PER_SECOND the load. RUNS, RUN_SECONDS, AT_ONCE and
 /// SEED are for the rotating faults.</para>
 /// </summary>

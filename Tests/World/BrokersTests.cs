@@ -9,7 +9,7 @@ namespace Tests.World;
 /// <summary>
 /// Three broker processes with replication factor 3 under constant load: leaders and controllers are killed, and no acknowledged record is lost, duplicated or
 /// reordered. BROKER_FAULTS sets how often each fault happens (default 1), RECORDS_PER_SECOND the load. The tests print the times that they measure, for
-/// docs/benchmarks.md. <see cref="BrokerFaultsTests"/> has more faults.
+/// docs/internals/benchmarks.md. <see cref="BrokerFaultsTests"/> has more faults.
 /// </summary>
 public sealed class BrokersTests(ITestOutputHelper output)
 {

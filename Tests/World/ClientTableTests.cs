@@ -6,7 +6,10 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>Real clients sign in at a gateway in each way that it offers, then write and read a record. CLIENT_TABLE=1 writes the results to docs/clients.md.</summary>
+/// <summary>
+/// Real clients sign in at a gateway in each way that it offers, then write and read a record. CLIENT_TABLE=1 writes the results to
+/// docs/reference/clients.md.
+/// </summary>
 public sealed class ClientTableTests(ClientTable table) : IClassFixture<ClientTable>
 {
     private const string Token = "OAUTHBEARER";

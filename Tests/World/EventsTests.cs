@@ -7,7 +7,10 @@ using Xunit;
 
 namespace Tests.World;
 
-/// <summary>A portal that knows only AMQP and docs/events.md uses a federation of three regions through a real RabbitMQ. RABBITMQ_RESTART=1 also kills RabbitMQ.</summary>
+/// <summary>
+/// A portal that knows only AMQP and docs/reference/events.md uses a federation of three regions through a real RabbitMQ.
+/// RABBITMQ_RESTART=1 also kills RabbitMQ.
+/// </summary>
 public sealed class EventsTests : IDisposable
 {
     private static readonly HttpClient Http = new() { Timeout = Wait.Limit };

@@ -8,7 +8,7 @@ namespace Tests.World;
 
 /// <summary>
 /// Both regions have machines that only mirror. Applications write to a topic with rpo.max=0, so each write needs the link process that has its partition. The test prints how
-/// long writes pause, for docs/links.md.
+/// long writes pause, for docs/reference/links.md.
 /// </summary>
 public sealed class LinkProcessesTests(ITestOutputHelper output) : IAsyncDisposable
 {

@@ -53,7 +53,10 @@ public sealed class RegionBrokersTests(ITestOutputHelper output) : IAsyncDisposa
         await load.CheckAsync();
     }
 
-    /// <summary>The killed process has no replica, so producers and consumers do not even wait. The test prints the times, for docs/benchmarks.md.</summary>
+    /// <summary>
+    /// The killed process has no replica, so producers and consumers do not even wait. The test prints the times, for
+    /// docs/internals/benchmarks.md.
+    /// </summary>
     [Fact(Explicit = true)]
     public async Task Applications_get_no_error_when_a_controller_that_is_no_broker_is_killed()
     {

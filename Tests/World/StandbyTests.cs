@@ -12,7 +12,7 @@ namespace Tests.World;
 /// <summary>
 /// Region eu has three machines that run all roles, and us has one. Applications in each region write to a topic whose home is the other one. The active machine of eu is
 /// killed. With EACH_MACHINE=1, each machine is killed in turn and started again, and then the active one is frozen. The test prints how soon everything works again, for
-/// docs/reliability.md.
+/// docs/internals/tests.md.
 /// </summary>
 public sealed class StandbyTests(ITestOutputHelper output) : IAsyncDisposable
 {

@@ -5,7 +5,8 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Regions of an earlier release are upgraded one after the other, as docs/operations.md describes, while applications write and read. EARLIER_RELEASE names the folder
+/// Regions of an earlier release are upgraded one after the other, as docs/operate/upgrade.md describes, while applications write and read.
+/// EARLIER_RELEASE names the folder
 /// with that release's Federation.Standalone.dll. <see cref="RegionBrokersTests"/> upgrades the processes of one region.
 /// </summary>
 public sealed class UpgradeTests

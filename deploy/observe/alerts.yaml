@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: "Replicas of partitions that {{ $labels.instance }} leads have left their ISR {{ $value }} times in 30 minutes, although no broker has restarted"
           runbook: docs/runbooks/isr-flapping.md
-  # The promises of docs/load-tests.md. Each limit is the bound of a bucket. With fewer than 300 samples, a few slow ones would decide the p99.
+  # The promises of docs/reference/load-tests.md. Each limit is the bound of a bucket. With fewer than 300 samples, a few slow ones would decide the p99.
   - name: federation-promises
     rules:
       - alert: FederationProduceSlow

@@ -284,7 +284,8 @@ internal sealed partial class ClusterMember : IAsyncDisposable
     private string CannotFollow(Exception failure) =>
         $"This broker's replica of the cluster's metadata cannot follow the other controllers ({failure.Message}). That happens if most of them have returned with old disks. "
         + $"Keep {_options.DataDirectory}: it may have the only copy of newer topics and records. To bring them back, stop all brokers, move the data directories of those with "
-        + $"old disks aside, rename the folder `{QuorumFolder}` in this one to `{SingleFolder}`, and start all. See \"Most brokers have old disks\" in docs/operations.md.";
+        + $"old disks aside, rename the folder `{QuorumFolder}` in this one to `{SingleFolder}`, and start all. "
+        + "See \"Most brokers have old disks\" in docs/runbooks/old-disks.md.";
 
     private static bool HasLog(string folder) => Directory.Exists(folder) && Directory.EnumerateFiles(folder, "*.log").Any();
 

@@ -3,7 +3,7 @@ using static Federation.Cli.Capacity.Amount;
 
 namespace Federation.Cli.Capacity;
 
-/// <summary>The arithmetic of `fed capacity`. docs/scaling.md explains the model. Pure.</summary>
+/// <summary>The arithmetic of `fed capacity`. docs/reference/capacity.md explains the model. Pure.</summary>
 internal sealed class CapacityPlanner
 {
     /// <summary>No company has that many brokers in a region, so a larger result comes from a wrong unit.</summary>

@@ -47,7 +47,7 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         FederationLayout.LoopbackOf(machine.Host)?.ToString() is not { } address ? null : address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address;
 
     private string Machine() => $$"""
-        # Machine {{machine.Name}}. `fed run --check` finds mistakes; docs/settings.md explains the settings.
+        # Machine {{machine.Name}}. `fed run --check` finds mistakes; docs/reference/settings.md explains the settings.
         region: "{{machine.Region.Name}}"
         node: "{{machine.Name}}"
         roles: [{{(machine.IsWitness ? "witness" : machine.HasAllRoles ? "broker, controller, gateway, control, link, registry, http, quota" : "broker, gateway, quota")}}]

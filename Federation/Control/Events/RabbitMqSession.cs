@@ -11,7 +11,8 @@ using Protocol.Transport;
 namespace Federation.Control.Events;
 
 /// <summary>
-/// A MassTransit bus on RabbitMQ, with the exchanges and queues of docs/events.md. It connects in the background, and again when it has lost the connection. Messages are
+/// A MassTransit bus on RabbitMQ, with the exchanges and queues of docs/reference/events.md. It connects in the background, and again when
+/// it has lost the connection. Messages are
 /// plain JSON without MassTransit's envelope, so that any client can use them.
 /// </summary>
 internal sealed class RabbitMqSession : IReceiveEndpointObserver, IAsyncDisposable

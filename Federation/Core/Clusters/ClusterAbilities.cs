@@ -14,7 +14,9 @@ public enum Guarantee
     ProducerSequences,
 }
 
-/// <summary>What a kind of cluster can do. Commands read it before they act. docs/apache-kafka.md has the same as a table. Immutable.</summary>
+/// <summary>
+/// What a kind of cluster can do. Commands read it before they act. docs/reference/apache-kafka.md has the same as a table. Immutable.
+/// </summary>
 public sealed class ClusterAbilities
 {
     private static readonly ClusterAbilities Own = new([]);

@@ -1,6 +1,8 @@
 namespace Federation.Core.Events;
 
-/// <summary>Something that has happened to the federation, for other systems. docs/events.md says which members each type has. Immutable.</summary>
+/// <summary>
+/// Something that has happened to the federation, for other systems. docs/reference/events.md says which members each type has. Immutable.
+/// </summary>
 /// <param name="Type">One of the constants. Types are added, never changed.</param>
 public sealed record FederationEvent(string Type)
 {

@@ -11,7 +11,7 @@ namespace Federation.Standalone.Run;
 
 /// <summary>
 /// Reads the options of a region's process from a configuration file and environment variables. Only the region's name is required; all other settings have
-/// defaults. docs/settings.md describes the settings.
+/// defaults. docs/reference/settings.md describes the settings.
 /// </summary>
 internal sealed class RegionFile
 {

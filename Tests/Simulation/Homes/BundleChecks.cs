@@ -5,7 +5,8 @@ using Kernel.Ids;
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// The rules for a bundle; see docs/reliability.md. H3: its members have one home after every command, and none accepts writes there before all have their records. They accept
+/// The rules for a bundle; see docs/internals/tests.md. H3: its members have one home after every command, and none accepts writes there
+/// before all have their records. They accept
 /// writes in two regions only after an operator has given up a home that cannot be reached.
 /// </summary>
 internal sealed class BundleChecks(HomeSimulation world)

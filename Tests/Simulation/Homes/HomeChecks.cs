@@ -7,7 +7,8 @@ using Tests.Simulation.Cluster;
 namespace Tests.Simulation.Homes;
 
 /// <summary>
-/// The rules for a topic whose home moves; see docs/reliability.md. N1: leader epochs and the names of forks never repeat. N2: every acknowledged record is in the log, in a fork
+/// The rules for a topic whose home moves; see docs/internals/tests.md. N1: leader epochs and the names of forks never repeat. N2: every
+/// acknowledged record is in the log, in a fork
 /// or in an open loss report. N3: every replica follows again, and a home that is behind a mirror accepts no writes. N4: a new home has the records of all reachable mirrors.
 /// N6: nothing stays stuck, and the advice works. H2: a partition has one home at a time. What brokers accept, acknowledge and store is compared with what the ledger says.
 /// </summary>
@@ -320,7 +321,10 @@ internal sealed class HomeChecks(HomeSimulation world, SimulatedTopic subject)
 
     private byte[] ReadAll(Partition log) => world.Compaction?.Restore(log, ClusterChecks.ReadAll(log)) ?? ClusterChecks.ReadAll(log);
 
-    /// <summary>K1, in every region. The cleaners wait for all regions that the ledger names, so only what is behind its back may cost a key: see docs/compaction.md.</summary>
+    /// <summary>
+    /// K1, in every region. The cleaners wait for all regions that the ledger names, so only what is behind its back may cost a key: see
+    /// docs/reference/compaction.md.
+    /// </summary>
     private void CheckLatestValues(FederatedTopic topic)
     {
         var mayMissTombstones = _hasOldDisk || _isLedgerRestored || _hasRemovedRegion || _hasUnknownMirror;

@@ -10,7 +10,7 @@ namespace Tests.Simulation.Scale;
 
 /// <summary>
 /// Runs the same events at a tenth of a size and at that size, and compares the memory that each part allocates for them. That does not depend on the machine or on other
-/// tests. Processor times are only printed: docs/scaling.md has those of the explicit tests.
+/// tests. Processor times are only printed: docs/internals/scale.md has those of the explicit tests.
 /// </summary>
 public sealed class ScaleTests(ITestOutputHelper output)
 {

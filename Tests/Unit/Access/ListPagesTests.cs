@@ -84,7 +84,7 @@ public sealed class ListPagesTests : IDisposable
         await Wait.UntilAsync(async () => await WithAsync(8000, 0) == 8000);
     }
 
-    /// <summary>Prints the times for docs/benchmarks.md.</summary>
+    /// <summary>Prints the times for docs/internals/benchmarks.md.</summary>
     [Fact(Explicit = true)]
     public async Task Pages_of_10000_topics_and_groups_in_1000_tenants()
     {

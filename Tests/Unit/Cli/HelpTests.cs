@@ -36,7 +36,9 @@ public sealed partial class HelpTests
     public void Commands_in_documents_can_run()
     {
         var root = Root();
-        string[] documents = [Path.Combine(root, "README.md"), Path.Combine(root, "CONTRIBUTING.md"), .. Directory.GetFiles(Path.Combine(root, "docs"), "*.md")];
+        var manual = Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
+            .Where(static page => Path.GetFileName(page) != "tour.md");
+        string[] documents = [Path.Combine(root, "README.md"), Path.Combine(root, "CONTRIBUTING.md"), .. manual];
         var commands = documents.SelectMany(static document => ShellBlock().Matches(File.ReadAllText(document))).SelectMany(static block => Command().Matches(block.Value))
             .Select(static match => match.Value).ToList();
         Assert.NotEmpty(commands);

@@ -88,7 +88,7 @@ public class OldDiskTests
         await AssertTopicIsBackAsync(cluster);
     }
 
-    /// <summary>The steps of "Most brokers have old disks" in docs/operations.md.</summary>
+    /// <summary>The steps of "Most brokers have old disks" in docs/runbooks/old-disks.md.</summary>
     /// <param name="changes">How much metadata the two brokers write without the intact one. With 60 changes, a snapshot replaces their logs.</param>
     [Theory]
     [InlineData(0)]

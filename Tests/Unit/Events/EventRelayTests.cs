@@ -67,7 +67,7 @@ public sealed class EventRelayTests : IDisposable
         {
             Id = new("5d0c9a3e-41b7-8f22-6c1d-90ab37e4f218"), Sequence = 42, TimeMs = 1_798_376_400_123, Tenant = "acme", Topic = "orders", From = "eu-west", To = "us-east", IsFailover = false,
         })),
-        File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "events.md")),
+        File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "reference", "events.md")),
         StringComparison.Ordinal);
 
     private EventRelay Start(IControlLedger ledger, IEventBus? bus) => new(

@@ -45,7 +45,7 @@ public sealed class HealthCheckTests
     [Fact]
     public void The_manual_explains_every_code()
     {
-        var manual = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "findings.md"));
+        var manual = File.ReadAllText(Path.Combine(SourceTree.Root, "docs", "reference", "findings.md"));
         var kinds = typeof(FindingKind).GetFields().Select(field => (FindingKind)field.GetValue(null)!).ToList();
         Assert.Distinct(kinds.Select(kind => kind.Code));
         Assert.All(kinds, kind => Assert.Contains($"| `{kind.Code}` | {kind.Severity.ToString().ToLowerInvariant()}", manual, StringComparison.Ordinal));

@@ -72,7 +72,7 @@ public class LeaseStoreTests
         await CompareAsync(store.TakeAsync);
     }
 
-    /// <summary>A private authority is trusted as docs/settings.md describes it.</summary>
+    /// <summary>A private authority is trusted as docs/reference/settings.md describes it.</summary>
     [Fact]
     public async Task Redis_with_TLS_is_used_only_if_its_certificate_is_trusted()
     {

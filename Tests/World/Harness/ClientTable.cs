@@ -5,11 +5,11 @@ namespace Tests.World.Harness;
 
 /// <summary>
 /// A gateway in front of Federation's broker. With CLIENT_TABLE=1, there is also a gateway in front of Apache Kafka, and the results of all tested clients are
-/// written to docs/clients.md.
+/// written to docs/reference/clients.md.
 /// </summary>
 public sealed class ClientTable : IAsyncLifetime
 {
-    /// <summary>Whether the tests write docs/clients.md.</summary>
+    /// <summary>Whether the tests write docs/reference/clients.md.</summary>
     public static readonly bool IsWritten = Environment.GetEnvironmentVariable("CLIENT_TABLE") == "1";
     private readonly string _folder = Directory.CreateTempSubdirectory("client-table-").FullName;
     private readonly SortedDictionary<string, IReadOnlyList<bool>> _rows = new(StringComparer.OrdinalIgnoreCase);
@@ -70,7 +70,7 @@ public sealed class ClientTable : IAsyncLifetime
             return;
         }
 
-        await File.WriteAllLinesAsync(Path.Combine(SourceTree.Root, "docs", "clients.md"), [
+        await File.WriteAllLinesAsync(Path.Combine(SourceTree.Root, "docs", "reference", "clients.md"), [
             "# Kafka clients",
             "",
             "Each client was tested with two gateways: one for a Federation broker, and one for a cluster of Apache Kafka. `yes` means that the client signed in at both",

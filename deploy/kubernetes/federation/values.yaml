@@ -1,4 +1,4 @@
-# One release is one region, or a witness. docs/kubernetes.md describes the installation.
+# One release is one region, or a witness. docs/operate/kubernetes.md describes the installation.
 
 # The region's name. Its pods are REGION-1, REGION-2 and so on. Default: the release's name.
 region: ""
@@ -23,7 +23,7 @@ image:
   tag: ""
   pullPolicy: IfNotPresent
 
-# Settings of docs/settings.md, which are merged into the pods' configuration. A change restarts the pods one after another.
+# Settings of docs/reference/settings.md, which are merged into the pods' configuration. A change restarts the pods one after another.
 config: {}
 
 # Secret settings, by the names of their variables: {FED_EVENTS_RABBITMQ: {name: SECRET, key: KEY}}

@@ -1,5 +1,5 @@
 # Region ap-south: three machines that each run all roles, so the region continues without any one of them. `fed run --check --config FILE` finds mistakes;
-# docs/settings.md explains the settings. `fed init` writes such a file for each of your machines.
+# docs/reference/settings.md explains the settings. `fed init` writes such a file for each of your machines.
 #
 # These are the settings of the first machine. The second and the third have another host, broker.id, gateway.number, certificate and advertised addresses, and
 # `control.standby: true`. compose.regions.yml sets them with variables.

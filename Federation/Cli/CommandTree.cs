@@ -125,7 +125,7 @@ internal static class CommandTree
     /// <summary>table or json.</summary>
     public static string FormatOf(ParseResult parsed) => parsed.GetValue(Format)!;
 
-    private static ParseResult Parse(string[] words)
+    internal static ParseResult Parse(string[] words)
     {
         lock (Parsing)
         {

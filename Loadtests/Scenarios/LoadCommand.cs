@@ -10,7 +10,7 @@ internal static class LoadCommand
 
     private const int Broken = 1;
 
-    private static readonly string HelpText = $"""
+    internal static readonly string HelpText = $"""
         fed load SCENARIO [options]   repeats what users do at a fixed rate, and compares it with what is promised
 
         {ScenarioList.Help}

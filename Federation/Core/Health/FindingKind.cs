@@ -1,8 +1,7 @@
 namespace Federation.Core.Health;
 
 /// <summary>
-/// All kinds of findings. To report another problem, add a kind here and a row to docs/reference/findings.md (a test compares the two), and
-/// return
+/// All kinds of findings. To report another problem, add a kind here, generate docs/reference/findings.md again, and return
 /// <c>FindingKind.X.About(subject, evidence)</c> from a check in this folder or from the Findings method of a region's part.
 /// </summary>
 /// <param name="Remedy">The usual remedy. A check that knows the names for a command gives a more exact one.</param>

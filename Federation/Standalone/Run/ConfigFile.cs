@@ -33,7 +33,7 @@ internal sealed partial class ConfigFile
 
     private readonly string _name;
     private readonly Dictionary<string, string> _variables;
-    private readonly HashSet<string> _known = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _settings = new(StringComparer.Ordinal);
     private readonly List<ConfigNode> _sections = [];
     private readonly List<(int Line, ConfigMistake Mistake)> _mistakes = [];
 
@@ -59,6 +59,9 @@ internal sealed partial class ConfigFile
 
     /// <summary>Whether all users of the machine can read the file.</summary>
     public bool IsPublic { get; }
+
+    /// <summary>The paths of the settings that were looked for so far.</summary>
+    public IReadOnlySet<string> Settings => _settings;
 
     /// <summary>All mistakes so far, by line of the file; those in environment variables last.</summary>
     public IReadOnlyList<ConfigMistake> Mistakes => [.. _mistakes.OrderBy(static m => m.Line).Select(static m => m.Mistake)];
@@ -145,9 +148,11 @@ internal sealed partial class ConfigFile
             section.CheckRest();
         }
 
-        foreach (var name in _variables.Keys.Where(name => !_known.Contains(name) && !Others.Contains(name) && !IsOfKubernetes(name, _variables[name])).Order(StringComparer.Ordinal))
+        var known = _settings.Select(VariableOf).ToHashSet(StringComparer.Ordinal);
+        var unknown = _variables.Keys.Except(known).Except(Others).Where(name => !IsOfKubernetes(name, _variables[name]));
+        foreach (var name in unknown.Order(StringComparer.Ordinal))
         {
-            var nearest = Spelling.Nearest(name, _known);
+            var nearest = Spelling.Nearest(name, known);
             _mistakes.Add((int.MaxValue, new(name, $"this variable sets nothing{(nearest is null ? "; remove it" : $"; did you mean {nearest}?")}")));
         }
     }
@@ -169,9 +174,8 @@ internal sealed partial class ConfigFile
 
     internal string? Variable(string path)
     {
-        var name = VariableOf(path);
-        _known.Add(name);
-        return _variables.GetValueOrDefault(name);
+        _settings.Add(path);
+        return _variables.GetValueOrDefault(VariableOf(path));
     }
 
     /// <summary>Adds a mistake in a setting: at its variable if that overrides the file, else at a line.</summary>

@@ -10,6 +10,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer; `fed status` in a region that runs says what that affects"
           runbook: docs/runbooks/region-down.md
+      # Service discovery removes the targets of deleted pods and machines, so `up` is not 0 for them.
+      - alert: FederationRegionMissing
+        expr: group by (region) (last_over_time(federation_control_available[1d])) unless on (region) federation_control_available
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The metrics of {{ $labels.region }} have disappeared, so its other alerts cannot fire"
+          runbook: docs/runbooks/region-down.md
+      - alert: FederationNotScraped
+        expr: group by (job) (last_over_time(up{job="federation"}[1d])) unless on (job) up
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no targets in the job federation, so no other alert can fire"
+          runbook: docs/runbooks/region-down.md
       - alert: FederationGatewayWithoutCluster
         expr: federation_gateway_ready == 0 or (federation_gateway_cluster_reachable == 0 and ignoring (cluster) federation_gateway_ready == 1)
         for: 1m
@@ -149,6 +164,37 @@ groups:
         annotations:
           summary: "Gateways in {{ $labels.region }} close new connections, because a tenant has as many as its quota allows, or opens too many per second; `fed quota why TENANT` shows how many"
           runbook: docs/runbooks/connections-refused.md
+  # Each region counts the findings of all regions, so a lost region hides none that the others can see.
+  - name: federation-findings
+    rules:
+      - alert: FederationFindingCritical
+        expr: max by (code) (federation_findings{severity="critical"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The federation has the finding {{ $labels.code }}; `fed status` says where, and what to do"
+          runbook: docs/runbooks/finding.md
+      - alert: FederationFindingWarning
+        expr: max by (code) (federation_findings{severity="warning"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The federation has the finding {{ $labels.code }}; `fed status` says where, and what to do"
+          runbook: docs/runbooks/finding.md
+      - alert: FederationFindingNotice
+        expr: max by (code) (federation_findings{severity="notice"}) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "The federation has the finding {{ $labels.code }}; `fed status` says where, and what to do"
+          runbook: docs/runbooks/finding.md
+      - alert: FederationFindingsNotCounted
+        expr: group by (region) (federation_control_active) unless on (region) federation_findings_age_seconds <= 120
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.region }} does not count the findings, so their alerts may not fire; `fed status` says why"
+          runbook: docs/runbooks/finding.md
   - name: federation-failures
     rules:
       - alert: FederationDiskFull
@@ -159,26 +205,28 @@ groups:
           runbook: docs/runbooks/disk-nearly-full.md
       # The last values bridge the seconds in which a standby takes over.
       - alert: FederationDiskNearlyFull
-        expr: max by (region, broker, directory) (1 - last_over_time(federation_disk_free_bytes[2m]) / last_over_time(federation_disk_total_bytes[2m])) > 0.9
+        expr: max by (region, cluster, broker, directory) (1 - last_over_time(federation_disk_free_bytes[2m]) / last_over_time(federation_disk_total_bytes[2m])) > 0.9
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "The disk of broker {{ $labels.broker }} in {{ $labels.region }} is {{ $value | humanizePercentage }} full; at 100 % it refuses writes"
+          summary: "The disk of broker {{ $labels.broker }} in {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} is {{ $value | humanizePercentage }} full; at 100 % it refuses writes"
           runbook: docs/runbooks/disk-nearly-full.md
       # Only the active control node measures. Without a control quorum, no standby can replace it.
       - alert: FederationDisksNotMeasured
-        expr: group by (region) (federation_control_active) unless min by (region) (federation_cluster_sample_age_seconds) <= 180
+        expr: |
+          min by (region, cluster) (federation_cluster_sample_age_seconds) > 180
+          or (group by (region) (federation_control_active) unless on (region) federation_cluster_sample_age_seconds)
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.region }} cannot measure its disks, so their alert does not fire; `fed status` says why"
+          summary: "{{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} cannot measure its disks, so their alert does not fire; `fed status` says why"
           runbook: docs/runbooks/disk-nearly-full.md
       - alert: FederationControllerQuorumLost
-        expr: max by (region) (broker_has_controller) == 0
+        expr: max by (region, cluster) (broker_has_controller) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "The cluster in {{ $labels.region }} has no controller, so partitions get no new leaders; start a majority of its controllers"
+          summary: "The cluster in {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} has no controller, so partitions get no new leaders; start a majority of its controllers"
           runbook: docs/runbooks/controller-quorum-lost.md
       - alert: FederationControlQuorumLost
         expr: max(federation_control_available) == 0
@@ -191,7 +239,7 @@ groups:
       - alert: FederationIsrFlapping
         expr: |
           (changes(broker_isr_shrinks_total[30m]) >= 4 and changes(broker_isr_expands_total[30m]) >= 3)
-          unless on (region) resets(broker_appended_bytes_total[30m]) > 0
+          unless on (region, cluster) resets(broker_appended_bytes_total[30m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "Replicas of partitions that {{ $labels.instance }} leads have left their ISR {{ $value }} times in 30 minutes, although no broker has restarted"
@@ -210,21 +258,21 @@ groups:
           runbook: docs/runbooks/produce-slow.md
       - alert: FederationEndToEndSlow
         expr: |
-          histogram_quantile(0.99, sum by (region, le) (rate(broker_delivery_seconds_bucket[5m]))) > 0.05
-          and sum by (region) (increase(broker_delivery_seconds_count[5m])) >= 300
+          histogram_quantile(0.99, sum by (region, cluster, le) (rate(broker_delivery_seconds_bucket[5m]))) > 0.05
+          and sum by (region, cluster) (increase(broker_delivery_seconds_count[5m])) >= 300
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The p99 from a write to a waiting consumer in {{ $labels.region }} is {{ $value | humanizeDuration }}; the promise is 50 ms"
+          summary: "The p99 from a write to a waiting consumer in {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} is {{ $value | humanizeDuration }}; the promise is 50 ms"
           runbook: docs/runbooks/end-to-end-slow.md
       # Prometheus 3 stores the bound as 5.0.
       - alert: FederationElectionSlow
         expr: |
-          sum by (region) (increase(broker_election_seconds_count[15m]))
-          - sum by (region) (increase(broker_election_seconds_bucket{le=~"5|5.0"}[15m])) > 0.5
+          sum by (region, cluster) (increase(broker_election_seconds_count[15m]))
+          - sum by (region, cluster) (increase(broker_election_seconds_bucket{le=~"5|5.0"}[15m])) > 0.5
         labels: {severity: warning}
         annotations:
-          summary: "Partitions in {{ $labels.region }} have waited for new leaders for more than the promised 5 s"
+          summary: "Partitions in {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} have waited for new leaders for more than the promised 5 s"
           runbook: docs/runbooks/election-slow.md
       - alert: FederationMirrorLagHigh
         expr: |
@@ -276,41 +324,43 @@ groups:
           summary: "Members of group {{ $labels.group }} of {{ $labels.tenant }} in {{ $labels.region }} keep ending at the same offset; `fed status` shows the suspect records"
           runbook: docs/runbooks/group-crash-loop.md
       - alert: FederationGroupsNotMeasured
-        expr: group by (region) (federation_control_active) unless min by (region) (federation_groups_sample_age_seconds) <= 120
+        expr: |
+          min by (region, cluster) (federation_groups_sample_age_seconds) > 120
+          or (group by (region) (federation_control_active) unless on (region) federation_groups_sample_age_seconds)
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.region }} cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
+          summary: "{{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} cannot measure the lag of its groups, so their alerts do not fire; `fed group list` says why"
           runbook: docs/runbooks/groups-not-measured.md
   - name: tiered-storage
     rules:
       - alert: FederationRemoteStoreFailing
-        expr: min by (region) (broker_remote_store_up) == 0
+        expr: min by (region, cluster) (broker_remote_store_up) == 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Brokers of {{ $labels.region }} cannot use their object store, so their disks fill; `fed status` says why, and how long they will last"
+          summary: "Brokers of {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} cannot use their object store, so their disks fill; `fed status` says why, and how long they will last"
           runbook: docs/runbooks/remote-store-failing.md
       - alert: FederationRemoteStoreErrors
         expr: |
-          sum by (region) (rate(broker_remote_errors_total[10m])) / sum by (region) (rate(broker_remote_requests_total[10m])) > 0.05
-          unless min by (region) (broker_remote_store_up) == 0
+          sum by (region, cluster) (rate(broker_remote_errors_total[10m])) / sum by (region, cluster) (rate(broker_remote_requests_total[10m])) > 0.05
+          unless min by (region, cluster) (broker_remote_store_up) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the calls to the object store of {{ $labels.region }} fail"
+          summary: "{{ $value | humanizePercentage }} of the calls to the object store of {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} fail"
           runbook: docs/runbooks/remote-store-failing.md
       - alert: FederationUploadsBehind
-        expr: max by (region) (broker_remote_copy_lag_seconds) > 1800
+        expr: max by (region, cluster) (broker_remote_copy_lag_seconds) > 1800
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Segments in {{ $labels.region }} have waited {{ $value | humanizeDuration }} for their upload"
+          summary: "Segments in {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} have waited {{ $value | humanizeDuration }} for their upload"
           runbook: docs/runbooks/remote-store-failing.md
       - alert: FederationRemoteLogDamaged
-        expr: max by (region) (broker_remote_damaged_segments) > 0
+        expr: max by (region, cluster) (broker_remote_damaged_segments) > 0
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Objects in the store of {{ $labels.region }} are damaged and not repaired, and consumers wait at them; `fed status` names them"
+          summary: "Objects in the store of {{ $labels.region }}{{ with $labels.cluster }} (cluster {{ . }}){{ end }} are damaged and not repaired, and consumers wait at them; `fed status` names them"
           runbook: docs/runbooks/remote-log-damaged.md

@@ -1,6 +1,7 @@
 using Federation.Control.Audit;
 using Federation.Control.Clusters;
 using Federation.Control.Events;
+using Federation.Control.Health;
 using Federation.Control.Http;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
@@ -29,6 +30,7 @@ internal sealed class ControlPart : IRegionPart
     private TenantOnboarder? _onboarder;
     private readonly RegionContext _context;
     private EventRelay? _events;
+    private FindingMetrics? _findings;
     private AuditPeers? _auditPeers;
     private RegionHttp? _http;
 
@@ -78,6 +80,8 @@ internal sealed class ControlPart : IRegionPart
                 Logger = context.Logger("events"),
             };
             part._events = EventRelay.Start(events, role.Events, part._onboarder, context.Federation.Loggers.CreateLogger("audit"));
+            part._findings = new(
+                events.Examine, () => context.Federation.IsStarted() && context.IsActive, context.Clock, context.Logger("control"));
             part._auditPeers = context.Federation.Node is { } node
                 ? new(context.Ledger, RegionNode.KeyOf(context.Region.Name, node), context.Federation.SecureConnections, context.Clock)
                 : null;
@@ -104,6 +108,7 @@ internal sealed class ControlPart : IRegionPart
         var metrics = new MetricWriter(writer, labels);
         metrics.Write("federation_control_available", "gauge", "1 while this control node receives the changes of the control ledger.", Trouble is null ? 1 : 0);
         metrics.Write("federation_control_leader", "gauge", "1 on the control node that decides about changes.", IsLeader ? 1 : 0);
+        _findings?.Write(metrics);
 
         // Regions in one process always reach each other.
         if (_context.Federation.IsAcrossMachines)
@@ -124,6 +129,7 @@ internal sealed class ControlPart : IRegionPart
         }
 
         _auditPeers?.Dispose();
+        await (_findings?.DisposeAsync() ?? default).ConfigureAwait(false);
         if (_events is { } events)
         {
             await events.DisposeAsync().ConfigureAwait(false);

@@ -26,6 +26,9 @@ public enum BrokerProblemKind
 
     /// <summary>A tiered topic has a damaged object, or the store has other records than its log.</summary>
     RemoteLog,
+
+    /// <summary>The object store keeps the records that retention or a deletion has removed.</summary>
+    RemoteVersions,
 }
 
 /// <summary>A current problem of a broker.</summary>

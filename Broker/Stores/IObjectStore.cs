@@ -28,6 +28,9 @@ public interface IObjectStore : IDisposable
 
     /// <summary>Deletes any number of objects. Missing ones are no error.</summary>
     Task DeleteAsync(IReadOnlyList<string> keys, CancellationToken cancel);
+
+    /// <summary>Why the store keeps the content of deleted objects forever, in words for operators; null if it does not.</summary>
+    Task<string?> WhyKeepsDeletedAsync(CancellationToken cancel) => Task.FromResult<string?>(null);
 }
 
 /// <summary>The content of an object.</summary>

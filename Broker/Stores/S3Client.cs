@@ -16,6 +16,9 @@ internal sealed class S3Client : IDisposable
     private const int MaxShownChars = 200;
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Google's store allows one write per second to an object.</summary>
+    private static readonly TimeSpan FirstPauseWhenThrottled = TimeSpan.FromSeconds(1);
+
     private readonly BucketLocation _location;
     private readonly Clock _clock;
     private readonly Connections _connections;
@@ -23,7 +26,7 @@ internal sealed class S3Client : IDisposable
 
     public S3Client(BucketLocation location, Clock clock)
     {
-        (_location, _clock, _connections) = (location, clock, new(location));
+        (_location, _clock, _connections) = (location, clock, new(location, clock));
 
         // The SDK needs a third of a second to start, and fails if one of its own variables or files is invalid. Neither may keep a broker from starting.
         _client = new(Create, LazyThreadSafetyMode.PublicationOnly);
@@ -33,7 +36,7 @@ internal sealed class S3Client : IDisposable
     /// <param name="bytes">How many bytes it transfers, as far as known.</param>
     public async Task<T> CallAsync<T>(long bytes, Func<Attempt, Task<T>> request, CancellationToken cancel)
     {
-        var mayHaveEffect = false;
+        var (mayHaveEffect, pause) = (false, FirstPause);
         for (var number = 1; ; number++)
         {
             using var late = new CancellationTokenSource(LimitFor(bytes), _clock.Provider);
@@ -58,9 +61,11 @@ internal sealed class S3Client : IDisposable
                 }
 
                 mayHaveEffect |= status is null || (status >= HttpStatusCode.InternalServerError && code != "SlowDown");
+                pause = status == HttpStatusCode.TooManyRequests ? FirstPauseWhenThrottled : FirstPause;
             }
 
-            await Task.Delay(FirstPause * (1 << (number - 1)) * (0.5 + Random.Shared.NextDouble()), _clock.Provider, cancel).ConfigureAwait(false);
+            await Task.Delay(pause * (1 << (number - 1)) * (0.5 + Random.Shared.NextDouble()), _clock.Provider, cancel)
+                .ConfigureAwait(false);
         }
     }
 
@@ -118,6 +123,11 @@ internal sealed class S3Client : IDisposable
             config.RegionEndpoint = RegionEndpoint.GetBySystemName(_location.Region);
         }
 
+        if (_location is { Credential: null, WebIdentity: { } identity })
+        {
+            return new(new WebIdentityCredential(identity, _location, _connections), config);
+        }
+
         return _location.Credential is { } credential ? new(new CurrentCredential(credential, _clock), config) : new(config);
     }
 
@@ -145,9 +155,11 @@ internal sealed class S3Client : IDisposable
     }
 
     /// <summary>The SDK's own connections have no setting for certificate authorities, and never look a host name up again.</summary>
-    private sealed class Connections(BucketLocation location) : HttpClientFactory, IDisposable
+    private sealed class Connections(BucketLocation location, Clock clock) : HttpClientFactory, IDisposable
     {
-        private readonly Lazy<HttpClient> _http = new(() => new(HandlerOf(location)) { Timeout = Timeout.InfiniteTimeSpan }, LazyThreadSafetyMode.PublicationOnly);
+        private readonly Lazy<HttpClient> _http = new(
+            () => new(new GoogleDialect(location, clock, HandlerOf(location))) { Timeout = Timeout.InfiniteTimeSpan },
+            LazyThreadSafetyMode.PublicationOnly);
 
         public override HttpClient CreateHttpClient(IClientConfig clientConfig) => _http.Value;
 

@@ -15,6 +15,9 @@ internal sealed class S3Store(BucketLocation location, Clock clock) : IObjectSto
 
     private readonly S3Client _s3 = new(location, clock);
 
+    /// <summary>Some of Ceph's gateways match an ETag only without its quotes.</summary>
+    private volatile bool _omitsQuotes;
+
     public Task<StoredObject?> GetAsync(string key, CancellationToken cancel) => _s3.CallAsync(0, attempt => GetAsync(key, attempt), cancel);
 
     public Task<bool> ReadAsync(string key, long position, Memory<byte> destination, CancellationToken cancel) => _s3.CallAsync(
@@ -52,18 +55,18 @@ internal sealed class S3Store(BucketLocation location, Clock clock) : IObjectSto
         content.Length,
         async attempt =>
         {
-            var request = RequestOf(key, content);
-            (request.IfMatch, request.IfNoneMatch) = (version, version is null ? "*" : null);
-            try
+            var omitsQuotes = _omitsQuotes;
+            var written = await PutIfAsync(key, content, omitsQuotes ? version?.Trim('"') : version, attempt).ConfigureAwait(false);
+            if (written is null && version is not null && (await GetAsync(key, attempt).ConfigureAwait(false))?.Version == version)
             {
-                return VersionOf((await attempt.Client.PutObjectAsync(request, attempt.Cancel).ConfigureAwait(false)).ETag);
+                // The condition holds, so the server wants the other notation.
+                written = await PutIfAsync(key, content, omitsQuotes ? version : version.Trim('"'), attempt).ConfigureAwait(false);
+                _omitsQuotes = written is null ? omitsQuotes : !omitsQuotes;
             }
-            catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed || IsMissing(e))
+
+            if (written is not null || !attempt.MayHaveEffect)
             {
-                if (!attempt.MayHaveEffect)
-                {
-                    return null;
-                }
+                return written;
             }
 
             // The condition may have failed because of an earlier attempt whose answer was lost.
@@ -83,12 +86,30 @@ internal sealed class S3Store(BucketLocation location, Clock clock) : IObjectSto
         new ParallelOptions { MaxDegreeOfParallelism = DeletionsAtOnce, CancellationToken = cancel },
         async (key, stop) => await _s3.CallAsync(0, attempt => DeleteAsync(key, attempt), stop).ConfigureAwait(false));
 
+    public Task<string?> WhyKeepsDeletedAsync(CancellationToken cancel) =>
+        _s3.CallAsync(0, attempt => BucketVersioning.WhyKeepsDeletedAsync(location, attempt), cancel);
+
     public void Dispose() => _s3.Dispose();
 
     /// <summary>Any other 404, such as that of a proxy or for a missing bucket, says nothing about the object.</summary>
     private static bool IsMissing(AmazonS3Exception e) => e.ErrorCode == "NoSuchKey";
 
     private static string VersionOf(string? tag) => tag is { Length: > 0 } ? tag : throw new InvalidDataException("the server sends no ETag");
+
+    /// <summary>Returns the new version; null if the server refuses the condition.</summary>
+    private async Task<string?> PutIfAsync(string key, ReadOnlyMemory<byte> content, string? tag, S3Client.Attempt attempt)
+    {
+        var request = RequestOf(key, content);
+        (request.IfMatch, request.IfNoneMatch) = (tag, tag is null ? "*" : null);
+        try
+        {
+            return VersionOf((await attempt.Client.PutObjectAsync(request, attempt.Cancel).ConfigureAwait(false)).ETag);
+        }
+        catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.PreconditionFailed || IsMissing(e))
+        {
+            return null;
+        }
+    }
 
     private async Task<StoredObject?> GetAsync(string key, S3Client.Attempt attempt)
     {

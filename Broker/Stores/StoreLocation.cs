@@ -40,6 +40,9 @@ public sealed record BucketLocation(string Bucket, string Region) : StoreLocatio
     /// <summary>Returns the current credential; null: the SDK looks for one. It may throw <see cref="IOException"/>.</summary>
     public Func<(string AccessKey, string SecretKey, string? Token)>? Credential { get; init; }
 
+    /// <summary>The role to assume without a <see cref="Credential"/>; null for none.</summary>
+    internal WebIdentity? WebIdentity { get; init; }
+
     /// <summary>How long one attempt of a request may take, besides a second for each MiB.</summary>
     public TimeSpan AttemptLimit { get; init; } = TimeSpan.FromSeconds(10);
 

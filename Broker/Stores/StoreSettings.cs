@@ -109,13 +109,15 @@ public sealed partial class StoreSettings(IReadOnlyDictionary<string, string> se
             mistake("path-style", "is not possible; write true or false");
         }
 
+        var identity = ReadWebIdentity(isAmazon);
         return new(bucket, region ?? "")
         {
             Prefix = prefix.Length == 0 ? "" : $"{prefix}/",
             Endpoint = endpoint,
             HasPathStyle = style == "true",
             Authority = ReadAuthority(endpoint),
-            Credential = ReadCredential(isAmazon),
+            Credential = identity is null ? ReadCredential(isAmazon) : null,
+            WebIdentity = identity,
         };
     }
 
@@ -157,6 +159,26 @@ public sealed partial class StoreSettings(IReadOnlyDictionary<string, string> se
         }
 
         return file;
+    }
+
+    /// <summary>Reads the variables that Amazon's SDKs read. As there, keys come first.</summary>
+    private WebIdentity? ReadWebIdentity(bool isAmazon)
+    {
+        var hasKeys = variable("AWS_ACCESS_KEY_ID") is { Length: > 0 }
+            || (Text("access-key") ?? Text("access-key-file") ?? Text("secret-key") ?? Text("secret-key-file")) is not null;
+        if (hasKeys || (variable("AWS_WEB_IDENTITY_TOKEN_FILE"), variable("AWS_ROLE_ARN")) is not ([_, ..] file, [_, ..] role))
+        {
+            return null;
+        }
+
+        var address = variable("AWS_ENDPOINT_URL_STS");
+        var service = Uri.TryCreate(address, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
+        if (service is null && (address is not null || !isAmazon))
+        {
+            mistake("bucket", "is used with a web identity; set AWS_ENDPOINT_URL_STS to the token service, as https://sts.example");
+        }
+
+        return new(file, role, variable("AWS_ROLE_SESSION_NAME") ?? "federation", service);
     }
 
     /// <summary>The SDK also asks the network for the machine's role at Amazon. That is of no use for another server, so only the variables apply there.</summary>

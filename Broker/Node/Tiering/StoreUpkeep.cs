@@ -26,6 +26,7 @@ internal sealed partial class StoreUpkeep(MeteredStore store, MetadataStore meta
 
     private volatile TaskCompletionSource _usable = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _problem;
+    private volatile string? _whyKeepsDeleted;
     private volatile bool _mustCheck = true;
 
     /// <summary>Completes when the last check has passed.</summary>
@@ -33,6 +34,9 @@ internal sealed partial class StoreUpkeep(MeteredStore store, MetadataStore meta
 
     /// <summary>Why the last check has failed, or that the store hangs; null if it works.</summary>
     public string? Problem => _problem ?? (store.SilentFor is var silence && silence >= ReportAfterSilence ? $"the store has not answered for {silence.TotalSeconds:0} s" : null);
+
+    /// <inheritdoc cref="IObjectStore.WhyKeepsDeletedAsync"/>
+    public string? WhyKeepsDeleted => _whyKeepsDeleted;
 
     /// <summary>Repeats the check within a second.</summary>
     public void CheckSoon() => _mustCheck = true;
@@ -57,6 +61,19 @@ internal sealed partial class StoreUpkeep(MeteredStore store, MetadataStore meta
             }
 
             await Task.Delay(Tick, clock.Provider, stop).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Keeps <see cref="WhyKeepsDeleted"/> current, until it is cancelled.</summary>
+    /// <param name="unmetered">A store that does not answer this question still works, so these calls are not counted.</param>
+    public async Task WatchVersioningAsync(IObjectStore unmetered, CancellationToken stop)
+    {
+        async Task AskAsync() => _whyKeepsDeleted = await unmetered.WhyKeepsDeletedAsync(stop).ConfigureAwait(false);
+        while (true)
+        {
+            await Usable.WaitAsync(stop).ConfigureAwait(false);
+            await TryAsync(AskAsync(), stop).ConfigureAwait(false);
+            await Task.Delay(CheckInterval, clock.Provider, stop).ConfigureAwait(false);
         }
     }
 

@@ -71,13 +71,14 @@ internal sealed partial class TieredStorage : IAsyncDisposable
         {
             Run(stop => _upkeep.CheckAsync(Services!.Cache, stop));
             Run(_upkeep.DeleteRetiredAsync);
+            Run(stop => _upkeep.WatchVersioningAsync(_options.Tiering!.Store, stop));
         }
     }
 
     /// <inheritdoc cref="StoreUpkeep.CheckSoon"/>
     public void CheckSoon() => _upkeep?.CheckSoon();
 
-    /// <summary>At most one problem with the store, and one for each topic.</summary>
+    /// <summary>The problems with the store, and at most one for each topic.</summary>
     public IEnumerable<BrokerProblem> Problems()
     {
         var replicas = Replicas.ToList();
@@ -90,6 +91,11 @@ internal sealed partial class TieredStorage : IAsyncDisposable
             var held = replicas.Count(static partition => partition.History.IsEndUnknown);
             var more = held == 0 ? "" : $". {held} empty partitions wait for it, because it may have their records";
             yield return new(BrokerProblemKind.RemoteStore, $"tiered storage does not work: {failure.TrimEnd('.')}{more}");
+        }
+
+        if (_upkeep?.WhyKeepsDeleted is { } why)
+        {
+            yield return new(BrokerProblemKind.RemoteVersions, why);
         }
 
         foreach (var topic in statuses.Where(static of => of.Status?.Problem is not null).GroupBy(static of => of.Partition.Topic.Name))

@@ -46,6 +46,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "remote-store-failing",
         Severity.Critical,
         "Repair the object store, the network to it, or the settings under `broker.tiering`. Until then, tiered topics keep all new records on the disks: enlarge them if needed.");
+    public static readonly FindingKind BucketKeepsDeleted = new(
+        "bucket-keeps-deleted",
+        Severity.Warning,
+        "Add a lifecycle rule that deletes noncurrent versions after some days, and let the brokers' credential read the bucket's rules.");
     public static readonly FindingKind RemoteLogDamaged = new(
         "remote-log-damaged",
         Severity.Critical,
@@ -161,7 +165,21 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind TracesNotExported = new(
         "traces-not-exported", Severity.Warning, "Start the collector or repair the network to it, or correct the settings `traces.otlp` and `traces.protocol`.");
     public static readonly FindingKind EventsNotPublished = new(
-        "events-not-published", Severity.Warning, "Start RabbitMQ or repair the network to it, or correct the settings under `events`. The events that wait are then published.");
+        "events-not-published",
+        Severity.Warning,
+        "Start RabbitMQ or repair the network to it, make room in a full queue, or correct the settings under `events`. "
+        + "The events that wait are then published.");
+    public static readonly FindingKind CommandsNotAnswered = new(
+        "commands-not-answered",
+        Severity.Warning,
+        "Read the messages of the full queue, raise its limit, or clear RabbitMQ's alarms. The commands that wait are then carried out.");
+    public static readonly FindingKind RefusedCommandsDropped = new(
+        "refused-commands-dropped", Severity.Warning, "Read the messages of the full queue, or raise its limit.");
+    public static readonly FindingKind QueueDropsMessages = new(
+        "queue-drops-messages",
+        Severity.Notice,
+        "Set a RabbitMQ policy with `delivery-limit: -1` for these queues. Control cannot see policies. To end the finding, "
+        + "stop the control nodes, read the queues to their ends, and delete them: control declares them again without the limit.");
 
     /// <inheritdoc cref="Finding.IsLikely"/>
     public bool IsLikely { get; init; }

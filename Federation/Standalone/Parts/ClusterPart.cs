@@ -149,6 +149,7 @@ internal sealed class ClusterPart : IRegionPart
         BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.RemoteStore => FindingKind.RemoteStoreFailing.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
+        BrokerProblemKind.RemoteVersions => FindingKind.BucketKeepsDeleted.About(FindingSubject.OwnRegion, problem.Text),
         BrokerProblemKind.RemoteLog => FindingKind.RemoteLogDamaged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}, {problem.Topic}, {problem.Text}"),
         _ => FindingKind.BrokerDisk.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
     };

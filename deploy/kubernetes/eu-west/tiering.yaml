@@ -5,8 +5,13 @@ config:
     tiering:
       bucket: records-eu-west
       region: eu-west-1
-      # Leave these out if the pods get a role from Amazon. Changed files are used without a restart.
+      # Changed files are used without a restart.
       access-key-file: /etc/federation/secrets/eu-west-s3/access-key
       secret-key-file: /etc/federation/secrets/eu-west-s3/secret-key
 
 secretFiles: [eu-west-s3]
+
+# With a role from Amazon (IRSA), leave out the two files and the Secret, and give the pods a service account:
+#   kubectl create serviceaccount eu-west
+#   kubectl annotate serviceaccount eu-west eks.amazonaws.com/role-arn=ARN
+# pod: {spec: {serviceAccountName: eu-west}}

@@ -41,6 +41,19 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal(("records-eu-west", "dummy"), (bucket.Bucket, bucket.Credential!().SecretKey));
     }
 
+    [Theory]
+    [InlineData("{}", "4096Mi")]
+    [InlineData("{requests: {memory: 16Gi}}", "32768Mi")]
+    [InlineData("{requests: {memory: 1.5G}, limits: {cpu: 2}}", "2862Mi")]
+    [InlineData("{requests: {memory: 8589934592}}", "16384Mi")]
+    [InlineData("{requests: {memory: 100Mi}}", "2048Mi")]
+    [InlineData("{limits: {memory: 3Gi}}", "3Gi")]
+    public async Task A_pod_has_a_memory_limit_above_its_request(string resources, string limit)
+    {
+        var release = await HelmRelease.RenderAsync($"resources: {resources}");
+        Assert.Equal(limit, (string?)release.Pod["spec"]["containers"][0]["resources"]["limits"]["memory"]);
+    }
+
     [Fact]
     public async Task The_example_witness_is_one_of_seven_voters()
     {

@@ -91,6 +91,7 @@ storage:
   # Empty: the cluster's default class.
   className: ""
 
+# The heap and the tenants' budgets follow limits.memory, and the page cache counts against it. Default: twice the request, at least 2Gi.
 resources:
   requests: {cpu: "1", memory: 2Gi}
 

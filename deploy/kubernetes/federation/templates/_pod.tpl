@@ -66,7 +66,7 @@ containers:
     # Services send new connections to a pod for a moment after its deletion.
     lifecycle: {preStop: {sleep: {seconds: 5}}}
     terminationMessagePolicy: FallbackToLogsOnError
-    resources: {{ toJson .Values.resources }}
+    resources: {{ include "federation.resources" . }}
     securityContext: {{- include "federation.restricted" . | nindent 6 }}
     volumeMounts:
       - {name: data, mountPath: /data}
@@ -81,6 +81,15 @@ volumes:
   {{- range include "federation.secretFolders" . | fromYamlArray }}
   - {name: {{ .volume }}, secret: {secretName: {{ quote .secret }}, defaultMode: 0440}}
   {{- end }}
+{{- end }}
+
+{{/* The default memory limit follows the request, because Kubernetes refuses a limit below it. */}}
+{{- define "federation.resources" -}}
+{{- $request := dig "requests" "memory" "2Gi" .Values.resources | toString }}
+{{- $unit := regexFind "[A-Za-z]*$" $request }}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $twice := divf (mulf (trimSuffix $unit $request) (get $units $unit) 2) 1048576 | ceil }}
+{{- mustMergeOverwrite (dict "limits" (dict "memory" (printf "%dMi" (max 2048 $twice)))) (deepCopy .Values.resources) | toJson }}
 {{- end }}
 
 {{/* The Secrets that are mounted below /etc/federation. */}}

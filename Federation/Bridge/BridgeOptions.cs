@@ -19,6 +19,9 @@ public sealed record GrpcListener(IPEndPoint Bind)
     /// <summary>Sets up TLS; null for none.</summary>
     public Action<ListenOptions>? Encrypt { get; init; }
 
+    /// <summary>After this time without a request, a connection is closed. Null: Kestrel's default of 130 s.</summary>
+    public TimeSpan? IdleTimeout { get; init; }
+
     /// <summary>Whether the certificates that this listener has verified are those of tenants' clients.</summary>
     public bool TakesCertificates { get; init; }
 }

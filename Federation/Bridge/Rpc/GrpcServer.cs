@@ -53,6 +53,7 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            kestrel.Limits.KeepAliveTimeout = listener.IdleTimeout ?? kestrel.Limits.KeepAliveTimeout;
             kestrel.Limits.MaxConcurrentConnections = Limits.MaxFrontDoorConnections;
             kestrel.Limits.Http2.InitialStreamWindowSize = kestrel.Limits.Http2.InitialConnectionWindowSize = StreamWindowBytes;
 

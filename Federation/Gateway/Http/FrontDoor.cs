@@ -75,6 +75,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
+            kestrel.Limits.KeepAliveTimeout = options.IdleTimeout ?? kestrel.Limits.KeepAliveTimeout;
             kestrel.Limits.MaxRequestBodySize = Limits.MaxSchemaRequestBytes;
             kestrel.Limits.MaxRequestLineSize += Limits.MaxCursorChars;
             kestrel.Limits.MaxConcurrentConnections = Limits.MaxFrontDoorConnections;

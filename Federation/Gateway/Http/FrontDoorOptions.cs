@@ -73,6 +73,9 @@ public sealed record FrontDoorOptions
     /// <summary>How long a registry that could not be connected to is left alone, unless a probe finds it well before.</summary>
     public TimeSpan ReactivationPeriod { get; init; } = TimeSpan.FromSeconds(2);
 
+    /// <summary>After this time without a request, a connection is closed. Null: Kestrel's default of 130 s.</summary>
+    public TimeSpan? IdleTimeout { get; init; }
+
     /// <summary>How long connecting to a service may take, including the TLS handshake: a few round trips between the farthest regions.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 

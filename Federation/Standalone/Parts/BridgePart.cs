@@ -23,7 +23,13 @@ internal sealed class BridgePart : IRegionPart
             Sasl = gateway.SaslInMemory,
             Certificates = gateway.CertificatesInMemory,
             HttpsTakesCertificates = TrustsTenants(role.Https),
-            Grpc = role.Grpc is { } grpc ? new(grpc.Bind) { Advertised = grpc.Url, Encrypt = grpc.Secure(logger), TakesCertificates = TrustsTenants(grpc) } : null,
+            Grpc = role.Grpc is not { } grpc ? null : new(grpc.Bind)
+            {
+                Advertised = grpc.Url,
+                Encrypt = grpc.Secure(logger),
+                TakesCertificates = TrustsTenants(grpc),
+                IdleTimeout = role.IdleTimeout,
+            },
             Origins = role.Origins,
             Urls = [role.Listener.Url.AbsoluteUri, (role.Https ?? role.Listener).Url.AbsoluteUri],
             Secret = context.Federation.Secret,

@@ -39,6 +39,7 @@ internal sealed class HttpPart : IRegionPart
             Region = context.Region,
             Bind = role.Listener.Bind,
             Https = https,
+            IdleTimeout = role.IdleTimeout,
             Regions = context.Federation.Directory,
             LocalControl = context.Options.Control?.Api.LocalUrl,
             LocalRegistry = context.Options.Registry?.Listener.LocalUrl,

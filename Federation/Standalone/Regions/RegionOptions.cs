@@ -220,6 +220,9 @@ public sealed record HttpRole(ListenerOptions Listener, ListenerOptions? Https =
     /// <summary>Whether clients without a credential may use records where an open Kafka listener is as reachable.</summary>
     public bool AllowsAnonymous { get; init; } = true;
 
+    /// <summary>After this time without a request, a connection is closed. Null: Kestrel's default of 130 s.</summary>
+    public TimeSpan? IdleTimeout { get; init; }
+
     /// <summary>An origin as browsers send it; null if the text is none.</summary>
     public static string? ParseOrigin(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", PathAndQuery: "/", Fragment: "", UserInfo: "" }

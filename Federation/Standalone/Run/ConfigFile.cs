@@ -27,9 +27,12 @@ internal sealed partial class ConfigFile
     private const int MaxBytes = 1024 * 1024;
     private const string Prefix = "FED_";
 
-    /// <summary>Variables of the command line tool. They are not mistakes if a server has them too.</summary>
+    /// <summary>Variables of the command line tool and of the systemd unit. They are not mistakes if a server has them too.</summary>
     private static readonly HashSet<string> Others =
-        ["FED_URL", "FED_TOKEN", "FED_TOKEN_FILE", "FED_CERTIFICATE", "FED_KEY", "FED_AUTHORITY", "FED_REGISTRY", "FED_REGISTRY_USER", "FED_REGISTRY_TOKEN"];
+    [
+        "FED_URL", "FED_TOKEN", "FED_TOKEN_FILE", "FED_CERTIFICATE", "FED_KEY", "FED_AUTHORITY", "FED_REGISTRY", "FED_REGISTRY_USER",
+        "FED_REGISTRY_TOKEN", ServiceData.Variable,
+    ];
 
     private readonly string _name;
     private readonly Dictionary<string, string> _variables;
@@ -62,6 +65,9 @@ internal sealed partial class ConfigFile
 
     /// <summary>The paths of the settings that were looked for so far.</summary>
     public IReadOnlySet<string> Settings => _settings;
+
+    /// <summary>The settings that were read so far, and whose value in the file a variable replaces with another one.</summary>
+    public SortedSet<string> Overridden { get; } = new(StringComparer.Ordinal);
 
     /// <summary>All mistakes so far, by line of the file; those in environment variables last.</summary>
     public IReadOnlyList<ConfigMistake> Mistakes => [.. _mistakes.OrderBy(static m => m.Line).Select(static m => m.Mistake)];

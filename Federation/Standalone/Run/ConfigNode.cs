@@ -23,7 +23,7 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
     public string? Text(string name)
     {
         _read.Add(name);
-        if (file.Variable(PathOf(name)) is { } variable)
+        if (Variable(name) is { } variable)
         {
             return variable;
         }
@@ -180,7 +180,7 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
     public IReadOnlyList<string>? List(string name)
     {
         _read.Add(name);
-        if (file.Variable(PathOf(name)) is { } variable)
+        if (Variable(name) is { } variable)
         {
             return variable.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         }
@@ -256,6 +256,17 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
 
             above = PathOf(name);
         }
+    }
+
+    private string? Variable(string name)
+    {
+        var value = file.Variable(PathOf(name));
+        if (value is not null && HasValue(name) && (Find(name) as YamlScalarNode)?.Value != value)
+        {
+            file.Overridden.Add(PathOf(name));
+        }
+
+        return value;
     }
 
     private string HintFor(string name, string? above) =>

@@ -87,6 +87,7 @@ internal sealed class ListenerReader
         return new(Read(section.Section("http"), "http", 8080, Open), IfNamed("https", 8443, SecureForHttp))
         {
             Grpc = IfNamed("grpc", 8084, SecureForGrpc),
+            IdleTimeout = role.Seconds("idle-timeout") is { Ticks: > 0 } idle ? idle : null,
             Origins = [.. origins.Select(HttpRole.ParseOrigin).OfType<string>()],
             AllowsAnonymous = role.Choice("anonymous", true, ("true", true), ("false", false)),
         };

@@ -226,7 +226,7 @@ internal sealed class RegionFile
 
     private string ReadDataFolder()
     {
-        var data = Path.GetFullPath(_root.Text("data") ?? ".federation");
+        var data = ServiceData.Read(_root);
         for (var folder = data; folder is not null; folder = Path.GetDirectoryName(folder))
         {
             if (File.Exists(folder))

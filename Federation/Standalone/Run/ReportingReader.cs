@@ -10,6 +10,7 @@ namespace Federation.Standalone.Run;
 internal static class ReportingReader
 {
     private const int OtlpGrpcPort = 4317;
+    private const string OtlpPath = "/v1/traces";
 
     /// <summary>Adds the settings to the options of a process.</summary>
     public static FederationOptions Read(ConfigNode root, FederationOptions options) => options with
@@ -68,6 +69,13 @@ internal static class ReportingReader
             return null;
         }
 
-        return isGrpc ?? url.Port == OtlpGrpcPort ? new(url, IsGrpc: true) : new(url.AbsolutePath == "/" ? new(url, "v1/traces") : url, IsGrpc: false);
+        if (isGrpc ?? url.Port == OtlpGrpcPort)
+        {
+            return new(url, IsGrpc: true);
+        }
+
+        var address = url.AbsoluteUri.TrimEnd('/');
+        var collector = new Uri(address.EndsWith(OtlpPath, StringComparison.Ordinal) ? address : address + OtlpPath);
+        return new(collector, IsGrpc: false) { AsWritten = url.AbsolutePath == "/" || url == collector ? null : url };
     }
 }

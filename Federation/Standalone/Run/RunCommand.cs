@@ -24,7 +24,15 @@ internal static class RunCommand
     private static async Task<int> RunAsync(ParseResult parsed, CancellationToken cancel)
     {
         var path = parsed.GetValue(Config)!;
-        var (options, mistakes) = RegionFile.Read(path, Environment.GetEnvironmentVariables());
+        if (!parsed.GetValue(Check))
+        {
+            await ServiceData.UntilMountedAsync(ConfigFile.Read(path, Environment.GetEnvironmentVariables()), cancel).ConfigureAwait(false);
+        }
+
+        var file = ConfigFile.Read(path, Environment.GetEnvironmentVariables());
+        var (options, mistakes) = RegionFile.Read(file);
+        var overrides = file.Overridden.Count == 0 ? null
+            : $"{path}: {string.Join(", ", file.Overridden.Select(static name => $"{ConfigFile.VariableOf(name)} overrides `{name}`"))}";
         foreach (var mistake in mistakes)
         {
             await Console.Error.WriteLineAsync(mistake.ToString()).ConfigureAwait(false);
@@ -38,6 +46,11 @@ internal static class RunCommand
 
         if (parsed.GetValue(Check))
         {
+            if (overrides is not null)
+            {
+                await Console.Error.WriteLineAsync(overrides).ConfigureAwait(false);
+            }
+
             Console.Out.WriteLine($"{path}: region {options.Regions[0].Region}, no mistakes");
             return 0;
         }
@@ -45,7 +58,8 @@ internal static class RunCommand
         // A DNS lookup for an unreachable machine can block a thread for seconds. More threads keep this from delaying requests.
         ThreadPool.GetMinThreads(out var workers, out var ports);
         ThreadPool.SetMinThreads(Math.Max(workers, MinThreads), ports);
-        return await ServeCommand.RunAsync("fed run", options, parsed.GetValue(Verbose), ready => Describe(options, ready), heading: null, cancel).ConfigureAwait(false);
+        return await ServeCommand.RunAsync(
+            "fed run", options, parsed.GetValue(Verbose), ready => Describe(options, ready), overrides, cancel).ConfigureAwait(false);
     }
 
     private static string Describe(FederationOptions options, TimeSpan ready)

@@ -58,6 +58,23 @@ internal sealed class TraceExport : IDisposable
         _provider.Dispose();
     }
 
+    private static OtlpExporterOptions OptionsOf(TraceOptions options)
+    {
+        var otlp = new OtlpExporterOptions
+        {
+            Endpoint = options.Collector,
+            Protocol = options.IsGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf,
+            TimeoutMilliseconds = SendTimeoutMs,
+        };
+        if (options.AsWritten is { } written)
+        {
+            var create = otlp.HttpClientFactory;
+            otlp.HttpClientFactory = () => new(new CollectorPaths(create(), options.Collector, written));
+        }
+
+        return otlp;
+    }
+
     /// <summary>Follows the decision of a span's parent. A request to another server gets a span only as a part of work that has one.</summary>
     private sealed class CallsWithinTraces : Sampler
     {
@@ -79,12 +96,7 @@ internal sealed class TraceExport : IDisposable
             : data.DisplayName.Replace("/{**rest}", "(forwarded)", StringComparison.Ordinal);
     }
 
-    private sealed class Exporter(TraceOptions options, ILogger logger) : OtlpTraceExporter(new OtlpExporterOptions
-    {
-        Endpoint = options.Collector,
-        Protocol = options.IsGrpc ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf,
-        TimeoutMilliseconds = SendTimeoutMs,
-    })
+    private sealed class Exporter(TraceOptions options, ILogger logger) : OtlpTraceExporter(OptionsOf(options))
     {
         private const int NothingSent = -1;
         private volatile int _lastResult = NothingSent;

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Net;
 using Federation.Standalone.Run;
 using Federation.Standalone.Telemetry;
 using Microsoft.AspNetCore.Http;
@@ -10,13 +11,15 @@ public sealed class TraceSettingsTests
     [Theory]
     [InlineData("otlp: http://collector:4318", "http://collector:4318/v1/traces", false)]
     [InlineData("otlp: https://collector/otlp/v1/traces", "https://collector/otlp/v1/traces", false)]
+    [InlineData("otlp: https://collector/otlp", "https://collector/otlp/v1/traces", false)]
+    [InlineData("otlp: https://collector/api/otlp/", "https://collector/api/otlp/v1/traces", false)]
     [InlineData("otlp: http://collector:4317", "http://collector:4317/", true)]
     [InlineData("otlp: http://collector:4317, protocol: http", "http://collector:4317/v1/traces", false)]
     [InlineData("otlp: http://collector:9, protocol: gRPC", "http://collector:9/", true)]
     public void The_port_decides_the_protocol_unless_it_is_set(string settings, string url, bool isGrpc)
     {
         var (options, _) = RegionFile.Read(ConfigFile.Parse("region.yaml", $"region: eu\ntraces: {{{settings}}}", new Hashtable { ["FED_LOG_FORMAT"] = "json" }));
-        Assert.Equal((new TraceOptions(new(url), isGrpc), LogFormat.Json), (options!.Traces, options.LogFormat));
+        Assert.Equal((new Uri(url), isGrpc, LogFormat.Json), (options!.Traces!.Collector, options.Traces.IsGrpc, options.LogFormat));
     }
 
     [Theory]
@@ -47,5 +50,30 @@ public sealed class TraceSettingsTests
         (request.Method, request.Path, request.ContentType) = (isGrpc ? "POST" : "GET", path, isGrpc ? "application/grpc" : null);
         request.Headers.TraceParent = hasParent ? "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01" : null;
         Assert.Equal(isTraced, TracedRequests.Includes(request));
+    }
+
+    [Theory]
+    [InlineData("/spans/v1/traces", 2)]
+    [InlineData("/spans", 3)]
+    public void A_path_works_as_a_base_and_as_a_complete_path(string served, int requests)
+    {
+        var file = ConfigFile.Parse("region.yaml", "region: eu\ntraces: {otlp: 'http://collector/spans'}", new Hashtable());
+        var (traces, collector) = (RegionFile.Read(file).Options!.Traces!, new CollectorInMemory(served));
+        using var http = new HttpClient(new CollectorPaths(new(collector), traces.Collector, traces.AsWritten!));
+        Assert.True(http.Send(new(HttpMethod.Post, traces.Collector)).IsSuccessStatusCode);
+        Assert.True(http.Send(new(HttpMethod.Post, traces.Collector)).IsSuccessStatusCode);
+        Assert.Equal(requests, collector.Requests);
+    }
+
+    private sealed class CollectorInMemory(string path) : HttpMessageHandler
+    {
+        public int Requests { get; private set; }
+
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Requests++;
+            var status = request.RequestUri!.AbsolutePath == path ? HttpStatusCode.OK : HttpStatusCode.NotFound;
+            return Task.FromResult(new HttpResponseMessage(status));
+        }
     }
 }

@@ -12,12 +12,14 @@ internal sealed class RabbitMqServer : IAsyncDisposable
 
     // The script on PATH changes to another user, and uses the machine's folders.
     private const string Program = "/usr/lib/rabbitmq/bin/rabbitmq-server";
+    private const string Version4Folder = "/var/tmp/federation-rabbitmq-4";
 
     // One scheduler of each kind, which sleeps when it has no work.
     private const string ErlangFlags = "+S 1:1 +SDcpu 1:1 +SDio 2 +sbwt none +sbwtdcpu none +sbwtdio none -noinput -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}";
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan EndTimeout = TimeSpan.FromMinutes(1);
     private readonly string _folder;
+    private readonly string _program;
     private readonly (int Plain, int Tls, int Names, int Nodes) _ports = (Ports.Free(), Ports.Free(), Ports.Free(), Ports.Free());
     private readonly StringBuilder _output = new();
     private readonly Process _names;
@@ -25,9 +27,11 @@ internal sealed class RabbitMqServer : IAsyncDisposable
 
     /// <summary>Does not start the server yet.</summary>
     /// <param name="certificates">A folder with certificate.pem and key.pem for 127.0.0.1; null for a server without TLS.</param>
-    public RabbitMqServer(string? certificates = null)
+    /// <param name="isVersion4">Runs conda-forge's RabbitMQ 4, which .ci/prepare installs, instead of Debian's.</param>
+    public RabbitMqServer(string? certificates = null, bool isVersion4 = false)
     {
-        RealParts.Need(File.Exists(Program), "rabbitmq-server");
+        _program = isVersion4 ? $"{Version4Folder}/lib/rabbitmq/sbin/rabbitmq-server" : Program;
+        RealParts.Need(File.Exists(_program), isVersion4 ? "RabbitMQ 4" : "rabbitmq-server");
         var epmd = RealParts.Program("epmd");
         _folder = Directory.CreateTempSubdirectory("fed-rabbitmq-").FullName;
         File.WriteAllText(Path.Combine(_folder, "plugins"), "[].");
@@ -56,7 +60,7 @@ internal sealed class RabbitMqServer : IAsyncDisposable
     /// <summary>Returns when the server accepts connections.</summary>
     public async Task StartAsync()
     {
-        _server = Start(Program);
+        _server = Start(_program);
         for (var waited = Stopwatch.StartNew(); !await AcceptsAsync(); await Task.Delay(100))
         {
             if (_server.HasExited || waited.Elapsed > StartTimeout)
@@ -119,6 +123,7 @@ internal sealed class RabbitMqServer : IAsyncDisposable
             Environment =
             {
                 ["HOME"] = _folder,
+                ["PATH"] = (_program == Program ? "" : $"{Version4Folder}/bin:") + Environment.GetEnvironmentVariable("PATH"),
                 ["ERL_FLAGS"] = ErlangFlags,
                 ["ERL_EPMD_ADDRESS"] = "127.0.0.1",
                 ["ERL_EPMD_PORT"] = $"{_ports.Names}",

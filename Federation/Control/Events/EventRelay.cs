@@ -59,15 +59,16 @@ public sealed class EventRelay : IAsyncDisposable
             },
             options.Clock));
 
-    /// <summary>The finding about events that this node cannot publish.</summary>
+    /// <summary>The findings about events that this node cannot publish, and about commands and queues.</summary>
     public IReadOnlyList<Finding> Findings() => _problem is { } problem && Outbox is var outbox
         ?
         [
             FindingKind.EventsNotPublished.About(
                 FindingSubject.OwnRegion,
                 $"events cannot be published: {problem}; events that wait: {outbox.Waiting.Length}{(outbox.Dropped > 0 ? $", dropped: {outbox.Dropped}" : "")}"),
+            .. _bus!.Findings(),
         ]
-        : [];
+        : [.. _bus?.Findings() ?? []];
 
     public async ValueTask DisposeAsync()
     {

@@ -1,4 +1,5 @@
 using Federation.Core.Events;
+using Federation.Core.Health;
 
 namespace Federation.Control.Events;
 
@@ -10,4 +11,7 @@ internal interface IEventBus : IAsyncDisposable
 
     /// <summary>Returns when the broker has stored the event.</summary>
     Task PublishAsync(FederationEvent published, CancellationToken cancel);
+
+    /// <summary>The problems with commands and queues. Any thread may call it.</summary>
+    IEnumerable<Finding> Findings() => [];
 }

@@ -3,6 +3,7 @@ using Federation.Control.Groups;
 using Federation.Core.Consumers;
 using Kernel;
 using Protocol.Contracts.Control;
+using Protocol.Wire.Records;
 
 namespace Federation.Control.DeadLetters;
 
@@ -31,7 +32,13 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
             var name = body.To ?? origin?.Topic ?? throw RefusedException.Invalid($"the headers of {letters.Name}:{position} do not say where it comes from; name a topic with --to");
             var topic = await FindAsync(name, cancel).ConfigureAwait(false);
             var record = await OriginalAsync(position, letter, origin, cancel).ConfigureAwait(false);
-            plan.Add((position, topic, (origin?.Partition ?? position.Partition) % topic.Logs.Count, record));
+
+            // In its own topic, a record returns to the partition that its producer chose, whatever partitioner that has.
+            var returns = origin?.Topic == name && origin.Partition < topic.Logs.Count;
+            var partition = record.Key is { } key && !returns
+                ? KeyPartitioner.PartitionOf(key, topic.Logs.Count)
+                : (origin?.Partition ?? position.Partition) % topic.Logs.Count;
+            plan.Add((position, topic, partition, record));
         }
 
         var done = new List<ReplayedRecord>();

@@ -23,7 +23,7 @@ public sealed record DeadLetterPosition([property: JsonRequired] int Partition, 
 }
 
 /// <summary>Where a dead letter comes from, as its headers say. A part is absent if its header is missing or invalid.</summary>
-/// <param name="Format">kip-1191, connect, streams or spring.</param>
+/// <param name="Format">kip-1191, connect, streams, spring, spring-retry, spring-cloud-stream, quarkus or quarkus-retry.</param>
 public sealed record DeadLetterSource(string Format, string? Topic, int? Partition, long? Offset, string? Group, int? DeliveryCount, string? Message);
 
 /// <summary>A record of a dead-letter topic, without its content.</summary>

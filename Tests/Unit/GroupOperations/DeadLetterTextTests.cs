@@ -42,6 +42,24 @@ public sealed class DeadLetterTextTests
         Assert.Null(DeadLetterOrigin.Read([Trace]));
     }
 
+    [Theory]
+    [InlineData("spring-retry", "kafka_original-topic=orders kafka_original-partition=\0\0\0\u0003 kafka_exception-message=bad "
+        + "kafka_original-topic=orders-retry-0 retry_topic-attempts=4 retry_topic-backoff-timestamp=1 kafka_dlt-original-consumer-group=g")]
+    [InlineData("spring-cloud-stream", "x-original-topic=orders x-original-partition=\0\0\0\u0003 x-original-timestamp-type=CreateTime "
+        + "x-exception-message=bad x-exception-stacktrace=at deliveryAttempt=3")]
+    [InlineData("quarkus", "dead-letter-reason=bad dead-letter-cause=x dead-letter-topic=orders dead-letter-partition=3")]
+    [InlineData("quarkus-retry", "delayed-retry-topic=orders_retry_1000 delayed-retry-reason=bad delayed-retry-topic=orders "
+        + "delayed-retry-partition=3 delayed-retry-count=0 delayed-retry-count=1")]
+    public void Frameworks_name_the_first_topic_and_their_retry_counts_are_removed(string format, string pairs)
+    {
+        RecordHeader[] own = [Trace, Header("x-original-url", "/pay")];
+        RecordHeader[] headers = [.. pairs.Split(' ').Select(static pair => Header(pair.Split('=')[0], pair.Split('=')[1])), .. own];
+        var origin = DeadLetterOrigin.Read(headers);
+        Assert.Equal($"{format} orders 3 bad", $"{origin?.Format} {origin?.Topic} {origin?.Partition} {origin?.Message}");
+        Assert.Equal(own, DeadLetterOrigin.OriginalHeaders(headers));
+        Assert.Null(DeadLetterOrigin.Read(own));
+    }
+
     [Fact]
     public void A_dead_letter_that_is_parked_again_comes_from_the_first_dead_letter_topic_and_keeps_its_headers()
     {

@@ -124,6 +124,22 @@ public sealed class ParkingTests(RunningRegions regions)
         Assert.Contains("value v0", await regions.RowsAsync("dlq show source 0:2"));
     }
 
+    [Theory]
+    [InlineData("unknown")]
+    [InlineData("elsewhere")]
+    public async Task The_key_chooses_the_partition_unless_a_record_returns_to_its_own(string origin)
+    {
+        await regions.CreateAsync($"{origin}-dlq", 0);
+        await regions.CreateAsync($"{origin}-wide", 0, "--partitions 6");
+        Headers headers = origin == "unknown" ? []
+            : [new Header("__connect.errors.topic", "other"u8.ToArray()), new Header("__connect.errors.partition", "0"u8.ToArray())];
+        var letters = Enumerable.Range(0, 12).Select(n => new Message<string, string> { Key = $"k{n}", Value = "v", Headers = headers }).ToArray();
+        await regions.WriteAsync($"{origin}-dlq", letters);
+        Assert.Equal(
+            letters.Select(static letter => $"{Protocol.Wire.Records.KeyPartitioner.PartitionOf(Encoding.UTF8.GetBytes(letter.Key), 6)}"),
+            (await regions.RowsAsync($"dlq replay {origin}-dlq --all --to {origin}-wide")).Select(static row => row.Split(' ')[2]));
+    }
+
     [Fact]
     public async Task A_replay_that_fails_says_how_far_it_came()
     {

@@ -12,7 +12,8 @@ public static class JsonProblem
         ? string.Create(CultureInfo.InvariantCulture, $"line {line + firstLine}, column {bytes + 1}: {Reason(fault)}")
         : Reason(fault);
 
-    private static string Reason(JsonException fault)
+    /// <summary>The same without the line and the column.</summary>
+    public static string Reason(JsonException fault)
     {
         // The reader's message ends with the position in its own notation.
         var text = fault.Message;
@@ -29,7 +30,26 @@ public static class JsonProblem
                 $"it is nested more than {new string([.. text.Where(char.IsAsciiDigit)])} levels deep",
             _ when text.Contains("could not be converted to", StringComparison.Ordinal) => $"{Member(fault)} has another type than expected",
             _ when text.Contains("missing required properties", StringComparison.Ordinal) => $"{text[(text.LastIndexOf(':') + 1)..].Trim()} is missing",
-            _ => text,
+            _ => CauseOf(text) is { } cause ? $"{text}: {cause}" : text,
+        };
+    }
+
+    /// <summary>The usual cause of a message that begins with the character that the reader did not expect.</summary>
+    private static string? CauseOf(string text)
+    {
+        var found = text is ['\'', _, ..] && text.IndexOf("' is ", 2, StringComparison.Ordinal) is > 0 and var end ? text[1..end] : "";
+        return found switch
+        {
+            _ when text.Contains("escapable character", StringComparison.Ordinal) => @"write a backslash as \\",
+            _ when text.Contains("within a JSON string", StringComparison.Ordinal) => @"close the quotes, or write a line end as \n and a tab as \t",
+            "/" or "#" => "JSON has no comments; remove them",
+            "`" => "this is a code fence of Markdown; remove the lines with ```",
+            "'" or "0xE2" => "JSON needs straight double quotes (\")",
+            "0xC2" or "0xEF" => "this may be a non-breaking space or a byte-order mark; remove it",
+            _ when text.Contains("start of a property name", StringComparison.Ordinal) => "a name needs double quotes",
+            "N" or "I" or ['n', 'a', 'n', ..] => "JSON has no NaN, Infinity or None; write null, or put the text in double quotes",
+            "T" or "F" => "write true and false in lower case, and texts in double quotes",
+            _ => null,
         };
     }
 

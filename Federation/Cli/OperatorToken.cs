@@ -52,7 +52,8 @@ internal static class OperatorToken
     {
         try
         {
-            using var certificate = PemText.WhyNoKey(File.ReadAllText(key)) is { } why ? throw new CryptographicException($"{key} {why}") : X509Certificate2.CreateFromPemFile(file, key);
+            using var certificate = PemText.WhyNoKey(File.ReadAllText(key)) is { } why ? throw new CryptographicException($"{key} {why}")
+                : PemText.Open(File.ReadAllText(file), File.ReadAllText(key));
             var all = new X509Certificate2Collection();
             all.ImportFromPemFile(file);
 

@@ -26,7 +26,7 @@ internal static class PemFiles
 
         var all = new X509Certificate2Collection();
         all.ImportFromPem(certificate);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificate, key), all, offline: true);
+        return SslStreamCertificateContext.Create(PemText.Open(certificate, key), all, offline: true);
     }
 
     /// <summary>The file's CA certificates, at least one.</summary>

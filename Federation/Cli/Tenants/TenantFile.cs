@@ -146,8 +146,16 @@ internal sealed class TenantFile
         }
         catch (Exception e) when (e is YamlException or InvalidOperationException)
         {
+            // JSON is YAML too, and may be indented with tabs.
+            var (index, cause) = text.Split('\n').Select(YamlProblem.OfLine).Index().FirstOrDefault(static found => found.Item is not null);
+            if (cause is not null && !text.TrimStart().StartsWith('{'))
+            {
+                _mistakes.Add(new(name, index + 1, $"not valid YAML: {cause}"));
+                return;
+            }
+
             // For some brackets that are not closed, the library throws InvalidOperationException.
-            var line = (e as YamlException)?.Start.Line ?? parser.Current?.End.Line ?? 1;
+            var line = (e as YamlException)?.End.Line ?? parser.Current?.End.Line ?? 1;
             _mistakes.Add(new(name, (int)line, $"not valid YAML: {e.InnerException?.Message ?? e.Message} Check the indentation, and put texts with ':' or '#' in quotes"));
         }
     }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using Federation.Control.Peers;
 using Federation.Core.Health;
 using Federation.Standalone.Regions;
@@ -61,7 +60,7 @@ internal sealed class CertificatePart : IRegionPart
     {
         try
         {
-            using var certificate = X509Certificate2.CreateFromPemFile(files.Certificate, files.Key);
+            using var certificate = Kernel.PemText.Open(File.ReadAllText(files.Certificate), File.ReadAllText(files.Key));
             return new(new DateTimeOffset(certificate.NotBefore).ToUniversalTime(), new DateTimeOffset(certificate.NotAfter).ToUniversalTime());
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)

@@ -180,7 +180,7 @@ internal sealed class CertificateReader(TlsFiles? machine)
         try
         {
             var (certificateText, keyText) = (File.ReadAllText(files.Certificate), File.ReadAllText(files.Key));
-            if (PemText.WhyNoCertificate(certificateText) is { } noCertificate)
+            if ((PemText.WhyNoCertificate(certificateText) ?? PemText.WhyUnusable(certificateText, keyText)) is { } noCertificate)
             {
                 section?.Mistake("certificate", $"is {files.Certificate}, which {noCertificate}");
                 return null;

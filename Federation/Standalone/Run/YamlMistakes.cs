@@ -1,3 +1,5 @@
+using Kernel;
+
 namespace Federation.Standalone.Run;
 
 /// <summary>
@@ -22,9 +24,9 @@ internal static class YamlMistakes
                 continue;
             }
 
-            if (line.AsSpan(0, column).Contains('\t'))
+            if (YamlProblem.OfLine(line) is { } pasted)
             {
-                found.Add((number, "the line begins with a tab; write spaces"));
+                found.Add((number, pasted));
                 continue;
             }
 

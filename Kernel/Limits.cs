@@ -561,6 +561,18 @@ public static class Limits
     /// <summary>Characters of a regular expression in a JSON Schema that is understood. Their cost grows with the square; longer ones are kept, and match nothing.</summary>
     public const int MaxSchemaJsonPatternChars = 500;
 
+    /// <summary>Characters of a pattern in the dialect of ECMA-262. The longest common ones, for URIs, have about 2,000.</summary>
+    public const int MaxEcmaPatternChars = 20_000;
+
+    /// <summary>Nesting of its groups. Parsing and look-arounds recurse by it.</summary>
+    public const int MaxEcmaPatternDepth = 50;
+
+    /// <summary>Its back-references. Comparing two paths recurses by them.</summary>
+    public const int MaxEcmaPatternReferences = 50;
+
+    /// <summary>The ways in which it can match that are followed at once.</summary>
+    public const int MaxEcmaPatternPaths = 20_000;
+
     /// <summary>Regular expressions of one JSON Schema that are checked when it is registered. Each takes up to a millisecond.</summary>
     public const int MaxSchemaJsonPatterns = 100;
 
@@ -685,6 +697,9 @@ public static class Limits
 
     /// <summary>Nesting of a key or value that is converted from or to JSON. Converting recurses by it. System.Text.Json has the same default.</summary>
     public const int MaxConvertedDepth = 64;
+
+    /// <summary>Characters of a key or value that a request has as typed text, and to which a schema gives its type.</summary>
+    public const int MaxTextNotationChars = 32 * 1024;
 
     /// <summary>A key or value after its conversion from or to JSON. Field names and defaults can make it much larger than it was before.</summary>
     public const int MaxConvertedBytes = 32 * 1024 * 1024;

@@ -22,6 +22,9 @@ internal sealed class Conversion(int inputBytes, ConversionBudget? budget = null
     /// <summary>The number of objects and arrays around the current value.</summary>
     public int Depth => _path.Count;
 
+    /// <summary>Null if the value may be in Avro's own notation.</summary>
+    public PlainNotation? Notation { get; set; }
+
     /// <summary>Converts a JSON value.</summary>
     public static byte[] Run(JsonElement json, ConversionBudget? budget, Func<Conversion, byte[]> convert)
     {
@@ -91,7 +94,9 @@ internal sealed class Conversion(int inputBytes, ConversionBudget? budget = null
 
     public ConversionException Limit(string reason) => new(Path(), reason) { IsLimit = true };
 
-    public ConversionException Expected(string what, JsonElement found)
+    public ConversionException Ambiguous(string reason) => new(Path(), reason) { IsLimit = true, IsAmbiguous = true };
+
+    public ConversionException Expected(string what, JsonElement found, string? hint = null)
     {
         var text = JsonMarshal.GetRawUtf8Value(found);
         var shown = found.ValueKind switch
@@ -100,7 +105,7 @@ internal sealed class Conversion(int inputBytes, ConversionBudget? budget = null
             JsonValueKind.Array => "an array",
             _ => Excerpt(Encoding.UTF8.GetString(text[..Math.Min(text.Length, 4 * ExcerptChars)])),
         };
-        return Error($"expected {what}, found {shown}");
+        return Error($"expected {what}, found {shown}{(hint is null ? "" : $". {hint}")}");
     }
 
     private void Enter(string? name, int index)

@@ -6,6 +6,9 @@ public sealed class ConversionException(string path, string reason) : Exception(
     /// <summary>The position in the JSON value, such as `$.legs[2].delay`.</summary>
     public string Path { get; } = path;
 
-    /// <summary>Whether a limit was exceeded. Then it is useless to try another branch of a union.</summary>
+    /// <summary>Whether the value fits several branches of a union.</summary>
+    public bool IsAmbiguous { get; internal init; }
+
+    /// <summary>Whether a limit was exceeded, or the value is ambiguous. Then no other branch of a union is tried.</summary>
     internal bool IsLimit { get; init; }
 }

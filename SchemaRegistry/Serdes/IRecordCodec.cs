@@ -10,5 +10,7 @@ internal interface IRecordCodec
     /// <param name="framed">Begins with a valid schema id.</param>
     void WriteJson(ReadOnlySpan<byte> framed, AvroJson style, JsonOutput output, Conversion at);
 
-    JsonKinds KindsOf(string? field, string? message, Conversion at);
+    FieldShape ShapeOf(string? field, string? message, Conversion at);
+
+    IEnumerable<string> FieldsOf(string? message, Conversion at);
 }

@@ -17,6 +17,19 @@ public static partial class JsonNumbers
     /// <summary>Whether a text is a number in JSON's notation.</summary>
     public static bool IsNumber(ReadOnlySpan<char> text) => Notation().IsMatch(text);
 
+    /// <summary>A number with a point, such as +5, .50 or 007, in JSON's notation; null for other texts.</summary>
+    public static string? FromText(string text)
+    {
+        if (IsNumber(text))
+        {
+            return text;
+        }
+
+        var parts = LooseNotation().Match(text.Trim()).Groups;
+        var (whole, fraction) = (parts["whole"].Value, parts["fraction"].Value.TrimEnd('.'));
+        return whole.Length + fraction.Length == 0 ? null : $"{parts["minus"]}{whole.TrimStart('0').PadLeft(1, '0')}{fraction}{parts["power"]}";
+    }
+
     /// <summary>The value of a number; null for other values, and for numbers with too many digits.</summary>
     /// <param name="mayBeQuoted">Whether a string with a number counts too, as in Protobuf's JSON.</param>
     internal static ExactDecimal? Exact(JsonElement json, bool mayBeQuoted = false) =>
@@ -67,4 +80,7 @@ public static partial class JsonNumbers
 
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?\z", RegexOptions.ExplicitCapture)]
     private static partial Regex Notation();
+
+    [GeneratedRegex(@"^(\+|(?<minus>-))?(?<whole>[0-9]*)(?<fraction>\.[0-9]*)?(?<power>[eE][+-]?[0-9]+)?\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex LooseNotation();
 }

@@ -9,7 +9,7 @@ using SchemaRegistry.Serdes.ProtobufRecords;
 
 namespace SchemaRegistry.Serdes;
 
-/// <summary>How Avro data is written as JSON. Both forms can be converted back to the same bytes.</summary>
+/// <summary>How Avro data is written as JSON. All forms can be converted back to the same bytes.</summary>
 public enum AvroJson
 {
     /// <summary>Avro's JSON encoding: a union's value is `{"int":7}`, and a decimal is a string of bytes.</summary>
@@ -17,6 +17,9 @@ public enum AvroJson
 
     /// <summary>For people: an optional value is `7`, and a decimal is a number. Unions of several types keep the name of the type.</summary>
     Plain,
+
+    /// <summary>Like <see cref="Plain"/>, with dates and times in ISO 8601.</summary>
+    PlainWithDates,
 }
 
 /// <summary>The kinds of JSON values that a schema accepts at a position.</summary>
@@ -69,10 +72,22 @@ public sealed class RecordSchema
     public static string? NameOf(SchemaType type, string text) => Parse(0, type, SchemaSource.Of(text)).Name;
 
     /// <summary>The bytes of a key or value, with the schema's id. Throws <see cref="ConversionException"/> if the JSON does not match the schema.</summary>
-    /// <param name="json">For Avro, either form of <see cref="AvroJson"/>; dates and times may also be in ISO 8601. For Protobuf, its JSON mapping.</param>
-    /// <param name="message">The name of a Protobuf message of the schema; null for its first one.</param>
+    /// <param name="json">For Avro, any form of <see cref="AvroJson"/>; dates and times may also be in ISO 8601. For Protobuf, its JSON mapping.</param>
+    /// <param name="message">A Protobuf message of the schema, or null for its first one. For Avro, a branch of the outermost union.</param>
     /// <param name="budget">Counts the work; null for none.</param>
     public byte[] Serialize(JsonElement json, string? message = null, ConversionBudget? budget = null) => Conversion.Run(json, budget, at => _codec.Serialize(Id, json, message, at));
+
+    /// <summary>Like <see cref="Serialize"/>, for input whose notation is known.</summary>
+    /// <param name="notation">Null if the JSON may be in Avro's own notation.</param>
+    public byte[] SerializeFrom(PlainNotation? notation, JsonElement json, string? message = null, ConversionBudget? budget = null) =>
+        Conversion.Run(json, budget, at =>
+        {
+            at.Notation = notation;
+            return _codec.Serialize(Id, json, message, at);
+        });
+
+    /// <summary>A key or value that names this schema, as compact JSON in UTF-8. Throws <see cref="ConversionException"/>.</summary>
+    public byte[] Decode(SchemaData data, AvroJson style, ConversionBudget? budget = null) => ToJson(data.FramedWith(Id), style, budget);
 
     /// <summary>A key or value as compact JSON in UTF-8. Throws <see cref="ConversionException"/> if the bytes do not match the schema.</summary>
     public byte[] ToJson(ReadOnlyMemory<byte> framed, AvroJson style = AvroJson.Standard, ConversionBudget? budget = null)
@@ -94,7 +109,13 @@ public sealed class RecordSchema
     /// </summary>
     /// <param name="field">Null for the whole value.</param>
     /// <param name="message">See <see cref="Serialize"/>.</param>
-    public JsonKinds KindsOf(string? field, string? message = null) => _codec.KindsOf(field, message, new Conversion(0));
+    public JsonKinds KindsOf(string? field, string? message = null) => ShapeOf(field, message).Kinds;
+
+    /// <summary>Like <see cref="KindsOf"/>, with what the field means.</summary>
+    public FieldShape ShapeOf(string? field, string? message = null) => _codec.ShapeOf(field, message, new Conversion(0));
+
+    /// <summary>The names of the outermost object's fields. Throws <see cref="ConversionException"/>.</summary>
+    public string[] FieldsOf(string? message = null) => [.. _codec.FieldsOf(message, new Conversion(0)).Distinct()];
 
     /// <summary>The same schema as the registry knows it, without parsing it again.</summary>
     internal RecordSchema As(int id, int? version) => new(id, version, Type, Name, _codec);

@@ -16,6 +16,17 @@ internal sealed class RegistryRequests(RegistryCall call)
 {
     public Task<RegistryAnswer> ByIdAsync(int id, string? subject, CancellationToken cancel) => GetAsync($"schemas/ids/{id}{Query(subject)}", cancel);
 
+    /// <summary>The schema with its id, and with its context as the subject. It is the same schema in all its contexts.</summary>
+    public async Task<RegistryAnswer> ByGuidAsync(Guid guid, CancellationToken cancel)
+    {
+        var schema = await GetAsync($"schemas/guids/{guid}", cancel).ConfigureAwait(false);
+        var ids = await SendAsync(HttpMethod.Get, $"schemas/guids/{guid}/ids", null, RegistryAnswerJson.Default.RegistryAnswerArray, cancel)
+            .ConfigureAwait(false);
+        return ids is [{ } first, ..]
+            ? schema with { Id = first.Id, Subject = first.Context is null or "." ? null : $":{first.Context}:" }
+            : throw new SchemaLookupException(SchemaLookupFailure.NotFound, $"schema {guid} has no id");
+    }
+
     public Task<RegistryAnswer> ByVersionAsync(string subject, int? version, CancellationToken cancel) =>
         GetAsync($"{PathOf(subject)}/versions/{(version is null ? "latest" : $"{version}")}", cancel);
 
@@ -152,6 +163,7 @@ internal sealed record RegistryAnswer
     public int? Id { get; init; }
     public string? Name { get; init; }
     public string? Subject { get; init; }
+    public string? Context { get; init; }
     public int? Version { get; init; }
     public string? SchemaType { get; init; }
     public string? Schema { get; init; }

@@ -51,8 +51,13 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
     /// <param name="subject">See <see cref="ByIdAsync"/>.</param>
     public async ValueTask<RecordSchema?> OfRecordAsync(ReadOnlyMemory<byte> keyOrValue, string? subject, CancellationToken cancel) =>
         !SchemaFrame.TryUnwrap(keyOrValue.Span, out var id, out _) || id == 0 ? null
-        : (await AskAsync(new(Kind.InRecord, subject, id), cancel).ConfigureAwait(false)).Schema
-            ?? throw new SchemaLookupException(SchemaLookupFailure.NotFound, $"the schema registry has no schema {id}");
+        : await OfAsync(new(id, Guid.Empty), subject, cancel).ConfigureAwait(false);
+
+    /// <summary>The schema that a <see cref="SchemaData"/> names.</summary>
+    /// <param name="subject">See <see cref="ByIdAsync"/>.</param>
+    public async ValueTask<RecordSchema> OfAsync(SchemaId id, string? subject, CancellationToken cancel) =>
+        (await AskAsync(new(Kind.InRecord, subject, id.Number, Guid: id.Guid), cancel).ConfigureAwait(false)).Schema
+            ?? throw new SchemaLookupException(SchemaLookupFailure.NotFound, $"the schema registry has no schema {id.Number ?? (object)id.Guid}");
 
     private async ValueTask<Found> AskAsync(Question question, CancellationToken cancel)
     {
@@ -95,7 +100,7 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
 
     private async Task<Found> FetchAsync(Question question, Found? last, CancellationToken cancel)
     {
-        var (kind, subject, number, text) = question;
+        var (kind, subject, number, text, guid) = question;
         if (kind == Kind.VersionOfId)
         {
             var versions = await _registry.VersionsOfAsync(number!.Value, subject!, cancel).ConfigureAwait(false);
@@ -109,9 +114,13 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
             return new(parsed.As(IdOf(registered), registered.Version), null, null, text!.Length);
         }
 
-        var answer = await (kind == Kind.ByVersion ? _registry.ByVersionAsync(subject!, number, cancel) : _registry.ByIdAsync(number!.Value, subject, cancel))
-            .ConfigureAwait(false);
-        var (id, own) = kind == Kind.ByVersion ? (IdOf(answer), answer.Version) : (number!.Value, null);
+        var answer = await ((kind, number) switch
+        {
+            (Kind.ByVersion, _) => _registry.ByVersionAsync(subject!, number, cancel),
+            (_, { } given) => _registry.ByIdAsync(given, subject, cancel),
+            _ => _registry.ByGuidAsync(guid, cancel),
+        }).ConfigureAwait(false);
+        var (id, own) = kind == Kind.ByVersion ? (IdOf(answer), answer.Version) : (number ?? IdOf(answer), null);
         var type = SchemaTypes.TryParse(answer.SchemaType, out var known) ? known : throw SchemaLookupException.Invalid($"its type {answer.SchemaType} is unknown");
         if (last is { Schema: { } before } && (before.Id, before.Type, last.Text) == (id, type, answer.Schema))
         {
@@ -151,7 +160,7 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
     }
 
     /// <param name="Number">The id or the version; with a text, the schema's type.</param>
-    private readonly record struct Question(Kind Kind, string? Subject, int? Number, string? Text = null);
+    private readonly record struct Question(Kind Kind, string? Subject, int? Number, string? Text = null, Guid Guid = default);
 
     /// <param name="Text">The schema's text in the registry. If it is the same next time, it is not parsed again.</param>
     /// <param name="Chars">The length of the schema and of its references.</param>

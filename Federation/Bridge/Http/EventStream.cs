@@ -18,7 +18,7 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
     /// <summary>Proxies close connections that are silent for much longer.</summary>
     private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
 
-    private readonly RecordJson _records = new(call, query.Format);
+    private readonly RecordJson _records = new(call, query.Format, query.ShowsDates);
     private readonly PipeWriter _body = call.Context.Response.BodyWriter;
     private Utf8JsonWriter? _json;
     private string? _lastId;

@@ -31,7 +31,7 @@ internal static class JsonInput
         {
             throw bytes.IsEmpty
                 ? ProblemKind.Invalid.Error("the body is empty", 42206)
-                : ProblemKind.Invalid.Error($"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {e.Message.Split(" LineNumber:")[0]}");
+                : ProblemKind.Invalid.Error($"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {JsonProblem.Reason(e)}");
         }
     }
 
@@ -94,11 +94,11 @@ internal static class JsonInput
     }
 
     /// <summary>A key or a value with a schema, as it is stored.</summary>
-    public static byte[] Serialize(JsonElement json, string name, RecordSchema schema, ConversionBudget budget)
+    public static byte[] Serialize(JsonElement json, string name, RecordSchema schema, ConversionBudget budget, PlainNotation? notation = null)
     {
         try
         {
-            return schema.Serialize(json, budget: budget);
+            return schema.SerializeFrom(notation, json, budget: budget);
         }
         catch (ConversionException e)
         {

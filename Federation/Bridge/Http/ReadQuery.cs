@@ -18,6 +18,7 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
         new("from", "earliest (the default), latest, an offset, a time such as 2026-01-31T12:00:00Z, or a cursor"),
         new("partition", "Partitions, separated by commas; by default all. A cursor has its own"),
         new("format", "text (the default), binary or json"),
+        new("dates", "With format=json, Avro's dates and times: number (the default) or iso"),
         new("limit", $"The most records: 500 by default, at most {Limits.MaxBridgeRecords}"),
         new("max_bytes", $"The most bytes of records: {ReadOptions.DefaultMaxBytes} by default. The first record is returned even if it is larger"),
         new("wait", $"Seconds to wait for a first record: 0 by default, at most {MaxWaitSeconds}"),
@@ -26,6 +27,9 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
         new(Ticket, "A ticket, instead of a credential"),
         new(LastEventHeader, "A cursor. It takes the place of from", IsHeader: true),
     ];
+
+    /// <summary>Whether Avro's dates and times are shown in ISO 8601.</summary>
+    public bool ShowsDates { get; init; }
 
     /// <summary>Throws <see cref="ProblemException"/>.</summary>
     public static ReadQuery Of(HttpCall call)
@@ -46,7 +50,10 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
             IsPatient = isStream,
         };
         var format = call.Word("format", "text", "binary", "json") switch { "binary" => RecordFormat.Binary, "json" => RecordFormat.Json, _ => RecordFormat.Text };
-        return new(options, format, limit, TimeSpan.FromSeconds(call.Number("wait", 0, MaxWaitSeconds) ?? 0), isStream);
+        return new(options, format, limit, TimeSpan.FromSeconds(call.Number("wait", 0, MaxWaitSeconds) ?? 0), isStream)
+        {
+            ShowsDates = call.Word("dates", "number", "iso") == "iso",
+        };
     }
 
     private static int PartitionOf(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var partition)

@@ -25,7 +25,7 @@ internal static class ReadRoute
 
         var reader = await TopicReader.OpenAsync(call.Session, query.Options, ended.Token).ConfigureAwait(false);
         using var page = await reader.ReadAsync((int)(query.Limit ?? DefaultLimit), query.Wait, ended.Token).ConfigureAwait(false);
-        var records = new RecordJson(call, query.Format);
+        var records = new RecordJson(call, query.Format, query.ShowsDates);
         await records.PrepareAsync(page.Records).ConfigureAwait(false);
         using (var json = call.Begin())
         {

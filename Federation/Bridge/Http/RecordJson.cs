@@ -18,7 +18,7 @@ internal enum RecordFormat
 }
 
 /// <summary>Writes records as JSON on one line. A key or a value that does not have the format is shown in another member, so no record stops a reader. One owner.</summary>
-internal sealed class RecordJson(HttpCall call, RecordFormat format)
+internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsDates)
 {
     /// <summary>Parsing needs many times the memory of the JSON, so larger values are shown as text.</summary>
     private const int MaxParsedBytes = 2 * 1024 * 1024;
@@ -29,7 +29,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
     private static readonly Names Key = new("key");
     private static readonly Names Value = new("value");
 
-    private readonly Dictionary<int, (RecordSchema? Schema, string? Error)> _schemas = [];
+    private readonly Dictionary<SchemaId, (RecordSchema? Schema, string? Error)> _schemas = [];
     private readonly ArrayBufferWriter<byte> _scratch = new();
 
     /// <summary>Finds the schemas of the records that are written next. Throws <see cref="ProblemException"/> if the registry cannot be asked now.</summary>
@@ -37,9 +37,10 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
     {
         _schemas.Clear();
         SchemaCatalog? catalog = null;
-        foreach (var (bytes, part) in format == RecordFormat.Json ? records.SelectMany(static record => new[] { (record.Key, "key"), (record.Value, "value") }) : [])
+        var parts = records.SelectMany(record => new[] { (DataOf(record, "key"), "key"), (DataOf(record, "value"), "value") });
+        foreach (var (data, part) in format == RecordFormat.Json ? parts : [])
         {
-            if (!SchemaFrame.TryUnwrap(bytes, out var id, out _) || _schemas.ContainsKey(id) || _schemas.Count >= MaxSchemasPerPage)
+            if (data is not { Schema: var id } || _schemas.ContainsKey(id) || _schemas.Count >= MaxSchemasPerPage)
             {
                 continue;
             }
@@ -47,7 +48,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
             try
             {
                 catalog ??= await call.Session.SchemasAsync().ConfigureAwait(false);
-                _schemas[id] = (await catalog.OfRecordAsync(bytes, $"{call.Topic}-{part}", call.Aborted).ConfigureAwait(false), null);
+                _schemas[id] = (await catalog.OfAsync(id, $"{call.Topic}-{part}", call.Aborted).ConfigureAwait(false), null);
             }
             catch (SchemaLookupException e)
             {
@@ -62,8 +63,8 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
         json.WriteNumber("partition"u8, record.Partition);
         json.WriteNumber("offset"u8, record.Offset);
         json.WriteNumber("timestamp"u8, record.TimestampMs);
-        Write(json, Key, record.Key, format);
-        Write(json, Value, record.Value, format);
+        Write(json, Key, record.Key, format, DataOf(record, "key"));
+        Write(json, Value, record.Value, format, DataOf(record, "value"));
         json.WriteStartArray("headers"u8);
         foreach (var header in record.Headers)
         {
@@ -77,7 +78,10 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
         json.WriteEndObject();
     }
 
-    private void Write(Utf8JsonWriter json, Names names, byte[]? bytes, RecordFormat wanted)
+    private SchemaData? DataOf(StoredRecord record, string part) => format != RecordFormat.Json ? null : SchemaData.Of(
+        part == "key" ? record.Key : record.Value, Array.FindLast(record.Headers, header => header.Key == SchemaData.HeaderOf(part)).Value);
+
+    private void Write(Utf8JsonWriter json, Names names, byte[]? bytes, RecordFormat wanted, SchemaData? data = null)
     {
         if (bytes is null)
         {
@@ -87,9 +91,9 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
         {
             json.WriteBase64String(names.Own, bytes);
         }
-        else if (wanted == RecordFormat.Json && SchemaFrame.TryUnwrap(bytes, out var id, out _) && _schemas.GetValueOrDefault(id) is var found && found != default)
+        else if (data is not null && _schemas.TryGetValue(data.Schema, out var found))
         {
-            WriteWithSchema(json, names, bytes, found.Schema, found.Error);
+            WriteWithSchema(json, names, bytes, data, found.Schema, found.Error);
         }
         else if (!Utf8.IsValid(bytes))
         {
@@ -101,11 +105,12 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format)
         }
     }
 
-    private void WriteWithSchema(Utf8JsonWriter json, Names names, byte[] bytes, RecordSchema? schema, string? error)
+    private void WriteWithSchema(Utf8JsonWriter json, Names names, byte[] bytes, SchemaData data, RecordSchema? schema, string? error)
     {
         try
         {
-            if (schema is not null && TryEmbed(json, names, schema.ToJson(bytes, AvroJson.Plain, call.Conversions.Budget)))
+            var style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain;
+            if (schema is not null && TryEmbed(json, names, schema.Decode(data, style, call.Conversions.Budget)))
             {
                 json.WriteNumber(names.SchemaId, schema.Id);
                 return;

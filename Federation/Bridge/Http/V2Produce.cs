@@ -152,7 +152,7 @@ internal static class V2Produce
     private sealed record Format(bool IsBinary = false, SchemaType? Schemas = null)
     {
         public byte[]? Convert(JsonElement json, string name, RecordSchema? schema, ConversionBudget budget) =>
-            schema is not null ? JsonInput.Serialize(json, name, schema, budget)
+            schema is not null && !JsonInput.IsMissing(json) ? JsonInput.Serialize(json, name, schema, budget)
             : Schemas is not null && !JsonInput.IsMissing(json)
                 ? throw ProblemKind.Invalid.Error($"it has a {name}, but the request has neither {name}_schema nor {name}_schema_id", name == "key" ? 42201 : 42202)
             : JsonInput.Serialize(json, name);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Federation.Bridge.Sessions;
+using Kernel;
 using Microsoft.AspNetCore.Http;
 using SchemaRegistry.Core.Languages;
 using SchemaRegistry.Serdes;
@@ -27,6 +28,8 @@ internal sealed record V3Payload(string Part)
 
     private string? Strategy { get; init; }
 
+    private string? Notation { get; init; }
+
     /// <summary>The bytes to store, and what the report says about them. Both are null if the request has no such part.</summary>
     public static async ValueTask<(byte[]? Bytes, V3DataReport? Report)> ConvertAsync(JsonElement json, string part, HttpCall call)
     {
@@ -45,7 +48,9 @@ internal sealed record V3Payload(string Part)
         try
         {
             var (schema, subject, version) = await payload.FindSchemaAsync(call).ConfigureAwait(false);
-            var bytes = JsonInput.IsMissing(payload.Data) ? null : JsonInput.Serialize(payload.Data, $"{part}.data", schema, call.Conversions.Budget);
+            var notation = payload.Notation is null ? null : new PlainNotation("send it to the REST API without a notation");
+            var bytes = JsonInput.IsMissing(payload.Data) ? null
+                : JsonInput.Serialize(payload.DataFor(schema), $"{part}.data", schema, call.Conversions.Budget, notation);
             return (bytes, bytes is null ? null : new(schema.Type == SchemaType.Json ? "JSONSCHEMA" : schema.Type.Name(), bytes.Length, subject, schema.Id, version));
         }
         catch (SchemaLookupException e)
@@ -64,12 +69,13 @@ internal sealed record V3Payload(string Part)
             {
                 "data" => payload with { Data = member },
                 "type" => payload with { Type = JsonInput.Text(member, $"{part}.type")?.ToUpperInvariant() },
+                "notation" => payload with { Notation = JsonInput.Text(member, $"{part}.notation")?.ToUpperInvariant() },
                 "schema" => payload with { Schema = JsonInput.Text(member, $"{part}.schema") },
                 "schema_id" => payload with { SchemaId = JsonInput.Int32(member, $"{part}.schema_id") },
                 "schema_version" => payload with { SchemaVersion = JsonInput.Int32(member, $"{part}.schema_version") },
                 "subject" => payload with { Subject = JsonInput.Text(member, $"{part}.subject") },
                 "subject_name_strategy" => payload with { Strategy = JsonInput.Text(member, $"{part}.subject_name_strategy") },
-                _ => throw JsonInput.Unknown(name, "type, data, schema, schema_id, schema_version, subject and subject_name_strategy", StatusCodes.Status400BadRequest).At(part),
+                _ => throw JsonInput.Unknown(name, "type, data, notation, schema, schema_id, schema_version, subject and subject_name_strategy", StatusCodes.Status400BadRequest).At(part),
             };
         }
 
@@ -81,6 +87,7 @@ internal sealed record V3Payload(string Part)
         { Type: not (null or "BINARY" or "STRING" or "JSON" or "AVRO" or "PROTOBUF" or "JSONSCHEMA") } =>
             $"has the type {Problem.Quote(Type!)}; possible are BINARY, STRING, JSON, AVRO, PROTOBUF and JSONSCHEMA",
         { Strategy: not (null or TopicName or "RECORD_NAME" or "TOPIC_RECORD_NAME") } => "has an unknown subject_name_strategy; possible are TOPIC_NAME, RECORD_NAME and TOPIC_RECORD_NAME",
+        { Notation: not (null or "PLAIN" or "TEXT") } => "has an unknown notation; possible are PLAIN and TEXT",
         { Type: not null } and ({ SchemaId: not null } or { SchemaVersion: not null }) => "has a type together with schema_id or schema_version; remove the type",
         { Type: "BINARY" or "STRING" or "JSON" } => (Schema ?? Subject ?? Strategy) is null ? null : $"has the type {Type}, which has no schema and no subject",
         { Type: not null, Schema: null } => $"has the type {Type}, but no schema; add it, or remove the type to use the latest one of the subject",
@@ -90,6 +97,26 @@ internal sealed record V3Payload(string Part)
         { Strategy: not (null or TopicName), Schema: null, SchemaId: null } => $"has the strategy {Strategy}, which needs schema or schema_id",
         _ => null,
     };
+
+    private JsonElement DataFor(RecordSchema schema)
+    {
+        if (Notation != "TEXT")
+        {
+            return Data;
+        }
+
+        try
+        {
+            var text = JsonInput.Text(Data, $"{Part}.data")!;
+            return text.Length <= Limits.MaxTextNotationChars
+                ? TextValues.JsonOf(text, schema.KindsOf(null))
+                : throw ProblemKind.Invalid.Error($"{Part}.data has more than {Limits.MaxTextNotationChars} characters; send it as JSON");
+        }
+        catch (Exception e) when (e is JsonException or ConversionException)
+        {
+            throw ProblemKind.Invalid.Error($"{Part}.data: {(e is JsonException fault ? JsonProblem.Of(fault) : e.Message)}");
+        }
+    }
 
     private byte[]? ConvertPlain() => Type switch
     {

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Confluent.Kafka;
 using Confluent.Kafka.Admin;
+using SchemaRegistry.Serdes;
 
 namespace Federation.Cli.Records;
 
@@ -28,10 +29,15 @@ internal static class ConsumeCommand
             + $"or a template with {RecordPrinter.Placeholders}",
     };
 
+    private static readonly Option<string> Dates = new Option<string>("--dates")
+    {
+        Description = "Avro's dates and times: iso (default in a terminal, and in the format text) or number",
+    }.OneOf(["iso", "number"]);
+
     public static Command Build()
     {
         Format.CompletionSources.Add(RecordPrinter.Names);
-        var command = new Command("consume", "Prints the records of a topic. Those with a schema are shown as JSON") { Topic, From, Follow, Count, Group, Partitions, Format, Uncommitted };
+        var command = new Command("consume", "Prints the records of a topic. Those with a schema are shown as JSON") { Topic, From, Follow, Count, Group, Partitions, Format, Dates, Uncommitted };
         GatewayAccess.AddTo(command);
         return command.RunsOnRecords(RunAsync);
     }
@@ -57,7 +63,9 @@ internal static class ConsumeCommand
         using var access = await GatewayAccess.OpenAsync(parsed, needsGateway: true, cancel).ConfigureAwait(false);
         var plan = await PlanAsync(parsed, access, topic, from, say, cancel).ConfigureAwait(false);
         var output = StandardOutput.Open();
-        var printer = new RecordPrinter(output, format, isTerminal, topic, new(access.Schemas, topic, say, TimeProvider.System));
+        var showsDates = parsed.GetValue(Dates) is { } dates ? dates == "iso" : isTerminal || format == RecordPrinter.Text;
+        var style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain;
+        var printer = new RecordPrinter(output, format, isTerminal, topic, new(access.Schemas, topic, say, TimeProvider.System) { Style = style });
         using var reader = new TopicReader(access, plan, output.Flush, say);
         try
         {

@@ -154,6 +154,6 @@ internal static class ProduceCommand
         return ExitCode.Ok;
 
         static Decoded? Decode(RecordSchema? schema, byte[]? bytes) =>
-            schema is null || bytes is null ? null : new(schema.Id, schema.ToJson(bytes, AvroJson.Plain));
+            schema is null || bytes is null ? null : new(schema.Id, schema.ToJson(bytes, AvroJson.PlainWithDates));
     }
 }

@@ -14,19 +14,23 @@ internal sealed class RecordDecoder(SchemaCatalog schemas, string topic, Action<
     private readonly HashSet<(string Part, SchemaLookupFailure? Failure)> _warned = [];
     private long? _failedAt;
 
+    public AvroJson Style { get; init; } = AvroJson.Plain;
+
     /// <summary>Null if the bytes have no schema, or cannot be decoded.</summary>
     /// <param name="part">key or value.</param>
     public async ValueTask<Decoded?> DecodeAsync(TopicRecord record, string part, CancellationToken cancel)
     {
-        var bytes = part == "key" ? record.Key : record.Value;
-        if (bytes is not [0, ..] || (_failedAt is { } since && time.GetElapsedTime(since) < PauseAfterFailure))
+        var header = record.Headers.LastOrDefault(header => header.Name == SchemaData.HeaderOf(part));
+        var data = SchemaData.Of(part == "key" ? record.Key : record.Value, header?.Value);
+        if (data is null || (_failedAt is { } since && time.GetElapsedTime(since) < PauseAfterFailure))
         {
             return null;
         }
 
         try
         {
-            return await schemas.OfRecordAsync(bytes, $"{topic}-{part}", cancel).ConfigureAwait(false) is { } schema ? new(schema.Id, schema.ToJson(bytes, AvroJson.Plain)) : null;
+            var schema = await schemas.OfAsync(data.Schema, $"{topic}-{part}", cancel).ConfigureAwait(false);
+            return new(schema.Id, schema.Decode(data, Style));
         }
         catch (Exception e) when (e is SchemaLookupException or ConversionException)
         {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using Federation.WebConsole.Api;
 using Federation.WebConsole.Records;
+using Kernel;
 
 namespace Federation.WebConsole.Changes;
 
@@ -15,6 +16,11 @@ internal static class ProduceChange
         var (tenant, topic) = (visit.Need("tenant"), visit.Need("topic"));
         var api = await visit.OpenTenantAsync(tenant);
         var key = form.Text("key", "Key", "Records with the same key go to the same partition. Empty: no key.", isTrimmed: false);
+
+        // A key with other bytes than those of the topic's producers is another key, and has another partition.
+        var keySchema = await api.TryGetAsync<int[]>($"/registry/subjects/{topic}-key/versions");
+        (string Name, string Label)[] keyFormats = [("schema", $"Stored with the latest schema of {topic}-key"), ("text", "Text, as it is")];
+        var hasKeySchema = keySchema is not null && form.Choice("key-format", "Format of the key", keyFormats) != "text" && key is not null;
 
         // If the topic has a schema, it is the default: its consumers could not read a plain text.
         var hasSchema = await api.TryGetAsync<int[]>($"/registry/subjects/{topic}-value/versions") is not null;
@@ -36,6 +42,7 @@ internal static class ProduceChange
         command = format == Tombstone
             ? command.WithInput($"{key}\t").With("--key-separator", "\\t").WithFlag("--tombstones")
             : command.WithInput(value).With("--format", format == "text" ? "raw" : "jsonl").With("--schema", format == "schema" ? "latest" : null).With("--key", key);
+        command = command.With("--key-schema", hasKeySchema ? "latest" : null);
         return new($"Produce to {topic}", "The record is written as a producer of this tenant would write it, with acks=all.", "Produce record", Address.Topic(tenant, topic))
         {
             Command = command.WithEach("--header", TopicChanges.WordsOf(headers)).With("--partition", partition).WithCredentialOf(tenant),
@@ -45,7 +52,7 @@ internal static class ProduceChange
                 {
                     PartitionId = partition,
                     Headers = headers.Select(static header => new { Name = header.Key, Value = Encoding.UTF8.GetBytes(header.Value) }),
-                    Key = key is null ? null : new Part("STRING", key),
+                    Key = key is null ? null : new Part(hasKeySchema ? null : "STRING", key, "TEXT"),
                     Value = format switch { Tombstone => null, "text" => new Part("STRING", value), _ => new Part(format == "json" ? "JSON" : null, JsonOf(value)) },
                 };
                 var cluster = (await api.GetAsync<KafkaClusters>($"/kafka/v3/clusters")).Data[0].ClusterId;
@@ -72,10 +79,10 @@ internal static class ProduceChange
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw ApiException.Invalid($"the value is not JSON: {e.Message}");
+            throw ApiException.Invalid($"the value is not JSON: {(e is JsonException fault ? JsonProblem.Of(fault) : e.Message)}");
         }
     }
 
     /// <summary>A key or a value. Without a type, it is stored with the latest schema of its subject.</summary>
-    private sealed record Part(string? Type, object Data);
+    private sealed record Part(string? Type, object Data, string Notation = "PLAIN");
 }

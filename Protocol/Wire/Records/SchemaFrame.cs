@@ -75,6 +75,9 @@ public static class SchemaFrame
         return hasGuid;
     }
 
+    /// <summary>The number of bytes with which a frame names this schema.</summary>
+    public static int LengthOf(SchemaId schema) => schema.Number is null ? GuidHeaderBytes : HeaderBytes;
+
     /// <summary>Takes the frame and the message's place off. False for what has none, or a place that no file can have.</summary>
     public static bool TryUnwrapProtobuf(ReadOnlySpan<byte> value, out int id, out int[] message, out ReadOnlySpan<byte> data)
     {

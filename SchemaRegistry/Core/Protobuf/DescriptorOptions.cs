@@ -119,6 +119,12 @@ internal static class DescriptorOptions
             return field is { IsRepeated: false, FieldType: FieldType.Message } && TryWithin(message, field, path[1..], value);
         }
 
+        // Features change the bytes of records, so they cannot stay uninterpreted.
+        if (field.Name == "features" && value.Kind == ProtoValueKind.Map)
+        {
+            return value.Entries.Count(entry => TryWithin(message, field, [entry.Key], entry.Value)) == value.Entries.Count;
+        }
+
         if (field.FieldType == FieldType.Message || !TryConvert(field, value, out var converted))
         {
             return false;

@@ -40,7 +40,7 @@ internal sealed class DescriptorWriter
         if (file.Edition is not null)
         {
             result.Syntax = "editions";
-            result.Edition = Enum.GetValues<Edition>().FirstOrDefault(known => $"{known}" == $"Edition{file.Edition}", Edition.Unknown);
+            result.Edition = Enum.GetValues<Edition>().FirstOrDefault(known => $"{known}" == $"_{file.Edition}", Edition.Unknown);
         }
         else if (file.Syntax is not null)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
+using Avro.IO;
 using Kernel;
 using Protocol.Wire.Records;
 using SchemaRegistry.Core.Avro;
@@ -20,10 +21,19 @@ internal sealed class AvroCodec(AvroType root) : IRecordCodec
 
     public static IEnumerable<AvroType> BranchesOf(AvroUnion union) => Enumerable.Range(0, union.Count).Select(index => union[index]);
 
+    /// <summary>Whether a whole key or value of this type is its bytes. Confluent's serializers write no length before them.</summary>
+    public static bool HasNoLength(AvroType type) => type.Kind == AvroKind.Bytes;
+
     public byte[] Serialize(int id, JsonElement json, string? message, Conversion at)
     {
         using var bytes = new MemoryStream();
-        new AvroWriter(bytes, DefaultOf, at).Write(root, json);
+        var type = Chosen(message, at);
+        if (type != root)
+        {
+            new BinaryEncoder(bytes).WriteUnionIndex(BranchesOf((AvroUnion)root).ToList().IndexOf(type));
+        }
+
+        new AvroWriter(bytes, DefaultOf, at).WriteAll(type, json);
         return SchemaFrame.Wrap(id, bytes.GetBuffer().AsSpan(0, (int)bytes.Length));
     }
 
@@ -34,12 +44,44 @@ internal sealed class AvroCodec(AvroType root) : IRecordCodec
         new AvroReader(bytes, style, output, at).ReadAll(root);
     }
 
-    public JsonKinds KindsOf(string? field, string? message, Conversion at) =>
-        (field is null ? root : (root as AvroRecord)?.Field(field)?.Type ?? (root as AvroMap)?.Values) is { } type ? KindsOf(type) : JsonKinds.Any;
+    public FieldShape ShapeOf(string? field, string? message, Conversion at)
+    {
+        var types = Alternatives(Chosen(message, at)).ToList();
+        if (field is not null)
+        {
+            var fields = types.Select(type => (type as AvroRecord)?.Field(field)?.Type ?? (type as AvroMap)?.Values);
+            types = [.. fields.OfType<AvroType>().SelectMany(Alternatives)];
+        }
+
+        var values = types.FindAll(static type => type.Kind != AvroKind.Null);
+        var (time, unit) = values.Select(AvroLogicalValues.TimeOf).Distinct().ToList() is [var only] ? only : default;
+        return new(types.Count == 0 ? JsonKinds.Any : types.Aggregate(JsonKinds.None, static (kinds, type) => kinds | KindsOf(type)))
+        {
+            IsWhole = values.TrueForAll(static type => type.Kind is AvroKind.Int or AvroKind.Long), Time = time, NanosPerUnit = unit,
+        };
+    }
+
+    public IEnumerable<string> FieldsOf(string? message, Conversion at) =>
+        Alternatives(Chosen(message, at)).OfType<AvroRecord>().SelectMany(static record => record.Fields).Select(static field => field.Name);
+
+    private static IEnumerable<AvroType> Alternatives(AvroType type) => type is AvroUnion union ? BranchesOf(union) : [type];
+
+    /// <summary>The record of the outermost union that has this full or short name; the schema itself if it is no union.</summary>
+    private AvroType Chosen(string? name, Conversion at)
+    {
+        if (name is null || root is not AvroUnion union)
+        {
+            return root;
+        }
+
+        var records = BranchesOf(union).OfType<AvroRecord>().ToList();
+        return records.Find(record => record.Name.Full == name)
+            ?? (records.FindAll(record => record.Name.Name == name) is [var only] ? only : null)
+            ?? throw at.Error($"{Conversion.Excerpt(name)} is not one of the union's records, {Conversion.List(records.Select(NameOf))}");
+    }
 
     private static JsonKinds KindsOf(AvroType type) => type.Kind switch
     {
-        AvroKind.Union => BranchesOf((AvroUnion)type).Aggregate(JsonKinds.None, static (kinds, branch) => kinds | KindsOf(branch)),
         AvroKind.Null => JsonKinds.Null,
         AvroKind.Boolean => JsonKinds.Boolean,
         AvroKind.Int or AvroKind.Long or AvroKind.Float or AvroKind.Double => JsonKinds.Number,

@@ -9,11 +9,6 @@ namespace SchemaRegistry.Serdes.AvroRecords;
 /// <summary>Values of Avro's logical types as people write them: decimals as numbers, and dates and times in ISO 8601.</summary>
 internal static class AvroLogicalValues
 {
-    private const string Date = "yyyy-MM-dd";
-    private static readonly string[] Times = ["HH:mm", "HH:mm:ss.FFFFFFF"];
-    private static readonly string[] LocalTimestamps = [.. Times.SelectMany(static time => new[] { $"{Date}'T'{time}", $"{Date} {time}" })];
-    private static readonly string[] Timestamps = [.. LocalTimestamps.SelectMany(static local => new[] { $"{local}'Z'", $"{local}zzz" })];
-
     /// <summary>The type's precision and scale; null if it is no decimal, or has too many digits to be converted.</summary>
     public static AvroLogicalType? DecimalOf(AvroType type) =>
         AvroLogicalType.Of(type) is { Name: "decimal", Precision: <= Limits.MaxSchemaAvroNumberChars } logical
@@ -47,37 +42,46 @@ internal static class AvroLogicalValues
         return $"{(unscaled.Sign < 0 ? "-" : "")}{digits[..^logical.Scale]}{(logical.Scale > 0 ? "." : "")}{digits[^logical.Scale..]}";
     }
 
+    /// <summary>Whether a serializer can have written these bytes for a decimal.</summary>
+    public static bool IsEncoded(byte[] bytes, AvroType type, AvroLogicalType logical) =>
+        bytes.Length is > 0 and <= Limits.MaxSchemaAvroNumberChars && (type is not AvroFixed { Size: var size } || size == bytes.Length)
+        && BigInteger.Abs(new(bytes, isBigEndian: true)).ToString(CultureInfo.InvariantCulture).Length <= logical.Precision;
+
+    /// <summary>What a date or time type means, and the nanoseconds in its unit; the default for other types.</summary>
+    public static (TimeKind Kind, long Unit) TimeOf(AvroType type) => AvroLogicalType.Of(type)?.Name switch
+    {
+        "date" => (TimeKind.Date, IsoTime.Day),
+        "time-millis" => (TimeKind.TimeOfDay, 1_000_000),
+        "time-micros" => (TimeKind.TimeOfDay, 1000),
+        "timestamp-millis" => (TimeKind.Instant, 1_000_000),
+        "timestamp-micros" => (TimeKind.Instant, 1000),
+        "timestamp-nanos" => (TimeKind.Instant, 1),
+        "local-timestamp-millis" => (TimeKind.Local, 1_000_000),
+        "local-timestamp-micros" => (TimeKind.Local, 1000),
+        "local-timestamp-nanos" => (TimeKind.Local, 1),
+        _ => default,
+    };
+
     /// <summary>The number that a date or time type stores for a string; null if the type is none of them.</summary>
     public static long? NumberOf(JsonElement json, AvroType type, Conversion at)
     {
-        if (json.ValueKind != JsonValueKind.String || AvroLogicalType.Of(type) is not { Name: var name })
+        if (json.ValueKind != JsonValueKind.String || TimeOf(type) is not (not TimeKind.None and var kind, var unit))
         {
             return null;
         }
 
-        var (formats, example) = name.Split('-')[0] switch
+        if (IsoTime.Parse(json.GetString()!, kind) is { } nanos && nanos % unit == 0 && nanos / unit == (long)(nanos / unit))
         {
-            "date" => ([Date], "2026-01-31"),
-            "time" => (Times, "10:00:00"),
-            "local" => (LocalTimestamps, "2026-01-31T10:00:00"),
-            _ => (Timestamps, "2026-01-31T10:00:00Z"),
-        };
-        var nanosPerUnit = name.Split('-')[^1] switch
-        {
-            "date" => TimeSpan.TicksPerDay * TimeSpan.NanosecondsPerTick,
-            "millis" => 1_000_000,
-            "micros" => 1000,
-            _ => 1,
-        };
-        if (DateTimeOffset.TryParseExact(json.GetString(), formats, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
-        {
-            var nanos = (Int128)(formats == Times ? time.TimeOfDay : time - DateTimeOffset.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick;
-            if (Int128.DivRem(nanos, nanosPerUnit) is var (units, rest) && rest == 0 && Int128.Abs(units) <= long.MaxValue)
-            {
-                return (long)units;
-            }
+            return (long)(nanos / unit);
         }
 
-        throw at.Expected($"a {name} as a number or like \"{example}\"", json);
+        var example = kind switch
+        {
+            TimeKind.Date => "2026-01-31",
+            TimeKind.TimeOfDay => "10:00:00",
+            TimeKind.Local => "2026-01-31T10:00:00",
+            _ => "2026-01-31T10:00:00Z",
+        };
+        throw at.Expected($"a {AvroLogicalType.Of(type)?.Name} as a number or like \"{example}\"", json);
     }
 }

@@ -13,6 +13,12 @@ internal sealed class AvroReader(MemoryStream bytes, AvroJson style, JsonOutput 
 
     public void ReadAll(AvroType type)
     {
+        if (AvroCodec.HasNoLength(type))
+        {
+            WriteBytes(Take(bytes.Length), type);
+            return;
+        }
+
         try
         {
             Read(type);
@@ -70,10 +76,11 @@ internal sealed class AvroReader(MemoryStream bytes, AvroJson style, JsonOutput 
                 output.Boolean(_decoder.ReadBoolean());
                 break;
             case { Kind: AvroKind.Int }:
-                output.Number(_decoder.ReadLong() is >= int.MinValue and <= int.MaxValue and var number ? number : throw at.Error("an int has more than 32 bits"));
+                var number = _decoder.ReadLong();
+                WriteInteger(number == (int)number ? number : throw at.Error("an int has more than 32 bits"), type);
                 break;
             case { Kind: AvroKind.Long }:
-                output.Number(_decoder.ReadLong());
+                WriteInteger(_decoder.ReadLong(), type);
                 break;
             case { Kind: AvroKind.Float }:
                 output.Number(_decoder.ReadFloat());
@@ -168,9 +175,21 @@ internal sealed class AvroReader(MemoryStream bytes, AvroJson style, JsonOutput 
         return bytes.GetBuffer().AsSpan((int)(bytes.Position - length), (int)length);
     }
 
+    private void WriteInteger(long number, AvroType type)
+    {
+        if (style == AvroJson.PlainWithDates && AvroLogicalValues.TimeOf(type) is (not TimeKind.None and var kind, var unit)
+            && IsoTime.Format((Int128)number * unit, kind) is { } text)
+        {
+            output.String(text);
+            return;
+        }
+
+        output.Number(number);
+    }
+
     private void WriteBytes(ReadOnlySpan<byte> value, AvroType type)
     {
-        if (style == AvroJson.Plain && AvroLogicalValues.DecimalOf(type) is { } logical && AvroLogicalValues.TextOf(value, type, logical) is { } number)
+        if (style != AvroJson.Standard && AvroLogicalValues.DecimalOf(type) is { } logical && AvroLogicalValues.TextOf(value, type, logical) is { } number)
         {
             output.Raw(Encoding.ASCII.GetBytes(number));
             return;

@@ -14,7 +14,36 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
 
     private readonly BinaryEncoder _encoder = new(bytes);
 
-    public void Write(AvroType type, JsonElement json)
+    /// <summary>Whether the current value is from the schema. A default is always in Avro's notation, and has the first branch that fits.</summary>
+    private bool _isDefault;
+
+    /// <summary>Whether a part of the value cannot be in Avro's notation.</summary>
+    private bool _isPlain;
+
+    /// <summary>Whether a string that a person could have typed was taken as the bytes of a decimal.</summary>
+    private bool _hasDoubtfulBytes;
+
+    /// <summary>Appends a whole key or value.</summary>
+    public void WriteAll(AvroType type, JsonElement json)
+    {
+        var start = bytes.Length;
+        if (AvroCodec.HasNoLength(type))
+        {
+            bytes.Write(BytesOf(type, json, isNamed: false) ?? throw at.Expected(Describe(type), json));
+            return;
+        }
+
+        Write(type, json);
+        if (_isPlain && _hasDoubtfulBytes)
+        {
+            // A later part has shown that the earlier strings were no bytes.
+            bytes.SetLength(start);
+            Write(type, json);
+        }
+    }
+
+    /// <param name="isNamed">Whether the value is in an object that names its branch.</param>
+    private void Write(AvroType type, JsonElement json, bool isNamed = false)
     {
         at.CheckSize(bytes.Length);
         switch (type, json.ValueKind)
@@ -42,6 +71,12 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
                 _encoder.WriteBoolean(json.GetBoolean());
                 break;
             case ({ Kind: AvroKind.Int }, _) when (JsonNumbers.Integer<int>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
+                if (at.Notation is { } plain && !_isDefault && AvroLogicalValues.TimeOf(type).Kind == TimeKind.Date
+                    && IsoTime.Parse($"{number:0000-00-00}", TimeKind.Date) is not null && IsoTime.ClockOf((Int128)number * IsoTime.Day) is null)
+                {
+                    throw at.Error($"a number for a date counts the days since 1970: write \"{number:0000-00-00}\". {plain.Hint}");
+                }
+
                 _encoder.WriteInt((int)number);
                 break;
             case ({ Kind: AvroKind.Long }, _) when (JsonNumbers.Integer<long>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
@@ -56,10 +91,10 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
             case ({ Kind: AvroKind.String }, JsonValueKind.String):
                 _encoder.WriteString(json.GetString());
                 break;
-            case ({ Kind: AvroKind.Bytes }, _) when BytesOf(type, json) is { } value:
+            case ({ Kind: AvroKind.Bytes }, _) when BytesOf(type, json, isNamed) is { } value:
                 _encoder.WriteBytes(value);
                 break;
-            case (AvroFixed { Size: var size }, _) when BytesOf(type, json) is { } value && value.Length == size:
+            case (AvroFixed { Size: var size }, _) when BytesOf(type, json, isNamed) is { } value && value.Length == size:
                 _encoder.WriteFixed(value);
                 break;
             default:
@@ -96,12 +131,52 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         _ => 0,
     };
 
-    private byte[]? BytesOf(AvroType type, JsonElement json) => json.ValueKind switch
+    /// <summary>Whether the choice between two branches changes what a value means. That between int and long does not.</summary>
+    private static bool DifferInMeaning(AvroType one, AvroType other) =>
+        one is AvroNamed || other is AvroNamed || AvroLogicalType.Of(one) != AvroLogicalType.Of(other);
+
+    /// <summary>Whether a text has a control character, or the first byte of a small negative number. No person types these in an amount.</summary>
+    private static bool LooksBinary(string text) =>
+        text is [>= '\xF0', ..] || text.Any(static c => char.IsControl(c) && c is not ('\t' or '\r' or '\n'));
+
+    private byte[]? BytesOf(AvroType type, JsonElement json, bool isNamed)
     {
-        JsonValueKind.String when json.GetString() is { } text && !text.AsSpan().ContainsAnyExceptInRange('\0', '\xFF') => Encoding.Latin1.GetBytes(text),
-        JsonValueKind.Number when AvroLogicalValues.DecimalOf(type) is { } logical => AvroLogicalValues.BytesOf(json, type, logical, at),
-        _ => null,
-    };
+        var logical = AvroLogicalValues.DecimalOf(type);
+        if (json.ValueKind != JsonValueKind.String)
+        {
+            return json.ValueKind == JsonValueKind.Number && logical is not null ? AvroLogicalValues.BytesOf(json, type, logical.Value, at) : null;
+        }
+
+        var text = json.GetString()!;
+        var raw = text.AsSpan().ContainsAnyExceptInRange('\0', '\xFF') ? null : Encoding.Latin1.GetBytes(text);
+        if (_isDefault)
+        {
+            return raw;
+        }
+
+        if (logical is null)
+        {
+            // A big-decimal begins with twice the length of its digits, and ends with its scale.
+            var isMalformed = AvroLogicalType.Of(type)?.Name == "big-decimal"
+                && !(raw is [var first, ..] && first % 2 == 0 && (first >= 0x80 || raw.Length - (first / 2) is 2 or 3));
+            return isMalformed ? throw at.Expected("the encoded bytes of a big-decimal", json) : raw;
+        }
+
+        var isDoubtful = !isNamed && !LooksBinary(text);
+        var isFromPerson = _isPlain || at.Notation is not null;
+        if (raw is not null && AvroLogicalValues.IsEncoded(raw, type, logical.Value) && !(isDoubtful && isFromPerson))
+        {
+            at.Notation?.CheckUnmixed(isBytes: true, at);
+            _hasDoubtfulBytes |= isDoubtful;
+            return raw;
+        }
+
+        var number = JsonNumbers.FromText(text)
+            ?? throw at.Expected($"a decimal number such as 10.67, with at most {logical.Value.Precision} digits", json, at.Notation?.Hint);
+        at.Notation?.CheckUnmixed(isBytes: false, at);
+        _isPlain = true;
+        return AvroLogicalValues.BytesOf(JsonElement.Parse(number), type, logical.Value, at);
+    }
 
     private void WriteRecord(AvroRecord record, JsonElement json)
     {
@@ -123,9 +198,17 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         foreach (var field in record.Fields)
         {
             at.Enter(field.Name);
-            Write(field.Type, given.TryGetValue(field, out var value) ? value
-                : field.Default is not null ? defaultOf(field)
-                : throw at.Error("the field is missing, and has no default"));
+            if (given.TryGetValue(field, out var value))
+            {
+                Write(field.Type, value);
+            }
+            else
+            {
+                (var wasDefault, _isDefault) = (_isDefault, true);
+                Write(field.Type, field.Default is not null ? defaultOf(field) : throw at.Error("the field is missing, and has no default"));
+                _isDefault = wasDefault;
+            }
+
             at.Leave();
         }
     }
@@ -160,32 +243,74 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         _encoder.WriteArrayEnd();
     }
 
-    /// <summary>Writes the first branch that fits. If none does, the error is that of the most likely one.</summary>
+    /// <summary>Writes the branch that fits best, unless another one fits as well. If none fits, the error is that of the most likely one.</summary>
     private void WriteUnion(AvroUnion union, JsonElement json)
     {
-        var (start, depth) = (bytes.Length, at.Depth);
         ConversionException? first = null;
-        foreach (var (_, index, value) in Candidates(union, json))
+        (int Rank, AvroType Type)? chosen = null;
+        foreach (var (rank, index, value) in Candidates(union, json))
         {
-            try
+            if (chosen is { } best && (_isDefault || rank != best.Rank || !DifferInMeaning(best.Type, union[index])))
             {
-                _encoder.WriteUnionIndex(index);
-                Write(union[index], value);
-                return;
-            }
-            catch (ConversionException e) when (!e.IsLimit)
-            {
-                first ??= e;
+                continue;
             }
 
+            if ((chosen is not null || first is not null) && HasForeignMember(union[index], value))
+            {
+                continue;
+            }
+
+            if (TryWriteBranch(union, index, value, isNamed: rank == 0) is { } error)
+            {
+                first ??= error;
+            }
+            else if (chosen is { Type: var rival })
+            {
+                var (one, other) = (Conversion.Excerpt(AvroCodec.NameOf(rival)), Conversion.Excerpt(AvroCodec.NameOf(union[index])));
+                throw at.Ambiguous($"the value fits both {one} and {other}. Name its branch of the union, as in {{\"{other}\": …}}");
+            }
+            else
+            {
+                chosen = (rank, union[index]);
+            }
+        }
+
+        if (chosen is null)
+        {
+            throw first ?? at.Expected(Describe(union), json);
+        }
+    }
+
+    /// <summary>Rules out a record without the cost of an exception.</summary>
+    private bool HasForeignMember(AvroType type, JsonElement json) =>
+        type is AvroRecord record && json.ValueKind == JsonValueKind.Object && json.EnumerateObject().Any(member =>
+        {
+            var name = member.Name;
+            at.SpendOnText(name.Length);
+            return record.Field(name) is null;
+        });
+
+    /// <summary>Returns why the branch does not fit, and has then written nothing; null if it fits.</summary>
+    private ConversionException? TryWriteBranch(AvroUnion union, int index, JsonElement value, bool isNamed)
+    {
+        var (start, depth, before) = (bytes.Length, at.Depth, (_isDefault, _isPlain));
+        try
+        {
+            _isPlain |= !isNamed && !_isDefault && value.ValueKind != JsonValueKind.Null;
+            _encoder.WriteUnionIndex(index);
+            Write(union[index], value, isNamed);
+            return null;
+        }
+        catch (ConversionException e) when (!e.IsLimit)
+        {
             // A failed attempt may have read the whole value, and the next one reads it again.
             at.ReturnTo(depth);
             at.Spend(StepsPerWrongBranch);
             at.SpendOnText(JsonMarshal.GetRawUtf8Value(value).Length);
             bytes.SetLength(start);
+            (_isDefault, _isPlain) = before;
+            return e;
         }
-
-        throw first ?? at.Expected(Describe(union), json);
     }
 
     /// <summary>The branches to try, in order. An object with one member that names a branch is Avro's own notation, and comes first.</summary>

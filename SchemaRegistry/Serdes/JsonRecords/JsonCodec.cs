@@ -34,7 +34,52 @@ internal sealed class JsonCodec(JsonRules rules) : IRecordCodec
         }
     }
 
-    public JsonKinds KindsOf(string? field, string? message, Conversion at) => new JsonSchemaKinds(rules, at).Of(rules.Root, field);
+    public FieldShape ShapeOf(string? field, string? message, Conversion at)
+    {
+        var kinds = new JsonSchemaKinds(rules, at).Of(rules.Root, field);
+        List<JsonValue?> schemas = field is null ? [rules.Root] : [.. Properties(at).Select(properties => properties.Get(field))];
+        var parts = schemas.SelectMany(schema => PartsOf(schema, at)).ToList();
+        var formats = parts.Where(static part => HasType(part, "string")).Select(static part => (part.Get("format") as JsonString)?.Value);
+        return new(kinds)
+        {
+            IsWhole = parts.Exists(static part => HasType(part, "integer")) && !parts.Exists(static part => HasType(part, "number")),
+            Time = (kinds & ~JsonKinds.Null, formats.Distinct().ToList()) switch
+            {
+                (JsonKinds.String, ["date"]) => TimeKind.Date,
+                (JsonKinds.String, ["date-time"]) => TimeKind.Instant,
+                _ => TimeKind.None,
+            },
+            KeepsText = true,
+        };
+    }
+
+    public IEnumerable<string> FieldsOf(string? message, Conversion at) =>
+        Properties(at).SelectMany(static properties => properties.Members).Select(static member => member.Key);
+
+    private static bool HasType(JsonObject schema, string name) =>
+        schema.Get("type") is { } type && ((type as JsonArray)?.Items ?? [type]).Exists(one => (one as JsonString)?.Value == name);
+
+    private IEnumerable<JsonObject> Properties(Conversion at) =>
+        PartsOf(rules.Root, at).Select(static part => part.Get("properties")).OfType<JsonObject>();
+
+    /// <summary>A schema, and all that it combines or refers to.</summary>
+    private HashSet<JsonObject> PartsOf(JsonValue? schema, Conversion at)
+    {
+        var parts = new HashSet<JsonObject>();
+        for (var open = new Stack<JsonValue?>([schema]); open.TryPop(out var next);)
+        {
+            if (next is JsonObject part && parts.Add(part))
+            {
+                foreach (var (keyword, argument) in JsonRules.KeywordsOf(part))
+                {
+                    open.Push(rules.TargetOf(part, keyword, argument, at));
+                    (keyword is "allOf" or "anyOf" or "oneOf" ? argument as JsonArray : null)?.Items.ForEach(open.Push);
+                }
+            }
+        }
+
+        return parts;
+    }
 
     /// <summary>The value in the form in which the registry has schemas, with exact numbers.</summary>
     private static JsonValue ValueOf(JsonElement json, Conversion at)

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Kernel;
 using SchemaRegistry.Core.JsonSchema.Loading;
+using SchemaRegistry.Core.JsonSchema.Patterns;
 using SchemaRegistry.Core.JsonSchema.Text;
 using SchemaRegistry.Core.Languages;
 
@@ -13,6 +14,7 @@ internal sealed class JsonRules
     private readonly SchemaDocuments _documents;
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<JsonValue, JsonValue> _targets = [];
+    private readonly ConcurrentDictionary<string, EcmaPattern> _standardPatterns = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, Regex?> _patterns = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<JsonValue, HashSet<string>> _allowed = [];
 
@@ -75,22 +77,27 @@ internal sealed class JsonRules
     public HashSet<string> AllowedBy(JsonValue argument, bool isList) =>
         _allowed.GetOrAdd(argument, static (argument, isList) => ValueKeys.OfAll(isList ? ((JsonArray)argument).Items : [argument]), isList);
 
-    /// <summary>Whether a pattern occurs in a text. That takes linear time, so a pattern that needs backtracking is an error.</summary>
+    /// <summary>Whether a pattern occurs in a text.</summary>
     public bool IsMatch(string pattern, string text, Conversion at)
     {
-        if (!_patterns.TryGetValue(pattern, out var regex))
+        at.SpendOnText(pattern.Length);
+        var standard = _standardPatterns.GetOrAdd(pattern, static pattern => new(pattern));
+        if (standard.Problem is null)
         {
-            if (pattern.Length > Limits.MaxSchemaJsonPatternChars || _patterns.Count >= Limits.MaxSchemaJsonPatterns)
-            {
-                throw at.Limit($"at most {Limits.MaxSchemaJsonPatterns} patterns of a schema can be checked, each with at most {Limits.MaxSchemaJsonPatternChars} characters");
-            }
-
-            _patterns[pattern] = regex = Compile(pattern);
+            return standard.IsFound(text, Spend) ?? throw at.Limit($"the pattern {Conversion.Excerpt(pattern)} needs more work than is allowed");
         }
 
-        at.Spend(1 + (text.Length / 4));
-        return regex?.IsMatch(text)
-            ?? throw at.Limit($"the schema's pattern {Conversion.Excerpt(pattern)} cannot be checked: look-arounds and back-references are not supported");
+        // Schemas for Java and Python use more than ECMA-262 has, such as (?i) and \z. The platform matches these in linear time.
+        var mayCompile = pattern.Length <= Limits.MaxSchemaJsonPatternChars && _patterns.Count < Limits.MaxSchemaJsonPatterns;
+        at.Spend(text.Length / 4);
+        return (mayCompile ? _patterns.GetOrAdd(pattern, Compile) : _patterns.GetValueOrDefault(pattern))?.IsMatch(text)
+            ?? throw at.Limit($"the schema's pattern {Conversion.Excerpt(pattern)} cannot be checked: {standard.Problem}");
+
+        bool Spend(int steps)
+        {
+            at.Spend(steps);
+            return true;
+        }
     }
 
     private static Regex? Compile(string pattern)

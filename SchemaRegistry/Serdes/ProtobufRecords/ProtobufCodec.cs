@@ -33,15 +33,30 @@ internal sealed class ProtobufCodec(ProtobufTypes types) : IRecordCodec
         }
     }
 
-    public JsonKinds KindsOf(string? field, string? message, Conversion at)
+    public FieldShape ShapeOf(string? field, string? message, Conversion at)
     {
         var (type, _) = types.Own(message, at);
-        return field is null ? KindsOf(type) : types.FieldOf(type, field) switch
+        return field is null ? new(KindsOf(type)) : types.FieldOf(type, field) switch
         {
-            null => JsonKinds.Any,
-            { IsMap: true } => JsonKinds.Object,
-            { IsRepeated: true } => JsonKinds.Array,
-            var single => KindsOf(single) | (single.HasPresence ? JsonKinds.Null : JsonKinds.None),
+            null => new FieldShape(JsonKinds.Any),
+            { IsMap: true } => new(JsonKinds.Object),
+            { IsRepeated: true } => new(JsonKinds.Array),
+            var single => ShapeOf(single),
+        };
+    }
+
+    public IEnumerable<string> FieldsOf(string? message, Conversion at) =>
+        types.Own(message, at).Message.Fields.InDeclarationOrder().Select(static field => field.Name);
+
+    private static FieldShape ShapeOf(FieldDescriptor field)
+    {
+        var message = field.FieldType is FieldType.Message or FieldType.Group ? field.MessageType : null;
+        var scalar = message is null ? field : WellKnownJson.WrappedBy(message);
+        return new(KindsOf(field) | (field.HasPresence ? JsonKinds.Null : JsonKinds.None))
+        {
+            IsWhole = scalar is { FieldType: not (FieldType.Double or FieldType.Float) },
+            HasNames = field.FieldType == FieldType.Enum,
+            Time = message?.FullName == "google.protobuf.Timestamp" ? TimeKind.Instant : TimeKind.None,
         };
     }
 

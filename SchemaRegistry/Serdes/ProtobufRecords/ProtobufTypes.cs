@@ -97,7 +97,27 @@ internal sealed class ProtobufTypes
             descriptor.Name = name;
             descriptor.Service.Clear();
             descriptor.Extension.Clear();
+            if (descriptor.HasEdition)
+            {
+                KeepMapsLengthPrefixed(descriptor.MessageType);
+            }
+
             files.Add(descriptor.ToByteString());
+        }
+    }
+
+    /// <summary>A file's feature `message_encoding` does not apply to maps, but Google.Protobuf lets them inherit it.</summary>
+    private static void KeepMapsLengthPrefixed(IEnumerable<DescriptorProto> messages)
+    {
+        foreach (var message in messages)
+        {
+            var entries = message.NestedType.Where(static type => type.Options?.MapEntry == true).Select(static type => type.Name).ToHashSet();
+            foreach (var field in message.Field.Where(field => message.Options?.MapEntry == true || entries.Contains(field.TypeName.Split('.')[^1])))
+            {
+                ((field.Options ??= new()).Features ??= new()).MessageEncoding = FeatureSet.Types.MessageEncoding.LengthPrefixed;
+            }
+
+            KeepMapsLengthPrefixed(message.NestedType);
         }
     }
 

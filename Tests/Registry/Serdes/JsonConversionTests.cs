@@ -52,7 +52,7 @@ public class JsonConversionTests
         Assert.Contains("more work", ErrorOf("""{"$ref":"#/definitions/d0","definitions":{""" + string.Concat(levels) + "\"d60\":{}}}"), StringComparison.Ordinal);
         Assert.Contains("nested more than", ErrorOf("""{"allOf":[{"$ref":"#"}]}"""), StringComparison.Ordinal);
         Assert.Contains("does not match the pattern", ErrorOf("""{"pattern":"^(a+)+b$"}"""), StringComparison.Ordinal);
-        Assert.Contains("cannot be checked", ErrorOf("""{"pattern":"^(?!b)"}"""), StringComparison.Ordinal);
+        Assert.Contains("cannot be checked", ErrorOf("""{"pattern":"^(?>b)"}"""), StringComparison.Ordinal);
 
         static string ErrorOf(string text) => Converting.SchemaOf(SchemaType.Json, text).ErrorFor($"\"{new string('a', 100)}\"");
     }

@@ -84,7 +84,7 @@ public sealed class RecordInputTests
         var records = Read("zip;n;ok;tags\n10001;9007199254740993;TRUE;[1]\n00501;2;;\n"u8.ToArray(), settings);
         Assert.Equal(values, string.Join(' ', records.Select(record => Encoding.UTF8.GetString(schema.ToJson(record.Value, AvroJson.Plain)))));
         Assert.StartsWith(
-            "a.csv, line 2 (record 1): column n: '1,5' is not a number such as 1234.5",
+            "a.csv, line 2 (record 1): column n: '1,5' is not a whole number",
             Assert.Throws<CliException>(() => Read("zip;n;ok;tags\n1;1,5;;\n"u8.ToArray(), settings)).Message,
             StringComparison.Ordinal);
     }

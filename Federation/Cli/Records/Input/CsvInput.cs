@@ -67,6 +67,8 @@ internal sealed partial class CsvInput : IDisposable
     /// <summary>The names of the columns; none if the input is empty.</summary>
     public string[] Columns { get; }
 
+    public string Delimiter => _parser.Delimiter;
+
     /// <summary>The next row, with a field for each of <see cref="Columns"/>; null at the end of the input.</summary>
     public (string[] Fields, InputPlace Place)? Read()
     {

@@ -1,6 +1,6 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Kernel;
 using SchemaRegistry.Serdes;
 
@@ -10,97 +10,85 @@ namespace Federation.Cli.Records.Input;
 /// Turns rows of CSV into JSON objects. CSV has no types, and guessing them would turn the postal code 00501 into 501. So a field is a string, unless the schema or the user
 /// says otherwise.
 /// </summary>
-internal sealed partial class CsvValues
+internal sealed class CsvValues
 {
-    private readonly (string Name, JsonKinds Kinds)[] _columns;
-    private readonly bool _hasSchema;
+    private readonly CsvColumn[] _columns;
 
-    /// <summary>Throws <see cref="CliException"/> if an option names an unknown column.</summary>
-    public CsvValues(string[] columns, InputSettings settings)
+    /// <summary>The key's column with the type that the key's own schema gives it; null if the key is a text.</summary>
+    private readonly CsvColumn? _typedKey;
+    private readonly int _keyIndex;
+
+    /// <summary>Throws <see cref="CliException"/> if an option names an unknown column, or would have no effect.</summary>
+    public CsvValues(string[] header, string delimiter, InputSettings settings)
     {
-        if (columns.Length > 0 && settings.Numbers.Append(settings.KeyField).FirstOrDefault(name => name is not null && !columns.Contains(name)) is { } unknown)
+        var fields = settings.ValueSchema?.FieldsOf(settings.Message) ?? [];
+        var numbers = settings.Numbers.Select(IndexOf).ToList();
+        var dates = settings.Dates.ToLookup(given => IndexOf(given.Column), static given => given.Form);
+        _keyIndex = IndexOf(settings.KeyField);
+        _columns = [.. header.Select(ColumnOf)];
+        if (_keyIndex >= 0 && settings.KeySchema?.ShapeOf(null) is { } key && !key.Kinds.HasFlag(JsonKinds.String))
         {
-            throw new CliException($"there is no column {unknown}{Spelling.Hint(unknown, columns)}{(Spelling.Nearest(unknown, columns) is null ? $". {CsvInput.TitleHint}" : "")}", ExitCode.Usage);
+            _typedKey = new(header[_keyIndex], key, settings, delimiter, DatesOf(_keyIndex));
         }
 
-        _columns = [.. columns.Select(name =>
-            (name, settings.Numbers.Contains(name) ? JsonKinds.Number | JsonKinds.Null : settings.ValueSchema?.KindsOf(name, settings.Message) ?? JsonKinds.Any))];
-        _hasSchema = settings.ValueSchema is not null;
+        if (dates.Any(given => !HasTimes(given.Key)) || (settings.TimeZone is not null && !HasTimes(-1)))
+        {
+            throw new CliException("--dates or --time-zone is given for columns in which the schema has no date or time", ExitCode.Usage);
+        }
+
+        string? DatesOf(int index) => dates[index].LastOrDefault() ?? dates[-1].LastOrDefault();
+
+        bool HasTimes(int index) => index < 0
+            ? Enumerable.Range(0, header.Length).Any(HasTimes)
+            : _columns[index].HasTimes || (index == _keyIndex && _typedKey?.HasTimes == true);
+
+        CsvColumn ColumnOf(string column, int index)
+        {
+            var name = FieldNames.Find(column, fields) is { } field && !header.Contains(field) ? field : column;
+            var shape = settings.ValueSchema?.ShapeOf(name, settings.Message) ?? new(JsonKinds.Any);
+            shape = numbers.Contains(index) ? shape with { Kinds = JsonKinds.Number | JsonKinds.Null } : shape;
+            return new(name, shape, settings, delimiter, DatesOf(index));
+        }
+
+        int IndexOf(string? name) => name is null ? -1 : Array.IndexOf(header, FieldNames.Find(name, header) ?? throw NoColumn(name, header));
     }
 
-    /// <summary>A text as JSON of one of these kinds, or else as a string. Throws <see cref="JsonException"/>.</summary>
-    public static JsonElement ValueOf(string text, JsonKinds kinds) => JsonElement.Parse(Write(writer => Write(writer, text, kinds)));
-
-    /// <summary>Throws <see cref="FormatException"/>.</summary>
-    public JsonElement ObjectOf(string[] fields) => JsonElement.Parse(Write(writer =>
+    /// <summary>A row's value, and its key as a text; null if no column is the key. Throws <see cref="FormatException"/>.</summary>
+    public (JsonElement Value, string? Key) Read(string[] cells)
     {
-        writer.WriteStartObject();
-        foreach (var ((name, kinds), text) in _columns.Zip(fields))
-        {
-            // Without the member, the schema's default applies.
-            if (text.Length == 0 && (kinds & (JsonKinds.Null | JsonKinds.String)) == 0)
-            {
-                continue;
-            }
-
-            if (kinds.HasFlag(JsonKinds.Number) && !kinds.HasFlag(JsonKinds.String) && text.Trim() is { Length: > 0 } number && !JsonNumbers.IsNumber(number)
-                && (!_hasSchema || LocalNumber().IsMatch(number)))
-            {
-                throw new FormatException($"column {name}: '{number[..Math.Min(number.Length, 40)]}' is not a number such as 1234.5, with a point and without separators or leading zeros");
-            }
-
-            try
-            {
-                writer.WritePropertyName(name);
-                Write(writer, text, kinds);
-            }
-            catch (JsonException e)
-            {
-                throw new FormatException($"column {name} is not JSON: {JsonProblem.Of(e)}");
-            }
-        }
-
-        writer.WriteEndObject();
-    }), new() { MaxDepth = Limits.MaxConvertedDepth + 1 });
-
-    private static ReadOnlySpan<byte> Write(Action<Utf8JsonWriter> write)
-    {
-        var bytes = new ArrayBufferWriter<byte>();
+        var (bytes, key) = (new ArrayBufferWriter<byte>(), cells.ElementAtOrDefault(_keyIndex));
         using (var writer = new Utf8JsonWriter(bytes))
         {
-            write(writer);
+            writer.WriteStartObject();
+            foreach (var (index, column) in _columns.Index())
+            {
+                var value = column.Read(cells[index]);
+                if (value is not null)
+                {
+                    writer.WritePropertyName(column.Name);
+                    writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(value.Value), skipInputValidation: true);
+                }
+
+                if (index == _keyIndex)
+                {
+                    key = TextOf(_typedKey is null ? value : _typedKey.Read(cells[index]));
+                }
+            }
+
+            writer.WriteEndObject();
         }
 
-        return bytes.WrittenSpan;
+        return (JsonElement.Parse(bytes.WrittenSpan, new() { MaxDepth = Limits.MaxConvertedDepth + 1 }), key);
     }
 
-    private static void Write(Utf8JsonWriter writer, string text, JsonKinds kinds)
+    private static string TextOf(JsonElement? value) => value?.ValueKind switch
     {
-        var trimmed = text.Trim();
-        var kind = trimmed switch
-        {
-            _ when kinds == JsonKinds.Any => JsonKinds.None,
-            "" => text.Length == 0 || !kinds.HasFlag(JsonKinds.String) ? JsonKinds.Null : JsonKinds.None,
-            ['{', ..] => JsonKinds.Object,
-            ['[', ..] => JsonKinds.Array,
-            _ when bool.TryParse(trimmed, out _) => JsonKinds.Boolean,
-            _ => JsonNumbers.IsNumber(trimmed) ? JsonKinds.Number : JsonKinds.None,
-        };
-        if ((kinds & kind) == 0)
-        {
-            writer.WriteStringValue(text);
-            return;
-        }
+        null or JsonValueKind.Null => "",
+        JsonValueKind.String => value.Value.GetString()!,
+        _ => value.Value.GetRawText(),
+    };
 
-        writer.WriteRawValue(kind switch
-        {
-            JsonKinds.Null => "null",
-            JsonKinds.Boolean => trimmed.ToLowerInvariant(),
-            _ => trimmed,
-        });
-    }
-
-    // Other strings can be right where a schema has a number: a date, NaN, or the name of an enum's value.
-    [GeneratedRegex(@"^[+-]?[0-9][0-9., ']*$", RegexOptions.NonBacktracking)]
-    private static partial Regex LocalNumber();
+    private static CliException NoColumn(string name, string[] header) => new(
+        $"there is no column {name}{Spelling.Hint(name, header)}{(Spelling.Nearest(name, header) is null ? $". {CsvInput.TitleHint}" : "")}",
+        ExitCode.Usage);
 }

@@ -47,11 +47,12 @@ internal static partial class InputFormat
         {
             { KeySeparator: not null } when format != Lines => "--key-separator",
             { KeyField: not null } when format is not (Json or JsonLines or Csv) => "--key-field",
-            { KeySchema: not null } or { ValueSchema: not null } when format is Records or Raw => "a schema",
+            { ValueSchema: not null } when format is Records or Raw => "a schema",
+            { KeySchema: not null } when format == Records => "a schema",
             { Key: not null } when format == Records => "--key",
             { Repartitions: true } when format != Records => "--repartition",
             { SkipLines: > 0 } when format == Raw => "--skip-lines",
-            _ when format != Csv && HasCsvOptions(settings) => "--delimiter, --columns or --numbers",
+            _ when format != Csv && HasCsvOptions(settings) => "--delimiter, --columns, --numbers, --decimal-mark, --dates, --time-zone or --null",
             _ => null,
         };
         if (option is not null)
@@ -75,7 +76,8 @@ internal static partial class InputFormat
         }
     }
 
-    private static bool HasCsvOptions(InputSettings settings) => settings is { Delimiter: not null } or { Columns.Length: > 0 } or { Numbers.Length: > 0 };
+    private static bool HasCsvOptions(InputSettings settings) => settings is { Delimiter: not null } or { Columns.Length: > 0 } or { Numbers.Length: > 0 }
+        or { DecimalMark: not null } or { Dates.Length: > 0 } or { TimeZone: not null } or { Nulls.Length: > 0 };
 
     [GeneratedRegex(@"^\[\s*\{")]
     private static partial Regex ArrayOfObjects();

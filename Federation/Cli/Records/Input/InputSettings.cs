@@ -24,5 +24,12 @@ internal sealed record InputSettings
     public string? Delimiter { get; init; }
     public string[] Columns { get; init; } = [];
     public string[] Numbers { get; init; } = [];
+    public char? DecimalMark { get; init; }
+
+    /// <summary>One of <see cref="TimeCells.Forms"/> for a column; for all others if the column is null.</summary>
+    public (string? Column, string Form)[] Dates { get; init; } = [];
+    public TimeZoneInfo? TimeZone { get; init; }
+    public string[] Nulls { get; init; } = [];
+    public bool IsAvroJson { get; init; }
     public int SkipLines { get; init; }
 }

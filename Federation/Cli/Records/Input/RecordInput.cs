@@ -8,6 +8,8 @@ namespace Federation.Cli.Records.Input;
 /// <summary>Turns the input of `fed produce` into records, one at a time. Throws <see cref="CliException"/> with the place of what is wrong.</summary>
 internal sealed class RecordInput(TextInput input, InputSettings settings)
 {
+    private readonly PlainNotation? _notation = settings.IsAvroJson ? null : new("add --avro-json");
+
     /// <summary>Nothing is read before the first record is asked for.</summary>
     public static IEnumerable<(TopicRecord Record, InputPlace Place)> Read(Stream stream, InputSettings settings)
     {
@@ -49,7 +51,8 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
         }
         catch (Exception e) when (e is FormatException or ConversionException)
         {
-            throw place.Error(e.Message);
+            var needsBranch = e is ConversionException { Path: "$", IsAmbiguous: true };
+            throw place.Error(needsBranch ? $"{e.Message}, or for all records with --message" : e.Message);
         }
         catch (JsonException e)
         {
@@ -81,11 +84,16 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
     private IEnumerable<(TopicRecord, InputPlace)> Rows()
     {
         using var csv = new CsvInput(input, settings);
-        var values = At(input.Place, () => new CsvValues(csv.Columns, settings));
-        var keyColumn = Array.IndexOf(csv.Columns, settings.KeyField);
+        if (csv.Columns.Length == 0)
+        {
+            yield break;
+        }
+
+        var values = At(input.Place, () => new CsvValues(csv.Columns, csv.Delimiter, settings));
         while (csv.Read() is var (fields, place))
         {
-            yield return (At(place, () => new TopicRecord(KeyOf(keyColumn < 0 ? settings.Key : fields[keyColumn]), ValueOf(values.ObjectOf(fields)))), place);
+            var (value, key) = At(place, () => values.Read(fields));
+            yield return (At(place, () => RecordOf(value, key)), place);
         }
     }
 
@@ -95,7 +103,7 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
         {
         }
 
-        yield return (new(KeyOf(settings.Key), input.Unread.ToArray()), input.Place with { Number = 1 });
+        yield return (new(At(input.Place, () => KeyOf(settings.Key)), input.Unread.ToArray()), input.Place with { Number = 1 });
     }
 
     private TopicRecord RecordOf(string line)
@@ -111,7 +119,46 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
     private TopicRecord RecordOf(JsonElement json)
     {
         var value = ValueOf(json);
-        return new(settings.KeyField is { } field ? KeyOf(FieldOf(json, field)) : KeyOf(settings.Key), value);
+        if (settings.KeyField is not { } field)
+        {
+            return new(KeyOf(settings.Key), value);
+        }
+
+        var key = FieldOf(json, field);
+        return new(KeyOf(key.ValueKind == JsonValueKind.Number ? JsonElement.Parse(AsStored(key.GetRawText(), value)) : key), value);
+    }
+
+    private TopicRecord RecordOf(JsonElement row, string? key)
+    {
+        var value = ValueOf(row);
+        return new(KeyOf(key is null ? settings.Key : AsStored(key, value)), value);
+    }
+
+    /// <summary>If the schema stores 1.0 or 1e3 as a whole number, the key is that number too. Otherwise one id would have two keys.</summary>
+    private string AsStored(string key, byte[]? value)
+    {
+        if (settings.ValueSchema is not { } schema || IsInteger(key) || !JsonNumbers.IsNumber(key))
+        {
+            return key;
+        }
+
+        var stored = JsonElement.Parse(schema.ToJson(value, AvroJson.Plain), new() { MaxDepth = 2 * Limits.MaxConvertedDepth });
+        foreach (var name in settings.KeyField!.Split('.'))
+        {
+            stored = MemberOf(stored, name) ?? MemberOf(WithoutBranch(stored), name) ?? default;
+        }
+
+        return $"{WithoutBranch(stored)}" is var text && IsInteger(text) ? text : key;
+
+        static bool IsInteger(string text) => JsonNumbers.IsNumber(text) && !text.AsSpan().ContainsAny(".eE");
+
+        static JsonElement WithoutBranch(JsonElement json) =>
+            json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 1 ? json.EnumerateObject().First().Value : json;
+
+        static JsonElement? MemberOf(JsonElement json, string name) => json.ValueKind == JsonValueKind.Object
+            && FieldNames.Find(name, [.. json.EnumerateObject().Select(static member => member.Name)]) is { } found
+                ? json.GetProperty(found)
+                : null;
     }
 
     /// <summary>A member by its name, or by the names on its path with dots between them.</summary>
@@ -137,17 +184,18 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
     }
 
     /// <summary>As in Confluent's serializers, null is a tombstone also with a schema.</summary>
-    private byte[]? ValueOf(JsonElement json) => json.ValueKind == JsonValueKind.Null ? null : settings.ValueSchema?.Serialize(json, settings.Message) ?? CompactJson.Of(json);
+    private byte[]? ValueOf(JsonElement json) => json.ValueKind == JsonValueKind.Null ? null
+        : settings.ValueSchema?.SerializeFrom(_notation, json, settings.Message) ?? CompactJson.Of(json);
 
     private byte[]? KeyOf(string? text) => text is null ? null
-        : settings.KeySchema is { } schema ? KeyOf(CsvValues.ValueOf(text, schema.KindsOf(null)))
+        : settings.KeySchema is { } schema ? KeyOf(TextValues.JsonOf(text, schema.KindsOf(null)))
         : Encoding.UTF8.GetBytes(text);
 
     private byte[]? KeyOf(JsonElement json)
     {
         try
         {
-            return json.ValueKind != JsonValueKind.Null && settings.KeySchema is { } schema ? schema.Serialize(json) : RecordJson.BytesOf(json);
+            return json.ValueKind != JsonValueKind.Null && settings.KeySchema is { } schema ? schema.SerializeFrom(_notation, json) : RecordJson.BytesOf(json);
         }
         catch (ConversionException e)
         {

@@ -1,12 +1,13 @@
 using System.Text.RegularExpressions;
 using Kernel;
+using SchemaRegistry.Core.JsonSchema.Patterns;
 
 namespace SchemaRegistry.Core.JsonSchema.Loading;
 
 /// <summary>
 /// The regular expressions of schemas. They are written for Java's or ECMAScript's dialect; what is an error in all dialects is refused, and
-/// what only this platform does not know is kept. Matching takes linear time: expressions that would need to go back (look-around, back-references)
-/// match nothing.
+/// what only this platform does not know is kept. Expressions outside ECMA-262 are matched by the platform in linear time, or match
+/// nothing if it cannot do that.
 /// </summary>
 internal sealed class SchemaPatterns
 {
@@ -14,6 +15,7 @@ internal sealed class SchemaPatterns
     private const int StepsToMatch = 2;
     private const int CharsCubedPerStep = 1600;
 
+    private readonly Dictionary<string, EcmaPattern> _standard = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Regex?> _compiled = new(StringComparer.Ordinal);
 
     /// <summary>
@@ -44,7 +46,7 @@ internal sealed class SchemaPatterns
             or RegexParseError.UnescapedEndingBackslash
             or RegexParseError.QuantifierAfterNothing)
         {
-            return $"the regular expression {pattern} is invalid: {e.Error}";
+            return new EcmaPattern(pattern).Problem is null ? null : $"the regular expression {pattern} is invalid: {e.Error}";
         }
         catch (ArgumentException)
         {
@@ -56,6 +58,18 @@ internal sealed class SchemaPatterns
     /// <param name="spend">Told of the cost before it is paid, in steps of about half a microsecond.</param>
     public bool IsFound(string pattern, string text, Func<int, bool> spend)
     {
+        var isNew = !_standard.TryGetValue(pattern, out var standard);
+        if (!spend(isNew ? pattern.Length : pattern.Length / Limits.SchemaJsonCharsPerStep))
+        {
+            return false;
+        }
+
+        standard ??= _standard[pattern] = new(pattern);
+        if (standard.Problem is null)
+        {
+            return standard.IsFound(text, spend) == true;
+        }
+
         if (pattern.Length > Limits.MaxSchemaJsonPatternChars)
         {
             return false;

@@ -1,4 +1,5 @@
 using Kernel;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 
@@ -78,6 +79,9 @@ public sealed class ProducerStates
     public ProducerVerdict Check(in ProducerBatch batch, int failoverEpoch = 0)
     {
         Ensure.That(batch.HasProducerId, "a batch without a producer has nothing to be checked");
+
+        // Under an idempotency key, another sequence number means other records, and never lost ones.
+        failoverEpoch = KeyedProducerIds.Has(batch.ProducerId) ? 0 : failoverEpoch;
 
         // A producer without remembered batches may begin at any sequence: its earlier batches may have been deleted (KIP-360).
         if (!_entries.TryGetValue(batch.ProducerId, out var entry))

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
+using Kernel.Ids;
 
 namespace Federation.Core.Routing;
 
@@ -10,11 +11,6 @@ namespace Federation.Core.Routing;
 /// </summary>
 public sealed class KeyedProducer
 {
-    /// <summary>The highest bits are 0001, which no id of a broker, of <see cref="Tenancy.TenantProducerIds"/> or of <see cref="ProducerAlias"/> has.</summary>
-    private const long Format = 1L << FormatAt;
-
-    private const int FormatAt = 60;
-
     private readonly byte[] _key;
 
     /// <param name="content">A hash of the request's records, of at least four bytes.</param>
@@ -30,7 +26,7 @@ public sealed class KeyedProducer
     public int Sequence { get; }
 
     /// <summary>Whether an id belongs to a request with a key.</summary>
-    public static bool Has(long producerId) => producerId >>> FormatAt == 1;
+    public static bool Has(long producerId) => KeyedProducerIds.Has(producerId);
 
     /// <summary>The id for a batch.</summary>
     /// <param name="first">How many of the request's records for the same partition come before the batch.</param>
@@ -39,7 +35,7 @@ public sealed class KeyedProducer
         Span<byte> input = stackalloc byte[SHA256.HashSizeInBytes + sizeof(int)];
         _key.CopyTo(input);
         BinaryPrimitives.WriteInt32BigEndian(input[SHA256.HashSizeInBytes..], first);
-        return Format | (BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(input)) >>> (64 - FormatAt));
+        return KeyedProducerIds.Of(BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(input)));
     }
 
     /// <summary>The partition for the request's records without a key.</summary>

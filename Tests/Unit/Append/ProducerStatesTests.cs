@@ -89,6 +89,17 @@ public class ProducerStatesTests
         Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _states.Check(Batch(34), 200).Error);
     }
 
+    [Fact]
+    public void After_a_failover_an_idempotency_key_still_refuses_other_records()
+    {
+        ProducerBatch Keyed(int hash) => Batch(hash) with { ProducerId = global::Kernel.Ids.KeyedProducerIds.Of(-5) };
+        Assert.True(_states.Check(Keyed(1_000), 100).IsAppend);
+        Append(Keyed(1_000) with { LeaderEpoch = 99 }, 0);
+        Assert.True(_states.Check(Keyed(1_000), 100).IsDuplicate);
+        int[] others = [900_000_000, 900_000_000, 7];
+        Assert.All(others, hash => Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _states.Check(Keyed(hash), 100).Error));
+    }
+
     /// <summary>The error has the new leader epoch, so that the producer does not return to the old home, which may be cut off and still accept writes.</summary>
     [Fact]
     public void After_a_failover_a_producer_without_a_gap_repeats_one_batch()

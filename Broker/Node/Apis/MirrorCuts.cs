@@ -24,9 +24,10 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
             return partition.CutMirror(offset, fencingEpoch);
         }
 
-        if (!await ReplicaWait.UntilAsync(partitions.Options.Clock, () => partition.History.CanTruncateAt(offset)).ConfigureAwait(false))
+        // While the store is down, consumers are not paused, and no leader epoch is used up.
+        if (await ReadRemoteStateAsync(partition, offset).ConfigureAwait(false) is { } unread)
         {
-            return AppendOutcome.Refused(ErrorCode.RequestTimedOut, $"The state of {partition.Name} at offset {offset} cannot be read from the object store now.");
+            return unread;
         }
 
         partition.PauseConsumers();
@@ -34,13 +35,22 @@ internal sealed class MirrorCuts(MetadataStore metadata, PartitionTable partitio
         {
             return partition.HasFollowers
                 ? await RemoveFromAllAsync(partition, offset, fencingEpoch).ConfigureAwait(false)
-                : await RaiseEpochAsync(partition, partition.LeaderEpoch + 1).ConfigureAwait(false) ?? partition.CutMirror(offset, fencingEpoch);
+                : await RaiseEpochAsync(partition, partition.LeaderEpoch + 1).ConfigureAwait(false)
+                    ?? await ReadRemoteStateAsync(partition, offset).ConfigureAwait(false)
+                    ?? partition.CutMirror(offset, fencingEpoch);
         }
         finally
         {
             partition.ResumeConsumers();
         }
     }
+
+    /// <summary>Waits for what a truncation needs from the object store. That is valid only in the present leader epoch.</summary>
+    private async Task<AppendOutcome?> ReadRemoteStateAsync(Partition partition, long offset) =>
+        await ReplicaWait.UntilAsync(partitions.Options.Clock, () => partition.History.CanTruncateAt(offset)).ConfigureAwait(false)
+            ? null
+            : AppendOutcome.Refused(
+                ErrorCode.RequestTimedOut, $"The state of {partition.Name} at offset {offset} cannot be read from the object store now.");
 
     private async Task<AppendOutcome?> RemoveFromAllAsync(Partition partition, long offset, long fencingEpoch)
     {

@@ -3,6 +3,7 @@ using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Node.Fetching;
 using Broker.Node.Listening;
+using Broker.Node.Tiering;
 using Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -44,6 +45,9 @@ internal sealed class BrokerCluster : IAsyncDisposable
     /// <summary>The clock of the next starts.</summary>
     public Clock Clock { get; set; } = Clock.System;
 
+    /// <summary>The object store of all brokers; null for none.</summary>
+    public TieringOptions? Tiering { get; init; }
+
     /// <summary>Further settings of the next starts.</summary>
     public Dictionary<string, string> Properties { get; } = [];
 
@@ -61,6 +65,7 @@ internal sealed class BrokerCluster : IAsyncDisposable
         Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, _ports[id - 1]), "127.0.0.1", _ports[id - 1])],
         Logger = logger ?? new LinesLogger($"broker {id}", _lines),
         Clock = Clock,
+        Tiering = Tiering,
         Properties = new Dictionary<string, string>(Properties)
         {
             ["broker.session.timeout.ms"] = $"{SessionTimeoutMs}", ["broker.heartbeat.interval.ms"] = "200", ["default.replication.factor"] = $"{_replicas}",

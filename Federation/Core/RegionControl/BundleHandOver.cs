@@ -59,7 +59,7 @@ internal sealed class BundleHandOver(RegionMachine machine)
         }
         else if (step == HomeStep.Fenced)
         {
-            yield return All.One(CheckEpochs(members));
+            yield return All.One(ReplicaChecks.CheckEpochs(machine.Region, members.ConvertAll(static member => member.Topic)));
             yield return Each(members, member => Alter(member, mayBeMissing: true));
             yield return new All(members.Select(Gather));
 
@@ -119,21 +119,6 @@ internal sealed class BundleHandOver(RegionMachine machine)
         }
 
         return gathering.Run(member.Ends);
-    }
-
-    /// <summary>A ledger from a backup may give a failover an epoch in which the cluster has already accepted writes. The cluster would refuse to go back.</summary>
-    private IEnumerable<RegionCall> CheckEpochs(List<MemberState> members)
-    {
-        var read = new ReadReplicas(null, [.. members.Select(static member => member.Topic.HomeId!.Value)]);
-        yield return read;
-        foreach (var replica in read.Result?.Where(static replica => replica.Source is null) ?? [])
-        {
-            if (members.Find(member => member.Topic.HomeId == replica.TopicId)!.Topic is var topic && topic.FencingEpoch == replica.FencingEpoch)
-            {
-                yield return new Execute(new FederationCommand.NoteNewerEpoch(topic.Tenant.Name, topic.Name, replica.TopicId, topic.FencingEpoch + 1, machine.Region) { IsBeforeStart = true });
-                yield return new Fail($"the cluster of {machine.Region} has already used the fencing epoch {topic.FencingEpoch} of topic {topic.Name}");
-            }
-        }
     }
 
     /// <summary>The cluster may have come back with an older disk since the last step.</summary>

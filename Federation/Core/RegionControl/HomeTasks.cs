@@ -140,6 +140,11 @@ public sealed class HomeTasks
             }
         }
 
+        if (topic.IsStartUnknown && topic.Home == region)
+        {
+            yield return All.One(ReplicaChecks.CheckEpochs(region, [topic]));
+        }
+
         if (task.Step == HomeStep.Promoted || (task.Step == HomeStep.Fenced && topic.IsCommitLog))
         {
             // The cluster may have come back with an older disk since the last step. It started as a mirror then, so its writes were not held.

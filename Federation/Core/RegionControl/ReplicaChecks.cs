@@ -260,6 +260,25 @@ public sealed class ReplicaChecks
         }
     }
 
+    /// <summary>
+    /// The first step of each failover. A ledger from a backup may give it an epoch in which the new home has already accepted writes. The
+    /// cluster would refuse to go back, so the failover gets a higher epoch.
+    /// </summary>
+    internal static IEnumerable<RegionCall> CheckEpochs(RegionId region, List<FederatedTopic> topics)
+    {
+        var read = new ReadReplicas(null, topics.ConvertAll(static topic => topic.HomeId!.Value));
+        yield return read;
+        foreach (var (id, _, epoch, _) in read.Result?.Where(static replica => replica.Source is null) ?? [])
+        {
+            if (topics.Find(topic => topic.HomeId == id && topic.FencingEpoch == epoch) is { } used)
+            {
+                yield return new Execute(
+                    new FederationCommand.NoteNewerEpoch(used.Tenant.Name, used.Name, id, epoch + 1, region) { IsBeforeStart = true });
+                yield return new Fail($"the cluster of {region} has already used the fencing epoch {epoch} of topic {used.Name}");
+            }
+        }
+    }
+
     /// <summary>Tells the ledger if the home has other records than the region's replica.</summary>
     internal static IEnumerable<RegionCall> NoteIfDiverged(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends)
     {

@@ -2,7 +2,6 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
-using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Records;
 using Tests.Unit.Partitions;
@@ -13,18 +12,21 @@ namespace Tests.Unit.Homes;
 /// <summary>The machine of region us, with clusters in memory. Each batch has one record.</summary>
 public sealed class RegionMachineTests
 {
-    private readonly RegionMachine _machine = new(Us, maxCalls: 4);
+    private readonly MachineDriver _driver = new(Us);
+    private readonly RegionMachine _machine;
 
     // The end offsets in the regions that answer.
     private readonly Dictionary<RegionId, long[]> _ends = new() { [Us] = [10, 7], [Ap] = [30, 5] };
-    private readonly List<RegionCall> _calls = [];
+    private readonly List<RegionCall> _calls;
     private OrdersLedger _ledger = new();
     private PartitionMirrorStatus[] _link = [];
-    private Instant _now;
     private long _epoch = 2;
     private long _highWatermark = long.MaxValue;
     private ErrorCode _alterError;
+    private bool _acceptsWrites;
     private Func<RegionCall.ReadRecords, byte[]> _batchAt = static read => PartitionWorld.Batch(records: 1, baseOffset: read.Offset);
+
+    public RegionMachineTests() => (_machine, _calls) = (_driver.Machine, _driver.Calls);
 
     [Fact]
     public void A_new_home_gets_the_records_of_other_mirrors_partition_by_partition()
@@ -32,6 +34,16 @@ public sealed class RegionMachineTests
         BeginFailover();
         Run(seconds: 0);
         Assert.Equal([30L, 7L], _ledger.Orders.HomeStart);
+    }
+
+    /// <summary>The ledger is from a backup, and does not know that us has been the home in epoch 2.</summary>
+    [Fact]
+    public void A_failover_does_not_use_an_epoch_in_which_the_new_home_has_accepted_writes()
+    {
+        _acceptsWrites = true;
+        BeginFailover();
+        Run(seconds: 1);
+        Assert.True(_calls.OfType<RegionCall.AlterHome>().First().Task.FencingEpoch > _epoch);
     }
 
     /// <summary>The mirror has compacted its batch at offset 9, the last one of the new home.</summary>
@@ -236,6 +248,7 @@ public sealed class RegionMachineTests
     [Fact]
     public void A_broker_that_has_ended_a_failover_holds_writes_until_its_ledger_knows_that()
     {
+        _acceptsWrites = true;
         _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
         var checks = new ReplicaChecks(_machine, _ledger.Image);
         Run(seconds: 20);
@@ -355,29 +368,20 @@ public sealed class RegionMachineTests
     }
 
     /// <summary>Answers the machine's calls at once, and lets time pass.</summary>
-    private void Run(int seconds, bool isLedgerWritable = true)
+    private void Run(int seconds, bool isLedgerWritable = true) => _driver.Run(_ledger, seconds, call =>
     {
-        var (end, calls, outbox) = (_now + TimeSpan.FromSeconds(seconds), new Queue<RegionCall>(), new Outbox<RegionCall>());
-        do
-        {
-            calls.TryDequeue(out var call);
-            _now = call is null && _machine.Deadline is { } deadline && deadline <= end ? deadline : _now;
-            var isSilent = call is RegionCall.Execute ? !isLedgerWritable : call is RegionCall.ReadReplicas read && !_ends.ContainsKey(read.Region ?? Us);
-            var result = call is null || isSilent ? null : Answer(call);
-            _machine.Step(new(_ledger.Image, null, call, result, isSilent ? new("no answer") : null), new(_now, 0), outbox);
-            outbox.Effects.ToList().ForEach(calls.Enqueue);
-            _calls.AddRange(outbox.Effects);
-            outbox.Clear();
-        }
-        while (calls.Count > 0 || _machine.Deadline <= end);
-        _now = end;
-    }
+        var isSilent = call is RegionCall.ReadReplicas read && !_ends.ContainsKey(read.Region ?? Us);
+        return isSilent || (call is RegionCall.Execute && !isLedgerWritable) ? new RegionFailure("no answer") : Answer(call);
+    });
+
+    private string? SourceIn(RegionId? region) => region is null && (_acceptsWrites || !_ledger.Orders.IsStartUnknown) ? null : "us";
 
     private object? Answer(RegionCall call) => call switch
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
         RegionCall.AlterHome => new AlterAnswer(_alterError, null, [.. _ends[Us]], []),
-        RegionCall.ReadReplicas read => read.Topics.Select(id => new ReplicaState(id, read.Region is null ? null : "us", _epoch, _ends[read.Region ?? Us])).ToArray(),
+        RegionCall.ReadReplicas read =>
+            read.Topics.Select(id => new ReplicaState(id, SourceIn(read.Region), _epoch, _ends[read.Region ?? Us])).ToArray(),
         RegionCall.ReconcileFork { Range: var range } => new ReconciledRange(range.Partition, range.To - range.From, 0),
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? _batchAt(read) : [], read.Offset),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),

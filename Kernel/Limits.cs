@@ -383,6 +383,9 @@ public static class Limits
     /// <summary>Groups and transactions whose coordinator a gateway remembers. A tenant may ask for any number of names; forgetting costs a client one more look-up.</summary>
     public const int MaxRememberedCoordinators = 100_000;
 
+    /// <summary>Deleted topics whose ids the control ledger remembers, so that it knows their mirrors on an old disk.</summary>
+    public const int MaxLedgerDeletedTopics = 2_000;
+
     /// <summary>Partitions in which one request of a tenant may abort a transaction. Kafka's tools name one.</summary>
     public const int MaxAbortedPartitions = 100;
 

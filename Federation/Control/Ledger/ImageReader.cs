@@ -54,6 +54,9 @@ internal static class ImageReader
                 case nameof(FederationImage.Leftovers):
                     image = image with { Leftovers = ReadPart(ref reader, image.Leftovers) };
                     break;
+                case nameof(FederationImage.DeletedTopics):
+                    image = image with { DeletedTopics = ReadPart(ref reader, image.DeletedTopics) };
+                    break;
                 case nameof(FederationImage.Clusters):
                     image = image with { Clusters = ReadPart(ref reader, image.Clusters) };
                     break;

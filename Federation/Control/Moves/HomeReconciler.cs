@@ -27,6 +27,7 @@ public sealed class HomeReconciler : IAsyncDisposable
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls) { MaxSmallCalls = RegionDriver.MaxCommands };
         _tasks = new(machine, compares: peerOf is not null);
         _ = new ReplicaChecks(machine, _tasks);
+        ReturnedMirrors.Start(machine);
         _ = new BundleUpkeep(machine);
         _deletions = new(machine);
         _leftovers = new(machine);

@@ -23,6 +23,9 @@ public sealed record FederationImage
     /// <summary>The deleted topics that regions still have to delete, because they were removed before they had.</summary>
     public ImmutableArray<Removal.Leftover> Leftovers { get; init; } = [];
 
+    /// <summary>The topics that were deleted last, the oldest first. A snapshot of an earlier release has none.</summary>
+    public ImmutableArray<Removal.DeletedTopic> DeletedTopics { get; init; } = [];
+
     /// <summary>The further clusters, also removed ones, and the default clusters about which there is something to know, by name. See <see cref="ClustersOf"/>.</summary>
     public ImmutableSortedDictionary<string, FederatedCluster> Clusters { get; init; } = ImmutableSortedDictionary.Create<string, FederatedCluster>(StringComparer.Ordinal);
 

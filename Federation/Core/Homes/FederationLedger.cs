@@ -139,7 +139,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.TopicCreated created => image.WithTopic(TopicOf(created)),
             FederationRecord.HomeMade made => WithHome(image, made),
             FederationRecord.TopicLeaving leaving => Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)),
-            FederationRecord.TopicDeleted deleted => image with { Leaving = image.Leaving.Remove(QualifiedName.Of(deleted.Tenant, deleted.Name)) },
+            FederationRecord.TopicDeleted deleted => Removal.DeletedTopic.Remember(image, QualifiedName.Of(deleted.Tenant, deleted.Name)),
             FederationRecord.OfTenant tenant => TenantRules.Apply(image, tenant),
             FederationRecord.TenantsUsed used => UseRules.Apply(image, used),
             FederationRecord.OfMove move => MoveRules.Apply(image, move),
@@ -167,7 +167,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
 
     private static FederationImage WithHome(FederationImage image, FederationRecord.HomeMade made) =>
         image.Topics.TryGetValue(QualifiedName.Of(made.Tenant, made.Name), out var topic)
-            ? image.WithTopic(topic with { HomeId = made.TopicId })
+            ? Removal.DeletedTopic.Forget(image, made.TopicId).WithTopic(topic with { HomeId = made.TopicId })
             : PlacementRules.ApplyToLeaving(image, made);
 
     private static FederationImage Without(FederationImage image, string clusterName) =>

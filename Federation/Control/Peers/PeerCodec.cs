@@ -71,6 +71,7 @@ internal static class PeerCodec
             {
                 Topic = mirror.Topic, Partition = mirror.Partition, Source = mirror.SourceRegion, State = (int)mirror.State,
                 SourceEnd = mirror.SourceLogEnd, CopyEnd = mirror.CopyLogEnd, LagMs = mirror.LagMs, SilentMs = mirror.SilentMs,
+                IsFilling = mirror.IsFilling,
             };
             if (mirror.Error is not null)
             {
@@ -94,6 +95,7 @@ internal static class PeerCodec
                 m.Topic, m.Partition, m.Source, region, (MirrorState)m.State, m.SourceEnd, m.CopyEnd, m.LagMs, m.HasError ? m.Error : null)
                 {
                     SilentMs = m.SilentMs,
+                    IsFilling = m.IsFilling,
                 }),
         ],
         reply.Unready.GroupBy(static t => t.Name).ToDictionary(static t => t.Key, static t => t.First().HasReason ? t.First().Reason : null),

@@ -101,6 +101,6 @@ public static class MirrorChecks
     {
         var cluster = image.PlacementOf(new(region), QualifiedName.Parse(clusterName).Tenant);
         return $"Then run `kafka-topics.sh --delete --topic '{ImportRules.NameOn(image, cluster, clusterName).Replace(".", "\\.", StringComparison.Ordinal)}'` against a broker of {cluster}. "
-            + "With the next record, the link copies the topic from its home again.";
+            + "The link then copies the topic from its home again.";
     }
 }

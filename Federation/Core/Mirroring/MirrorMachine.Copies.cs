@@ -211,9 +211,15 @@ public sealed partial class MirrorMachine
         }
     }
 
-    // An append without records shows whether a client has written to a mirror on Apache Kafka.
+    // An append without records shows whether a mirror has lost records, or a client has written to one on Apache Kafka.
     private void CheckMirrors(Now now, Outbox<MirrorEffect> outbox)
     {
+        foreach (var idle in _probes.Next(_topics.Values.Where(topic => !topic.Target.IsOnKafka(region)), now.Monotonic))
+        {
+            StartAppend(idle, outbox, isCheck: true);
+            idle.IsProbed = true;
+        }
+
         if (now.Monotonic - _checkedAt < settings.CheckInterval)
         {
             return;
@@ -237,6 +243,7 @@ public sealed partial class MirrorMachine
         var payloads = ImmutableArray.CreateBuilder<BatchPayload>();
         partition.AppendingBytes = 0;
         partition.AppendingTo = -1;
+        partition.IsProbed = false;
         while (partition.Waiting.TryPeek(out var next) && (payloads.Count == 0 || partition.AppendingBytes + next.Bytes.Length <= settings.MaxAppendBytes))
         {
             payloads.Add(partition.Waiting.Dequeue());
@@ -290,6 +297,15 @@ public sealed partial class MirrorMachine
         if (partition.Phase != CopyPhase.Following)
         {
             // Its fate was decided while the append was under way. The end is asked anew before anything else is appended.
+            return;
+        }
+
+        // No records wait for a probe, so another leader is no reason to report a pause.
+        var hasLostRecords = done.Error == ErrorCode.None && done.LogEnd < partition.CopyEnd && !topic.Target.IsOnKafka(region);
+        if ((isTrim && hasLostRecords) || (partition.IsProbed && done.Error != ErrorCode.None))
+        {
+            _probes.Hurry();
+            Reopen(partition, now, outbox);
             return;
         }
 

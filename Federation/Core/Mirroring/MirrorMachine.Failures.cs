@@ -54,10 +54,7 @@ public sealed partial class MirrorMachine
             if (refused.Error == ErrorCode.NotLeaderOrFollower)
             {
                 // No failure: the copy resumes at once, so that its last batch is compared with the log as it is now.
-                DropWaiting(partition, now, outbox);
-                partition.Phase = CopyPhase.Unopened;
-                partition.RetryAt = now.Monotonic;
-                OpenCopy(topic, outbox);
+                Reopen(partition, now, outbox);
                 return;
             }
 
@@ -101,6 +98,14 @@ public sealed partial class MirrorMachine
         partition.RetryAt = now.Monotonic + RetryAfter(++partition.Failures, isFinal);
         WakeAt(partition.RetryAt);
         outbox.Add(new MirrorEffect.SendPause(partition.Topic.Handle, [partition.Index]));
+    }
+
+    private void Reopen(MirroredPartition partition, Now now, Outbox<MirrorEffect> outbox)
+    {
+        DropWaiting(partition, now, outbox);
+        partition.Phase = CopyPhase.Unopened;
+        partition.RetryAt = now.Monotonic;
+        OpenCopy(partition.Topic, outbox);
     }
 
     private void DropWaiting(MirroredPartition partition, Now now, Outbox<MirrorEffect> outbox)

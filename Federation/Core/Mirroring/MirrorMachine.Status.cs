@@ -51,6 +51,7 @@ public sealed partial class MirrorMachine
                     topic.Error ?? partition?.Error ?? (_link == LinkPhase.Open ? null : _linkError))
                 {
                     SilentMs = partition?.SourceEnd >= 0 ? silentMs : -1, Fault = FaultOf(topic, partition),
+                    IsFilling = partition?.IsFilling ?? true,
                 });
             }
         }

@@ -24,6 +24,7 @@ public sealed partial class MirrorMachine(RegionId region, RegionId source, Mirr
     private readonly Dictionary<string, MirroredTopic> _topics = new(StringComparer.Ordinal);
     private readonly Dictionary<uint, MirroredTopic> _byHandle = [];
     private readonly List<MirroredPartition> _ackDue = [];
+    private readonly IdleProbes _probes = new(settings.CheckInterval);
     private LinkPhase _link;
     private int _stream;
     private int _linkFailures;

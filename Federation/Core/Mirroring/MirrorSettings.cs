@@ -83,7 +83,7 @@ public sealed record MirrorSettings
     /// <summary>Whether the source's brokers learn how far the mirrors are, for rpo.max. A mirror in the same region must not count for that.</summary>
     public bool NotesCopies { get; init; } = true;
 
-    /// <summary>How often a mirror on Apache Kafka that gets no records is checked for those of other writers.</summary>
+    /// <summary>How often idle mirrors are checked for lost records, and on Apache Kafka for those of other writers.</summary>
     public TimeSpan CheckInterval { get; init; } = TimeSpan.FromSeconds(15);
 
     /// <summary>A copy that is younger behind than this counts as following.</summary>

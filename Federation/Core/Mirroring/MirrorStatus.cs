@@ -59,6 +59,9 @@ public sealed record PartitionMirrorStatus(
     /// <summary>Milliseconds since the source last said where its logs end; -1 if it has not yet.</summary>
     public long SilentMs { get; init; } = -1;
 
+    /// <summary>The mirror has not caught up since its link started, or since its cluster lost records.</summary>
+    public bool IsFilling { get; init; }
+
     /// <summary>Committed at the source and not durable in the mirror; -1 unknown.</summary>
     public long LagRecords => SourceLogEnd < 0 || CopyLogEnd < 0 ? -1 : Math.Max(0, SourceLogEnd - CopyLogEnd);
 }

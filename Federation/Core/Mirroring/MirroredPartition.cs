@@ -98,6 +98,12 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
 
     public bool IsAckDue { get; set; }
 
+    /// <summary>The append in progress has no records, and only asks Federation's brokers where the log ends.</summary>
+    public bool IsProbed { get; set; }
+
+    /// <inheritdoc cref="PartitionMirrorStatus.IsFilling"/>
+    public bool IsFilling { get; private set; } = true;
+
     // While the copy is below this, nobody saw when the records were committed: their own timestamps have to do.
     private bool _isFirstObservation;
     private long _backlogEnd = -1;
@@ -121,6 +127,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <returns>Where pushes have to begin: one offset before the end, so that the last batch comes again and is compared.</returns>
     public long Opened(long logStart, long logEnd)
     {
+        IsFilling |= logEnd < CopyEnd;
         CopyStart = logStart;
         CopyEnd = Expected = logEnd;
         IsTailCompared = logEnd <= logStart;
@@ -163,6 +170,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
         Failures = 0;
         IsProofDue = false;
         _newestTimestamp = AppendingTimestamp;
+        IsFilling &= _isFirstObservation || EffectiveEnd < _backlogEnd;
         _marks.Reached(logEnd);
     }
 
@@ -183,6 +191,7 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
         SourceEnd = committedEnd;
         SourceStart = Math.Max(SourceStart, logStart);
         _marks.Reached(SourceStart);
+        IsFilling &= CopyEnd < 0 || EffectiveEnd < _backlogEnd;
         if (committedEnd > EffectiveEnd)
         {
             _marks.Add(committedEnd, sourceMs);

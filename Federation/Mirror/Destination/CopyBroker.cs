@@ -142,7 +142,7 @@ internal sealed class CopyBroker(
         var layout = await _opens.LayoutAsync([open.Topic], CancellationToken.None).ConfigureAwait(false);
         foreach (var leader in layout.Leaders.Values.Distinct().Where(leader => !leader.Equals(asked.Broker)))
         {
-            await using var connection = cluster.Connect(leader, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit);
+            var connection = _opens.To(leader);
             try
             {
                 using var reply = await connection.CallAsync<MirrorOpenRequest, MirrorOpenResponse>(request).ConfigureAwait(false);

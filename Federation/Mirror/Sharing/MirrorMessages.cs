@@ -22,6 +22,7 @@ internal static class MirrorMessages
             {
                 Index = mirror.Partition, State = (int)mirror.State, Fault = (int)mirror.Fault,
                 SourceEnd = mirror.SourceLogEnd, CopyEnd = mirror.CopyLogEnd, LagMs = mirror.LagMs, SilentMs = mirror.SilentMs,
+                IsFilling = mirror.IsFilling,
             };
             if (mirror.Error is { } error)
             {
@@ -45,6 +46,6 @@ internal static class MirrorMessages
             topic.Name, p.Index, topic.SourceRegion, region.Name, Enum.IsDefined((MirrorState)p.State) ? (MirrorState)p.State : MirrorState.Connecting,
             p.SourceEnd, p.CopyEnd, p.LagMs, p.HasError && p.Error < message.Errors.Count ? message.Errors[(int)p.Error] : null)
         {
-            Fault = (MirrorFault)p.Fault, SilentMs = p.SilentMs,
+            Fault = (MirrorFault)p.Fault, SilentMs = p.SilentMs, IsFilling = p.IsFilling,
         }));
 }

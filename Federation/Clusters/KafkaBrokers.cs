@@ -80,7 +80,8 @@ public sealed class KafkaBrokers(ClusterConnector connector) : IKafkaBrokers
 
             if (request.MayBeUnknown)
             {
-                return (await client.AskPrivateAsync<TRequest, TResponse>(broker, message, version, timeout, cancel).ConfigureAwait(false))!;
+                return (await client.AskPrivateAsync<TRequest, TResponse>(broker, message, version, timeout, cancel)
+                    .ConfigureAwait(false))!;
             }
 
             using var reply = await client.CallAsync<TRequest, TResponse>(broker, message, version, cancel, timeout).ConfigureAwait(false);

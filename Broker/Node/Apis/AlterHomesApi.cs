@@ -56,6 +56,8 @@ internal sealed class AlterHomesApi(MetadataStore metadata, AlterHomeApi single)
         Proof = topic.Proof,
     };
 
-    private static AlterHomesResponse.TopicResult ResultOf(AlterHomeRequest change, AlterHomeResponse answer) =>
-        new() { TopicId = change.TopicId, ErrorCode = answer.ErrorCode, ErrorMessage = answer.ErrorMessage, Partitions = answer.Partitions };
+    private static AlterHomesResponse.TopicResult ResultOf(AlterHomeRequest change, AlterHomeResponse answer) => new()
+    {
+        TopicId = change.TopicId, ErrorCode = answer.ErrorCode, ErrorMessage = answer.ErrorMessage, Partitions = answer.Partitions,
+    };
 }

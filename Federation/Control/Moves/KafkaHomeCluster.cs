@@ -143,7 +143,8 @@ public sealed class KafkaHomeCluster : IHomeCluster
         RunAsync<string?>((_, result) => ReplicaChanges.Delete(topicId, result), cancel);
 
     /// <summary>See <see cref="TopicLogs.Read"/>.</summary>
-    internal Task<(byte[] Records, long From)> ReadAsync(string topic, int partition, long offset, int maxBytes, CancellationToken cancel) =>
+    internal Task<(byte[] Records, long From)> ReadAsync(
+        string topic, int partition, long offset, int maxBytes, CancellationToken cancel) =>
         RunAsync<(byte[], long)>((machine, result) => new TopicLogs(machine, topic).Read(partition, offset, result, maxBytes), cancel);
 
     /// <summary>Runs a procedure whose only effect is <see cref="KafkaCall"/>. Throws <see cref="IOException"/> if it fails.</summary>

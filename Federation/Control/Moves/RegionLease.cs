@@ -1,4 +1,5 @@
 using Federation.Control.Ledger;
+using Federation.Control.Regions;
 using Federation.Core.RegionControl;
 using Hosting;
 using Kernel.Ids;
@@ -16,10 +17,19 @@ public sealed class RegionLease : IAsyncDisposable
     private readonly RegionDriver _driver;
 
     public RegionLease(RegionId region, IControlLedger ledger, ILeasedBrokers brokers, Clock clock, ILogger logger)
+        : this(region, ledger, brokers, static _ => null, clock, logger)
+    {
+    }
+
+    /// <summary>The lease also ends if the other regions answer, and say that they cannot reach this one.</summary>
+    /// <param name="peerOf">Returns another region; null if no process of it is known.</param>
+    public RegionLease(
+        RegionId region, IControlLedger ledger, ILeasedBrokers brokers, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger)
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _renewal = new(machine);
-        _driver = new(machine, new(ledger, clock) { Region = region, Brokers = brokers, Logger = logger }, clock);
+        var mirrors = new PeerMirrors(peerOf);
+        _driver = new(machine, new(ledger, clock) { Region = region, Brokers = brokers, Mirrors = mirrors, Logger = logger }, clock);
     }
 
     /// <summary>Why the region accepts no writes for topics with automatic failover; null if it does, or has none.</summary>

@@ -14,6 +14,7 @@ public sealed class LeaseRenewal
     private static readonly TimeSpan RenewLimit = TimeSpan.FromSeconds(2);
 
     private readonly RegionMachine _machine;
+    private readonly InboundCheck _inbound;
 
     // When the brokers refuse writes, unless the lease is renewed.
     private Instant? _end;
@@ -21,7 +22,7 @@ public sealed class LeaseRenewal
 
     public LeaseRenewal(RegionMachine machine)
     {
-        _machine = machine;
+        (_machine, _inbound) = (machine, new(machine));
         machine.Repeat(Renew, HomeLease.RenewEvery);
     }
 
@@ -32,7 +33,9 @@ public sealed class LeaseRenewal
     {
         var (image, begin, region) = (_machine.Image, _machine.Now, _machine.Region);
         var isNeeded = HomeLease.TopicsOf(image, region).Count > 0;
-        var renew = new RenewLease(RenewLimit) { MayFail = true };
+        RegionCall renew = _inbound.IsUnreachable
+            ? All.One([new Fail($"no region with a mirror can connect to the link of {region}")]) with { MayFail = true }
+            : new RenewLease(RenewLimit) { MayFail = true };
         if (isNeeded)
         {
             yield return renew;

@@ -35,12 +35,15 @@ public sealed class LostRegions
         var topics = leading.SelectMany(image.LedBy).ToList();
         MirrorReports reports = null!;
         yield return All.One(MirrorReports.Read(image, topics, read => reports = read));
+        var readiness = new FailoverReadiness(reports);
+        yield return All.One(readiness.Read(image, topics));
         var attempts = leading.ConvertAll(topic => new TopicOutcome(topic, reports.MostComplete(image.LedBy(topic))?.Name ?? ""));
-        yield return new All(attempts.Select(attempt => FailOver(image, attempt, ended, reports)));
+        yield return new All(attempts.Select(attempt => FailOver(image, attempt, ended, reports, readiness)));
         outcomes.AddRange(attempts.SelectMany(attempt => attempt.WithMembers(image)));
     }
 
-    private static IEnumerable<RegionCall> FailOver(FederationImage image, TopicOutcome outcome, EndedLease ended, MirrorReports reports)
+    private static IEnumerable<RegionCall> FailOver(
+        FederationImage image, TopicOutcome outcome, EndedLease ended, MirrorReports reports, FailoverReadiness readiness)
     {
         var (topic, hasMirror) = (outcome.Topic, (bool?)false);
         if (outcome.To.Length > 0 && reports.IsUsable(topic, new(outcome.To)))
@@ -51,6 +54,12 @@ public sealed class LostRegions
         if (hasMirror != true)
         {
             (outcome.To, outcome.Refusal) = ("", "no other region with a replica answers");
+            yield break;
+        }
+
+        if (image.LedBy(topic).Select(readiness.WhyNot).FirstOrDefault(static why => why is not null) is { } risk)
+        {
+            (outcome.To, outcome.Refusal) = ("", $"{risk}; `fed failover --region {topic.Home} --accept-loss` moves it all the same");
             yield break;
         }
 

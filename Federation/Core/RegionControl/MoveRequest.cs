@@ -22,10 +22,14 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// </summary>
     private static readonly TimeSpan FenceLimit = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>A little longer than a lease, so that an automatic failover comes first.</summary>
+    private static readonly TimeSpan LeaseWait = HomeLease.Duration + TimeSpan.FromSeconds(2);
+
     private readonly List<TopicOutcome> _moves = [];
     private RegionMachine _machine = null!;
     private MirrorReports _reports = null!;
     private FederationImage _before = FederationImage.Empty;
+    private Kernel.Machines.Instant _began;
 
     // Whether the last wait has ended although the moves still make progress.
     private bool _isMoving;
@@ -45,7 +49,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>The procedure. Run it once.</summary>
     public IEnumerable<RegionCall> Run(RegionMachine machine)
     {
-        (_machine, _before) = (machine, machine.Image);
+        (_machine, _before, _began) = (machine, machine.Image, machine.Now);
         if (to is null)
         {
             yield return ReadMirrors();
@@ -114,6 +118,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>The move's topic in an image; null if it was deleted, even if another one has its name.</summary>
     private static FederatedTopic? TopicIn(FederationImage image, TopicOutcome move) =>
         image.Topics.GetValueOrDefault(move.Topic.ClusterName) is { } topic && (move.Topic.HomeId is null || move.Topic.HomeId == topic.HomeId) ? topic : null;
+
+    private static long LeaseOf(FederationImage image, FederatedTopic topic) =>
+        image.Leases.GetValueOrDefault(image.PlacementOf(topic.Home, topic.Tenant.Name));
 
     /// <summary>How many steps some moves still have to make.</summary>
     private static int StepsLeft(FederationImage image, List<TopicOutcome> moves) => moves.Select(move => TopicIn(image, move)).OfType<FederatedTopic>()
@@ -187,10 +194,17 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>Handles a topic that its old home did not hand over in time. If the request accepts loss, the mirror becomes the home; else the move is cancelled.</summary>
     private IEnumerable<RegionCall> GiveUpOldHome(TopicOutcome move)
     {
-        // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it. A leased topic gets another home from
-        // LostRegions, when the lease of the old one has ended.
-        var from = move.Topic.Home;
-        if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { } topic || _machine.Image.FailsOverByItself(topic) || topic.Home != from)
+        // A leased topic gets another home from LostRegions, when the lease of the old one has ended. If the mirrors lack too much for
+        // that, this request decides. Like LostRegions, it first has to see no renewal for the whole time of a lease.
+        var (from, lease) = (move.Topic.Home, LeaseOf(_before, move.Topic));
+        bool AwaitsLease(FederationImage image) => AcceptsLoss && LeaseOf(image, move.Topic) == lease
+            && TopicIn(image, move) is { } leased && leased.Home == from && image.FailsOverByItself(leased);
+        yield return new Pause(_began + LeaseWait - _machine.Now) { Until = image => !AwaitsLease(image) };
+        var hasLeaseEnded = AwaitsLease(_machine.Image) && _machine.Now >= _began + LeaseWait;
+
+        // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it.
+        if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { } topic || topic.Home != from
+            || (_machine.Image.FailsOverByItself(topic) && !hasLeaseEnded))
         {
             yield break;
         }
@@ -203,7 +217,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
         if (AcceptsLoss && hasMirror != false)
         {
-            yield return All.One(move.Decide(move.Failover(_machine.Image, topic, _reports)));
+            var failover = move.Failover(_machine.Image, topic, _reports) with { Lease = hasLeaseEnded ? lease : null };
+            yield return All.One(move.Decide(failover));
             yield break;
         }
 

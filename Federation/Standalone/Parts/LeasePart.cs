@@ -22,7 +22,12 @@ internal sealed class LeasePart : IRegionPart
         var (ledger, clock, logger) = (context.Ledger, context.Clock, context.Logger("homes"));
         _context = context;
         _leases = new(context.Clusters, cluster => new(
-            context.Region, ledger.For(cluster), new LeasedBrokers(cluster.Address, clock, context.Federation.Secret), clock, context.For(cluster).Logger("homes")));
+            context.Region,
+            ledger.For(cluster),
+            new LeasedBrokers(cluster.Address, clock, context.Federation.Secret),
+            context.Federation.Peers.Find,
+            clock,
+            context.For(cluster).Logger("homes")));
         if (ledger is QuorumLedger quorum)
         {
             _failover = new(ledger, () => quorum.LeadingEpoch, context.Federation.Control.Moves, clock, logger);

@@ -50,7 +50,7 @@ internal sealed class IdleConnections
         }
     }
 
-    /// <summary>Call this after a failure. If the broker's machine has vanished, each of its connections would fail one more call.</summary>
+    /// <summary>Call this after a failure. If the broker's machine has vanished, each connection would fail one more call.</summary>
     public void CloseAll(Use use)
     {
         while (Take(use) is { } client)

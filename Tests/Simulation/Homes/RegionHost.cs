@@ -52,7 +52,7 @@ internal sealed class RegionHost(HomeSimulation world, int region, int address) 
         _reconciler = new HomeReconciler(Id, Ledger, cluster, Clock, World.Notes, PeerOf);
         _ = new ForkSettler(Id, Ledger, cluster, PeerOf, Clock, World.Notes);
         _ = new SkippedRecordsReader(Id, Ledger, cluster, Clock, World.Notes);
-        _ = new RegionLease(Id, Ledger, cluster, Clock, World.Notes);
+        _ = new RegionLease(Id, Ledger, cluster, PeerOf, Clock, World.Notes);
         _ = new AutomaticFailover(Ledger, () => LeadingEpoch, _moves, Clock, World.Notes);
         _ = new TenantSweeper(new(Ledger, Clock) { Region = Id, SweepTenant = (_, cancel) => cluster.SweepAsync(cancel), Logger = World.Notes });
         AddPartitions();

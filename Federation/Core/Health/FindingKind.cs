@@ -77,7 +77,9 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "mirror-refused", Severity.Critical, "Remove the reason for which the mirror's cluster refuses, and delete nothing. The mirror then continues by itself.");
     public static readonly FindingKind MirrorUnsupported = new("mirror-unsupported", Severity.Warning, "Add a mirror in a region with Federation's brokers.");
     public static readonly FindingKind MirrorMissing = new(
-        "mirror-missing", Severity.Critical, "Restart the region's process with the role link, or wait for the topic's next record. The link then copies the topic from its home again.");
+        "mirror-missing",
+        Severity.Critical,
+        "Wait: the link copies the topic from its home again. A restart of the link does that at once.");
     public static readonly FindingKind MirrorDiffers = MirrorDiverged with { Code = "mirror-differs" };
     public static readonly FindingKind MirrorRemovalWaiting = new(
         "mirror-removal-waiting",

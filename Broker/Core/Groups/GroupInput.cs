@@ -59,6 +59,9 @@ public abstract record GroupInput
         /// <summary>group.instance.id of a static member.</summary>
         public string? InstanceId { get; init; }
 
+        /// <inheritdoc cref="Protocol.Wire.Messages.ConsumerGroupHeartbeatRequest.PatternScope"/>
+        public string? PatternScope { get; init; }
+
         /// <summary>client.rack.</summary>
         public string? RackId { get; init; }
 

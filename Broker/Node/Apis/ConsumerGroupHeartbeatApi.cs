@@ -17,6 +17,7 @@ internal sealed class ConsumerGroupHeartbeatApi(GroupCoordinator coordinator) : 
         {
             InstanceId = request.InstanceId,
             RackId = request.RackId,
+            PatternScope = request.PatternScope,
             RebalanceTimeoutMs = request.RebalanceTimeoutMs,
             Topics = request.SubscribedTopicNames,
             Pattern = request.SubscribedTopicRegex,

@@ -12,8 +12,6 @@ namespace Federation.Gateway.Apis;
 /// <summary>ConsumerGroupHeartbeat: the cluster never gets a client's regular expression, only the topics that it matches (<see cref="PatternSubscriptions"/>).</summary>
 internal sealed class ConsumerGroupHeartbeatApi : CoordinatorApi<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>
 {
-    private const int IntervalOfMovesMs = 300;
-
     /// <summary>
     /// A member that has come from another region, or whose bundle has moved, finds no group. Clients give up after GROUP_ID_NOT_FOUND, but join again after UNKNOWN_MEMBER_ID.
     /// </summary>
@@ -32,9 +30,6 @@ internal sealed class ConsumerGroupHeartbeatApi : CoordinatorApi<ConsumerGroupHe
     protected override void Change(GatewayRequest r, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response)
     {
         response.ErrorCode = ForMember(response.ErrorCode, request.MemberEpoch);
-
-        // A member learns from a heartbeat that the tenant's new cluster does not know it, and gets its partitions from further ones.
-        response.HeartbeatIntervalMs = r.Connection.Moves.AreReadsPaused ? Math.Min(response.HeartbeatIntervalMs, IntervalOfMovesMs) : response.HeartbeatIntervalMs;
         if (response.ErrorCode == 0)
         {
             r.Connection.Patterns.Confirm();

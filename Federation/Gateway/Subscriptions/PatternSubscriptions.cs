@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using System.Text;
 using Federation.Core.Tenancy;
 using Federation.Core.Tenancy.Acls;
@@ -24,7 +25,7 @@ internal sealed class PatternSubscriptions
     public async ValueTask<ConsumerGroupHeartbeatResponse?> ResolveAsync(GatewayRequest r, ConsumerGroupHeartbeatRequest request)
     {
         var (key, text) = ((request.GroupId, request.MemberId), request.SubscribedTopicRegex);
-        (request.SubscribedTopicRegex, _unconfirmed) = (null, null);
+        (request.SubscribedTopicRegex, request.PatternScope, _unconfirmed) = (null, null, null);
 
         // If the heartbeat fails, it is not known what the coordinator has.
         _members.Remove(key, out var known);
@@ -53,6 +54,7 @@ internal sealed class PatternSubscriptions
             }
 
             after = await MatchAsync(r, after, topics).ConfigureAwait(false);
+            request.PatternScope = ScopeOf(r.Connection, after);
         }
 
         after = after with { Sent = [.. after.Names.Union(after.Matches.Where(name => r.Access?.May(AclOperation.Describe, AclResource.Topic, name) != false)).Order(StringComparer.Ordinal)] };
@@ -78,6 +80,15 @@ internal sealed class PatternSubscriptions
         {
             _members[key] = value;
         }
+    }
+
+    /// <summary>A hash of what decides a member's topics beside its expression: the topics that it names, and its ACLs.</summary>
+    private static string ScopeOf(TenantConnection connection, Subscription subscription)
+    {
+        var principal = connection.Acls is { IsEmpty: false } ? connection.AclPrincipal : "";
+        var host = connection.Acls is { NamesHosts: true } ? connection.Host : "";
+        string[] parts = [principal, host, .. subscription.Names.Order(StringComparer.Ordinal)];
+        return Convert.ToBase64String(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(parts.Select(static p => $"{p.Length}:{p}")))));
     }
 
     /// <summary>Compiling and matching can take long, so neither runs on the thread of an event loop.</summary>

@@ -37,6 +37,13 @@ public sealed partial class ConsumerGroupHeartbeatRequest
     [Field("0+", Nullable = "0+")]
     public List<OwnedTopic>? TopicPartitions { get; set; }
 
+    /// <summary>
+    /// Set in each heartbeat by a gateway that resolves the member's regular expression. Members with the same expression and the same
+    /// scope subscribe to the same topics.
+    /// </summary>
+    [Field("1+", Nullable = "1+", Tag = FieldAttribute.FirstOwnTag, Tagged = "1+", Meaning = Meaning.Opaque)]
+    public string? PatternScope { get; set; }
+
     [KafkaStruct]
     public sealed partial class OwnedTopic
     {

@@ -51,6 +51,43 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
         });
     }
 
+    [Fact]
+    public async Task A_new_topic_that_matches_a_pattern_causes_one_rebalance_for_all_members()
+    {
+        await using var client = await ConnectAsync(region.Gateway);
+        var epochs = new Dictionary<string, int> { ["a"] = 0, ["b"] = 0, ["c"] = 0 };
+        await BeatAllAsync();
+        var before = (await DescribeAsync()).GroupEpoch;
+        await CreateAsync(client, "once-1");
+        await Wait.UntilAsync(() => region.Brokers.Nodes.Values.All(static node => node.Metadata.Image.Find("demo.once-1") is not null));
+        await Wait.UntilAsync(async () => await BeatAsync("a") && (await DescribeAsync()).GroupEpoch > before);
+        Assert.All((await DescribeAsync()).Members, static member => Assert.Equal(["once-1"], member.SubscribedTopicNames));
+        await BeatAllAsync();
+        Assert.Equal(before + 1, (await DescribeAsync()).GroupEpoch);
+
+        async Task BeatAllAsync()
+        {
+            foreach (var member in epochs.Keys.ToList())
+            {
+                await Wait.UntilAsync(() => BeatAsync(member));
+            }
+        }
+
+        async Task<bool> BeatAsync(string member)
+        {
+            var answer = await Door.CallAsync<ConsumerGroupHeartbeatResponse>(client, 1, new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "once", MemberId = member, MemberEpoch = epochs[member], RebalanceTimeoutMs = 60_000, TopicPartitions = [],
+                SubscribedTopicRegex = epochs[member] == 0 ? "once-.*" : null,
+            });
+            epochs[member] = Math.Max(epochs[member], answer.MemberEpoch);
+            return answer.ErrorCode == 0;
+        }
+
+        async Task<ConsumerGroupDescribeResponse.DescribedGroup> DescribeAsync() => (await Door.CallAsync<ConsumerGroupDescribeResponse>(
+            client, 1, new ConsumerGroupDescribeRequest { GroupIds = ["once"] })).Groups[0];
+    }
+
     [Theory]
     [InlineData("dlq.missing", ErrorCode.InvalidConfig, "dlq.missing does not exist")]
     [InlineData("dlq.plain", ErrorCode.InvalidConfig, "Give it the setting errors.deadletterqueue.group.enable=true")]

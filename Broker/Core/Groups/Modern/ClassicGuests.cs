@@ -86,7 +86,7 @@ internal sealed class ClassicGuests(GroupTable table, ModernGroups groups, Group
         }
 
         var member = groups.Update(group, memberId, present, subscription, ConsumerProtocol.OwnedIn(said, table.Cluster.Image));
-        DeadlineQueue.Clear(group.DeadlinesOf(memberId).Rebalance);
+        DeadlineQueue.Clear(group.SessionOf(memberId).Rebalance);
         groups.StartRebalance(group, member);
         return new(ErrorCode.None, memberId, member.Current.Epoch, SubscribedTopics.ConsumerProtocolType, join.Protocols[0].Name, "", false, []);
     }
@@ -104,7 +104,7 @@ internal sealed class ClassicGuests(GroupTable table, ModernGroups groups, Group
             return GroupReply.Synced.Refused(error);
         }
 
-        DeadlineQueue.Clear(group.DeadlinesOf(sync.MemberId).Rebalance);
+        DeadlineQueue.Clear(group.SessionOf(sync.MemberId).Rebalance);
         groups.StartSession(group, member!);
         return new(ErrorCode.None, SubscribedTopics.ConsumerProtocolType, protocol, ConsumerProtocol.WriteAssignment(member!, table.Cluster.Image));
     }

@@ -11,7 +11,7 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
 
     private static readonly AssignmentEpoch FirstTarget = new(FirstEpoch, 0);
 
-    private readonly Dictionary<string, MemberDeadlines> _deadlines = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, MemberSession> _sessions = new(StringComparer.Ordinal);
     private (GroupCluster? Cluster, ModernSettings? Settings) _settings;
 
     public override GroupType Type => members.Type;
@@ -44,22 +44,22 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
     public ModernSettings SettingsIn(GroupCluster cluster)
         => (_settings = _settings.Cluster == cluster ? _settings : (cluster, ModernSettings.Of(cluster, GroupId, Type))).Settings!;
 
-    public MemberDeadlines DeadlinesOf(string memberId)
+    public MemberSession SessionOf(string memberId)
     {
-        if (!_deadlines.TryGetValue(memberId, out var deadlines))
+        if (!_sessions.TryGetValue(memberId, out var session))
         {
-            _deadlines.Add(memberId, deadlines = new(new(DeadlineKind.Session, this, memberId), new(DeadlineKind.Join, this, memberId)));
+            _sessions.Add(memberId, session = new(new(DeadlineKind.Session, this, memberId), new(DeadlineKind.Join, this, memberId)));
         }
 
-        return deadlines;
+        return session;
     }
 
-    public void ClearDeadlines(string memberId)
+    public void EndSession(string memberId)
     {
-        if (_deadlines.Remove(memberId, out var deadlines))
+        if (_sessions.Remove(memberId, out var session))
         {
-            DeadlineQueue.Clear(deadlines.Session);
-            DeadlineQueue.Clear(deadlines.Rebalance);
+            DeadlineQueue.Clear(session.Expiry);
+            DeadlineQueue.Clear(session.Rebalance);
         }
     }
 
@@ -104,9 +104,16 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
         : ErrorCode.IllegalGeneration;
 }
 
-/// <summary>A member is removed when one of them passes.</summary>
+/// <summary>What is not stored about a member. The member is removed when one of the deadlines passes.</summary>
 /// <param name="Rebalance">Set while the member must revoke partitions or, if it is classic, join or sync.</param>
-internal sealed record MemberDeadlines(GroupDeadline Session, GroupDeadline Rebalance);
+internal sealed record MemberSession(GroupDeadline Expiry, GroupDeadline Rebalance)
+{
+    /// <summary>Whether the member has said that it has exactly the partitions of its present assignment.</summary>
+    public bool HasConfirmed { get; set; }
+
+    /// <inheritdoc cref="GroupInput.ModernHeartbeat.PatternScope"/>
+    public string? PatternScope { get; set; }
+}
 
 /// <summary>The effective settings of one consumer group or share group.</summary>
 /// <param name="Assignors">The first one is the default.</param>

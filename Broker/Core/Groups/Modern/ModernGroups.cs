@@ -25,7 +25,7 @@ internal sealed class ModernGroups(GroupTable table)
             // A crash has interrupted the handover of a static member, and the earlier incarnation is left.
             if (member.Subscription.InstanceId is { } instance && members.FindInstance(instance)?.MemberId != member.MemberId)
             {
-                table.SetDeadline(group.DeadlinesOf(member.MemberId).Session, 0);
+                table.SetDeadline(group.SessionOf(member.MemberId).Expiry, 0);
             }
         }
 
@@ -75,10 +75,13 @@ internal sealed class ModernGroups(GroupTable table)
     {
         var (id, type, before) = (group.GroupId, group.Type, present?.Subscription);
         var isResubscribed = !ReferenceEquals(subscription, before)
-            && (!subscription.Topics.SequenceEqual(before?.Topics ?? []) || subscription.Pattern != (before?.Pattern ?? "") || subscription.Assignor != before?.Assignor);
+            && (HasOtherTopics(subscription, before?.Topics ?? [])
+                || subscription.Pattern != (before?.Pattern ?? "")
+                || subscription.Assignor != before?.Assignor);
         if (isResubscribed)
         {
             RaiseEpoch(group);
+            ShareMatches(group, memberId, subscription);
         }
 
         if (!ReferenceEquals(subscription, before) || present!.MemberId != memberId)
@@ -138,12 +141,12 @@ internal sealed class ModernGroups(GroupTable table)
         => table.Append(group, new MembershipRecord.TargetEpoch(group.GroupId, group.Type, group.Target with { TimeMs = table.Now.WallMs }));
 
     public void StartSession(ModernGroup group, ModernMember member)
-        => table.SetDeadline(group.DeadlinesOf(member.MemberId).Session, member.Subscription.Classic?.SessionTimeoutMs ?? group.SettingsIn(table.Cluster).SessionTimeoutMs);
+        => table.SetDeadline(group.SessionOf(member.MemberId).Expiry, member.Subscription.Classic?.SessionTimeoutMs ?? group.SettingsIn(table.Cluster).SessionTimeoutMs);
 
     /// <summary>The member has its rebalance timeout for its next step, unless that has begun already.</summary>
     public void StartRebalance(ModernGroup group, ModernMember member)
     {
-        if (group.DeadlinesOf(member.MemberId).Rebalance is { Due: null } deadline)
+        if (group.SessionOf(member.MemberId).Rebalance is { Due: null } deadline)
         {
             table.SetDeadline(deadline, member.Subscription.RebalanceTimeoutMs);
         }
@@ -166,6 +169,39 @@ internal sealed class ModernGroups(GroupTable table)
         .OrderBy(static member => member.Subscription.InstanceId is null).ThenBy(static member => member.Subscription.InstanceId, StringComparer.Ordinal)
         .ThenBy(static member => member.MemberId, StringComparer.Ordinal)];
 
+    /// <summary>A gateway removes a deleted topic from the matches of one member after the other. That needs no new assignment.</summary>
+    private bool HasOtherTopics(MemberSubscription subscription, IReadOnlyList<string> before) =>
+        subscription.Topics.Except(before).Any()
+        || before.Except(subscription.Topics).Any(gone => subscription.Pattern.Length == 0 || table.Cluster.Image.Find(gone) is not null);
+
+    /// <summary>
+    /// Gives the topics that a gateway has found for one member's regular expression to all members for which it would find them too.
+    /// Otherwise the first member would get all partitions of a new topic, and each other member would cause a further rebalance.
+    /// </summary>
+    private void ShareMatches(ModernGroup group, string memberId, MemberSubscription resolved)
+    {
+        if (group.SessionOf(memberId).PatternScope is not { } scope)
+        {
+            return;
+        }
+
+        foreach (var (otherId, other) in group.Members.Subscriptions.ToList())
+        {
+            var isAlike = otherId != memberId && other.Pattern == resolved.Pattern && group.SessionOf(otherId).PatternScope == scope;
+            if (!isAlike || other.Topics.SequenceEqual(resolved.Topics))
+            {
+                continue;
+            }
+
+            // No topic is taken away: the other member's gateway may know a newer one, and would not send it again.
+            var wider = other with { Topics = [.. other.Topics.Union(resolved.Topics).Order(StringComparer.Ordinal)] };
+            if (wider.Topics.Count > other.Topics.Count && WhyRefused(group, group.Members.Find(otherId), wider) is null)
+            {
+                table.Append(group, new MembershipRecord.Subscription(group.GroupId, group.Type, otherId, wider));
+            }
+        }
+    }
+
     private ModernMember Reconcile(ModernGroup group, ModernMember member, IReadOnlySet<PartitionId>? owned, bool isResubscribed)
     {
         if (member.Current.State == MemberState.Stable && member.Current.Epoch == group.Target.Epoch && !isResubscribed)
@@ -182,7 +218,7 @@ internal sealed class ModernGroups(GroupTable table)
         }
 
         table.Append(group, new MembershipRecord.Assignment(group.GroupId, group.Type, member.MemberId, next));
-        DeadlineQueue.Clear(group.DeadlinesOf(member.MemberId).Rebalance);
+        DeadlineQueue.Clear(group.SessionOf(member.MemberId).Rebalance);
         if (next.State == MemberState.Revoking)
         {
             StartRebalance(group, member);
@@ -217,6 +253,6 @@ internal sealed class ModernGroups(GroupTable table)
         var (id, type) = (group.GroupId, group.Type);
         table.Append(
             group, new MembershipRecord.Assignment(id, type, memberId, null), new MembershipRecord.Target(id, type, memberId, null), new MembershipRecord.Subscription(id, type, memberId, null));
-        group.ClearDeadlines(memberId);
+        group.EndSession(memberId);
     }
 }

@@ -5,9 +5,6 @@ namespace Broker.Core.Groups.Modern;
 /// <summary>Handles ConsumerGroupHeartbeat and ShareGroupHeartbeat: adds and removes members, and returns their assignments. Part of the <see cref="GroupMachine"/>.</summary>
 internal sealed class ModernHeartbeats(GroupTable table, ModernGroups groups, GroupMigration migration)
 {
-    // A partition moves in up to three heartbeats of two members, and is not read in between. So members ask again sooner while their group changes.
-    private const int RebalanceIntervalMs = 500;
-
     public void Handle(GroupInput.ModernHeartbeat beat)
     {
         var reply = WhyInvalid(beat) ?? (beat.MemberEpoch == 0 ? Open(beat) : null) ?? groups.WhyMissing(beat.GroupId, beat.Type) ?? Serve((ModernGroup)table.Groups[beat.GroupId], beat);
@@ -107,15 +104,33 @@ internal sealed class ModernHeartbeats(GroupTable table, ModernGroups groups, Gr
             return refusal;
         }
 
-        var (before, after) = (present?.Current.Assigned, groups.Update(group, beat.MemberId, present, subscription, beat.Owned).Current);
+        var session = group.SessionOf(beat.MemberId);
+        session.PatternScope = beat.PatternScope;
+        var after = groups.Update(group, beat.MemberId, present, subscription, beat.Owned).Current;
+        if (beat.Owned is { } owned)
+        {
+            session.HasConfirmed = HasExactly(after, owned);
+        }
 
-        // After a failure, clients send all fields. They may have missed the last assignment.
-        var isFull = (beat.Topics is not null || beat.Pattern is not null) && (beat.Type == GroupType.Share || beat is { RebalanceTimeoutMs: >= 0, Owned: not null });
-        var isSame = before is not null && (ReferenceEquals(before, after.Assigned) || (before.Count == after.Assigned.Count && before.Keys.All(after.Assigned.ContainsKey)));
+        var before = present?.Current.Assigned;
+        var isSame = before is not null && (ReferenceEquals(before, after.Assigned) || HasExactly(after, [.. before.Keys]));
+        session.HasConfirmed &= isSame;
+
+        // Any response may be lost. A consumer confirms an assignment by naming its partitions, a member of a share group with its epoch.
+        var isShare = beat.Type == GroupType.Share;
+        var isConfirmed = isShare ? isSame && beat.MemberEpoch == present!.Current.Epoch : session.HasConfirmed;
+
+        // After a failure, clients send all fields, and expect the assignment.
+        var hasSubscription = beat.Topics is not null || beat.Pattern is not null;
+        var isFull = hasSubscription && (isShare || beat is { RebalanceTimeoutMs: >= 0, Owned: not null });
+
+        // A shorter interval would speed up rebalances, but librdkafka also uses it as the timeout of its heartbeats.
         var intervalMs = group.SettingsIn(table.Cluster).HeartbeatIntervalMs;
-        return new GroupReply.Assigned(
-            beat.MemberId, after.Epoch, group.IsReconciled ? intervalMs : Math.Min(intervalMs, RebalanceIntervalMs), isSame && !isFull ? null : [.. after.Assigned.Keys]);
+        return new GroupReply.Assigned(beat.MemberId, after.Epoch, intervalMs, isConfirmed && !isFull ? null : [.. after.Assigned.Keys]);
     }
+
+    private static bool HasExactly(CurrentAssignment member, IReadOnlyCollection<PartitionId> partitions) =>
+        partitions.Count == member.Assigned.Count && partitions.All(member.Assigned.ContainsKey);
 
     /// <summary>A static member that will return keeps its partitions until its session ends.</summary>
     private GroupReply.Assigned Leave(ModernGroup group, GroupInput.ModernHeartbeat beat, ModernMember member)
@@ -124,7 +139,7 @@ internal sealed class ModernHeartbeats(GroupTable table, ModernGroups groups, Gr
         {
             var away = CurrentAssignment.None with { Epoch = CurrentAssignment.Away, Assigned = member.Current.Assigned };
             table.Append(group, new MembershipRecord.Assignment(group.GroupId, group.Type, member.MemberId, away));
-            DeadlineQueue.Clear(group.DeadlinesOf(member.MemberId).Rebalance);
+            DeadlineQueue.Clear(group.SessionOf(member.MemberId).Rebalance);
         }
         else
         {

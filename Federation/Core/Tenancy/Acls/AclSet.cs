@@ -22,6 +22,7 @@ public sealed class AclSet
     private AclSet(ImmutableHashSet<Acl> all)
     {
         All = all;
+        NamesHosts = all.Any(static acl => acl.Host != Acl.Wildcard);
         foreach (var acl in all)
         {
             var key = (acl.Resource, acl.Pattern, acl.Name);
@@ -43,6 +44,9 @@ public sealed class AclSet
     public ImmutableHashSet<Acl> All { get; }
 
     public bool IsEmpty => All.IsEmpty;
+
+    /// <summary>Whether what a principal may do can depend on the client's address.</summary>
+    public bool NamesHosts { get; }
 
     public AclSet With(IEnumerable<Acl> added) => new(All.Union(added));
 

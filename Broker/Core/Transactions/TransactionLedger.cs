@@ -21,7 +21,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
     private static readonly TransactionReply Later = new TransactionReply.Plain(ErrorCode.ConcurrentTransactions);
 
     private readonly Dictionary<string, TransactionMetadata> _transactions = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, int> _idsByTenant = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, TenantIds> _idsByTenant = new(StringComparer.Ordinal);
 
     /// <summary>All ids with their state.</summary>
     public IReadOnlyDictionary<string, TransactionMetadata> Transactions => _transactions;
@@ -46,7 +46,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
 
     public void Apply(TransactionRecord record)
     {
-        var before = _transactions.Count;
+        var before = _transactions.GetValueOrDefault(record.TransactionalId);
         if (record.Metadata is { } metadata)
         {
             _transactions[record.TransactionalId] = metadata;
@@ -56,13 +56,12 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
             _transactions.Remove(record.TransactionalId);
         }
 
-        if (_transactions.Count != before)
+        var tenant = TenantOf(record.TransactionalId);
+        var ids = CollectionsMarshal.GetValueRefOrAddDefault(_idsByTenant, tenant, out _) ??= new();
+        ids.Change(record.TransactionalId, before, record.Metadata);
+        if (ids.Count == 0)
         {
-            var tenant = TenantOf(record.TransactionalId);
-            if ((CollectionsMarshal.GetValueRefOrAddDefault(_idsByTenant, tenant, out _) += _transactions.Count - before) == 0)
-            {
-                _idsByTenant.Remove(tenant);
-            }
+            _idsByTenant.Remove(tenant);
         }
     }
 
@@ -133,9 +132,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var fresh = new TransactionMetadata(ProducerSession.None, init.TimeoutMs, TransactionState.Empty, nowMs) { HomeSince = init.HomeSince ?? 0 };
         if (present is null)
         {
-            return _idsByTenant.GetValueOrDefault(TenantOf(init.TransactionalId)) >= settings.MaxIdsPerTenant
-                ? Refuse(ErrorCode.PolicyViolation)
-                : GrantNewId(init, fresh);
+            return InitNewId(init, fresh);
         }
 
         var isNewInstance = init.Producer == ProducerSession.None;
@@ -164,6 +161,23 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         // If a bundle's home has come back with an old disk, the partitions know later epochs of the producer than this ledger.
         return present.Producer.Epoch >= ProducerSession.MaxEpoch || present.HomeSince != next.HomeSince ? GrantNewId(init, next)
             : Store(init, next, new TransactionReply.Granted(next.Producer));
+    }
+
+    /// <summary>At the tenant's limit, its oldest finished id expires early: Flink takes a new id for each checkpoint.</summary>
+    private Decision InitNewId(TransactionCommand.Init init, TransactionMetadata fresh)
+    {
+        var granted = GrantNewId(init, fresh);
+        if (_idsByTenant.GetValueOrDefault(TenantOf(init.TransactionalId)) is not { } ids || ids.Count < settings.MaxIdsPerTenant)
+        {
+            return granted;
+        }
+
+        if (ids.OldestFinished is not { } oldest)
+        {
+            return Refuse(ErrorCode.PolicyViolation);
+        }
+
+        return granted.Records.Count == 0 ? granted : new([new(oldest, null), .. granted.Records], granted.Reply);
     }
 
     private Decision Add(TransactionCommand.Add add, TransactionMetadata present, long nowMs)

@@ -168,7 +168,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
 
         Volatile.Write(ref _nextWarningTicks, (now + WarningInterval).Ticks);
         LogLimit(_logger, command.TransactionalId, command is TransactionCommand.Init
-            ? $"a tenant can have about {Limits.MaxTransactionalIdsPerTenant} transactional ids. Use the same ids again, or lower transactional.id.expiration.ms"
+            ? $"a tenant can have about {Limits.MaxTransactionalIdsPerTenant} open transactions. Commit or abort some"
             : $"a transaction can have {Limits.MaxPartitionsPerTransaction} partitions of {Limits.MaxTopicsPerTransaction} topics");
     }
 

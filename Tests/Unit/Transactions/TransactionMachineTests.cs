@@ -187,13 +187,36 @@ public class TransactionMachineTests
     }
 
     [Fact]
-    public void A_tenant_with_too_many_ids_is_refused_until_some_expire_and_others_are_not()
+    public void A_tenant_with_too_many_ids_loses_the_oldest_finished_one_and_is_refused_only_if_all_are_open()
+    {
+        var world = new TransactionWorld(new() { MaxIdsPerTenant = 3 });
+        world.Add(Granted(world.Init()), A);
+        foreach (var id in (string[])["other.first", "acme.reused", "acme.unused", "acme.reused", "acme.new"])
+        {
+            world.Advance(1);
+            Granted(world.Init(id: id));
+            world.Reload();
+        }
+
+        Assert.Equal(ErrorCode.TransactionalIdNotFound, world.Run(new TransactionCommand.Describe("acme.unused")).Error);
+        foreach (var id in (string[])["other.first", "acme.reused", "acme.new"])
+        {
+            Assert.Equal(ErrorCode.None, world.Run(new TransactionCommand.Describe(id)).Error);
+            world.Run(new TransactionCommand.Add(id, Granted(world.Init(id: id)), [A]));
+        }
+
+        Assert.Equal(ErrorCode.PolicyViolation, world.Init(id: "acme.refused").Error);
+        Assert.Equal(TransactionState.Ongoing, world.Stored!.State);
+        Granted(world.Init(id: "other.second"));
+    }
+
+    [Fact]
+    public void An_unused_id_expires_unless_its_transaction_is_open()
     {
         var world = new TransactionWorld(new() { MaxIdsPerTenant = 2, IdExpirationMs = 1000, ExpirationCheckInterval = TimeSpan.FromSeconds(1) });
         world.Add(Granted(world.Init()), A);
         Granted(world.Init(id: "acme.second"));
         world.Reload();
-        Assert.Equal(ErrorCode.PolicyViolation, world.Init(id: "acme.third").Error);
         Granted(world.Init(id: "acme.second"));
         Granted(world.Init(id: "other.first"));
         world.Advance(1000);

@@ -27,6 +27,9 @@ public sealed class RequestContext
     /// <summary>The client's name for itself; empty when it gave none.</summary>
     public string ClientId => Header.ClientId ?? "";
 
+    /// <summary>Whether a link or control sends the request for itself, as its client id says. This must not grant any access.</summary>
+    internal bool IsFromFederation => Connection.Tenant == LoopTenants.Own && ClientId.StartsWith("federation-", StringComparison.Ordinal);
+
     /// <summary>Set by an API to close the connection behind its answer, or instead of one.</summary>
     public bool CloseAfter { get; set; }
 

@@ -237,6 +237,7 @@ internal sealed partial class FetchOperation(FetchServices services, RequestPool
             partition.CurrentLeaderEpoch = part.CurrentLeaderEpoch;
             partition.LastFetchedEpoch = part.LastFetchedEpoch;
             partition.IsFollower = _request.ReplicaId >= 0;
+            partition.NeedsEmptyBatches = partition.IsFollower || _context.IsFromFederation;
             partition.IsIgnored = part.IsIgnored;
             partition.KnownHighWatermark = part.HighWatermark;
             partition.HasRack = _request.RackId.Length > 0 && !partition.IsFollower;

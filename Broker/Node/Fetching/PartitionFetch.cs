@@ -208,6 +208,10 @@ internal static class PartitionFetch
             partition.ReadableEnd = slice.ReadableEnd;
             partition.LogStartOffset = slice.LogStartOffset;
             partition.Records = slice.Records.IsNull ? WireRecords.Empty : slice.Records;
+            if (!partition.NeedsEmptyBatches && ConsumerBatches.MayBeCompacted(found, partition.FetchOffset))
+            {
+                partition.Records = ConsumerBatches.Of(partition.Records);
+            }
         }
 
         // The log was truncated after the check above.

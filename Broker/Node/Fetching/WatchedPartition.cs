@@ -24,6 +24,9 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
     /// <summary>Whether a follower fetches. It reads up to the log's end; a consumer reads up to the high watermark.</summary>
     public bool IsFollower { get; set; }
 
+    /// <summary>Whether the reader copies or compares the log. Other readers get <see cref="ConsumerBatches"/>.</summary>
+    public bool NeedsEmptyBatches { get; set; }
+
     /// <summary>Whether a consumer with isolation.level=read_committed fetches. It reads up to the last stable offset.</summary>
     public bool ReadsCommitted { get; set; }
 
@@ -91,7 +94,7 @@ internal sealed class WatchedPartition : FetchSessionPartition, IReadWaiter
         Found = null;
         Missing = Error = ErrorCode.None;
         SeenEnd = CountedBytes = 0;
-        IsFollower = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = AwaitsDownload = false;
+        IsFollower = NeedsEmptyBatches = ReadsCommitted = IsIgnored = IsHeldBack = HasRack = AwaitsDownload = false;
         CurrentLeaderEpoch = LastFetchedEpoch = PreferredReplica = -1;
         KnownHighWatermark = long.MaxValue;
         Records = default;

@@ -21,9 +21,14 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         }
         else if (call.IsRead)
         {
-            var state = ShareState.After(present?.Share, table.Now) with { Runs = present?.Share!.Runs ?? [] };
-            Store(group, input.Topic, input.Partition, present?.Offset ?? call.StartOffset, state);
-            table.AnswerAfter(table.Appended, input.Request, new GroupReply.Shared(new(ErrorCode.None, present?.Offset ?? call.StartOffset, state)));
+            var initial = present?.Share!.InitialPartitions ?? InitialPartitionsOf(input.GroupId, input.Topic.Id);
+            var state = ShareState.After(present?.Share, table.Now) with { Runs = present?.Share!.Runs ?? [], InitialPartitions = initial };
+
+            // All records of a partition that was added later are new to the group, whatever share.auto.offset.reset says.
+            var isAdded = initial > 0 && input.Partition >= initial;
+            var start = present?.Offset ?? (isAdded ? 0 : call.StartOffset);
+            Store(group, input.Topic, input.Partition, start, state);
+            table.AnswerAfter(table.Appended, input.Request, new GroupReply.Shared(new(ErrorCode.None, start, state)));
         }
         else if (present is null || (present.Share!.Epoch != call.State.Epoch && bug != GroupBug.StateEpochIgnored))
         {
@@ -33,7 +38,8 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         {
             if (call.State.Revision > present.Share!.Revision || bug is GroupBug.RevisionIgnored or GroupBug.StateEpochIgnored)
             {
-                Store(group, input.Topic, input.Partition, call.StartOffset, call.State);
+                var state = call.State with { InitialPartitions = present.Share.InitialPartitions };
+                Store(group, input.Topic, input.Partition, call.StartOffset, state);
             }
 
             var hasTurn = TakeTurn(group, new(input.Topic.Id, input.Partition), call.WantsTurn) || bug == GroupBug.TurnForAll;
@@ -54,10 +60,15 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         }
 
         var group = table.Find(input.GroupId) ?? modern.Create(input.GroupId, GroupType.Share);
+        var initial = input.Offsets.Select(static offset => offset.TopicId).Distinct()
+            .ToDictionary(static id => id, id => InitialPartitionsOf(input.GroupId, id));
         foreach (var offset in input.Offsets)
         {
             var present = table.Ledger.FindOffset(input.GroupId, offset.Topic, offset.Partition);
-            var value = new CommittedOffset(offset.Offset, -1, "", GroupLedger.TimeOfCommit(present, table.Now), -1, offset.TopicId) { Share = ShareState.After(present?.Share, table.Now) };
+            var value = new CommittedOffset(offset.Offset, -1, "", GroupLedger.TimeOfCommit(present, table.Now), -1, offset.TopicId)
+            {
+                Share = ShareState.After(present?.Share, table.Now) with { InitialPartitions = initial[offset.TopicId] },
+            };
             table.Append(group, new GroupRecord.OffsetStored(input.GroupId, offset.Topic, offset.Partition, value));
         }
 
@@ -77,6 +88,24 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         table.Execute(group, new GroupCommand.DeleteOffsets(input.GroupId, [.. input.Topics.Distinct(StringComparer.Ordinal).SelectMany(topic => keys[topic])]));
         table.AnswerAfter(
             group.LastAppend, input.Request, new GroupReply.Offsets(ErrorCode.None, [.. input.Topics.Select(topic => keys.Contains(topic) ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition)]));
+    }
+
+    /// <summary>How many partitions a topic had when the group began to read it; 0 if this broker does not know the topic yet.</summary>
+    private int InitialPartitionsOf(string groupId, Guid topicId)
+    {
+        var withOffsets = 0;
+        foreach (var (key, offset) in table.Ledger.OffsetsOf(groupId).Where(stored => stored.Value.TopicId == topicId))
+        {
+            if (offset.Share is { InitialPartitions: > 0 and var count })
+            {
+                return count;
+            }
+
+            // Start offsets from another cluster or an earlier version lack the number. Members have read all partitions that existed.
+            withOffsets = Math.Max(withOffsets, key.Partition + 1);
+        }
+
+        return withOffsets > 0 ? withOffsets : table.Cluster.Image.TopicsById.GetValueOrDefault(topicId)?.PartitionCount ?? 0;
     }
 
     private GroupReply.Denied? Refusal(string groupId) => modern.WhyMissing(groupId, GroupType.Share)

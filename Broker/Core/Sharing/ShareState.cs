@@ -38,11 +38,15 @@ public readonly record struct RecordRun(long First, long Last, RecordState State
 /// <param name="Runs">By rising offset. Records that are in none of them are available, and were never delivered.</param>
 public sealed record ShareState(long Epoch, long Revision, IReadOnlyList<RecordRun> Runs)
 {
+    /// <inheritdoc cref="ShareStateValue.InitialPartitions"/>
+    public int InitialPartitions { get; init; }
+
     /// <summary>The records beyond the start offset that the group need not read any more.</summary>
     public long DoneCount => Runs.Where(static run => run.State == RecordState.Done).Sum(static run => run.Count);
 
     /// <summary>An empty state with a new epoch. That comes from the clock, so that a state which was deleted and stored again has another one.</summary>
-    public static ShareState After(ShareState? earlier, Now now) => new(Math.Max(now.WallMs, (earlier?.Epoch ?? 0) + 1), 0, []);
+    public static ShareState After(ShareState? earlier, Now now) =>
+        new(Math.Max(now.WallMs, (earlier?.Epoch ?? 0) + 1), 0, []) { InitialPartitions = earlier?.InitialPartitions ?? 0 };
 
     /// <summary>Throws <see cref="WireFormatException"/>.</summary>
     public static ShareState Decode(ReadOnlyMemory<byte> bytes)
@@ -52,7 +56,7 @@ public sealed record ShareState(long Epoch, long Revision, IReadOnlyList<RecordR
         value.Read(ref reader, 0);
         var runs = value.Runs.ConvertAll(static run => new RecordRun(run.FirstOffset, run.LastOffset, (RecordState)run.State, run.DeliveryCount));
         return runs.Index().All(at => at.Item.First > (at.Index == 0 ? -1 : runs[at.Index - 1].Last) && at.Item.First <= at.Item.Last && at.Item.Last < long.MaxValue && Enum.IsDefined(at.Item.State))
-            ? new(value.StateEpoch, value.Revision, runs)
+            ? new(value.StateEpoch, value.Revision, runs) { InitialPartitions = value.InitialPartitions }
             : throw new WireFormatException("the runs of a share group's state are not in order");
     }
 
@@ -68,6 +72,7 @@ public sealed record ShareState(long Epoch, long Revision, IReadOnlyList<RecordR
         {
             StateEpoch = Epoch,
             Revision = Revision,
+            InitialPartitions = InitialPartitions,
             Runs = [.. Runs.Select(static run => new ShareStateValue.Run { FirstOffset = run.First, LastOffset = run.Last, State = (sbyte)run.State, DeliveryCount = run.Deliveries })],
         }.Write(writer, 0);
         return writer.ToArray();

@@ -90,6 +90,10 @@ public sealed partial class ShareStateValue
     [Field("0+")]
     public List<Run> Runs { get; set; } = [];
 
+    /// <summary>How many partitions the topic had when the group got its first start offset in it; 0 if that is not known.</summary>
+    [Field("0+", Tag = 0, Tagged = "0+")]
+    public int InitialPartitions { get; set; }
+
     [KafkaStruct]
     public sealed partial class Run
     {

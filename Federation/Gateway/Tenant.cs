@@ -49,6 +49,9 @@ internal sealed class Tenant(
     /// <summary>The names of the tenant's topics, for regular expressions.</summary>
     public TenantTopics Topics { get; } = new();
 
+    /// <inheritdoc cref="AliasConnections"/>
+    public AliasConnections Aliases { get; } = new();
+
     public AnswerFilter Filter { get; } = new(view);
 
     public ConfigView Configs { get; } = new(view);

@@ -19,7 +19,12 @@ public sealed class ApiVersionTable
     /// <summary>The highest level of <see cref="TransactionFeature"/> whose requests the gateway serves.</summary>
     public const short MaxTransactionVersion = 2;
 
+    /// <summary>The features whose requests the gateway serves, with their highest levels.</summary>
+    private static readonly (string Name, short MaxLevel)[] ServedFeatures =
+        [("group.version", 1), ("share.version", 1), (TransactionFeature, MaxTransactionVersion)];
+
     private readonly VersionRange[] _served = new VersionRange[128];
+    private short[] _levels = new short[ServedFeatures.Length];
 
     private ApiVersionTable()
     {
@@ -29,14 +34,22 @@ public sealed class ApiVersionTable
     public static ApiVersionTable Known { get; } = OfKnown();
 
     /// <summary>The lowest level of <see cref="TransactionFeature"/> that the brokers report; 0 if one reports none.</summary>
-    public short TransactionVersion { get; private set; }
+    public short TransactionVersion => _levels[^1];
+
+    /// <summary>The served features that all brokers have finalized, each with the lowest of their levels.</summary>
+    internal IEnumerable<(string Name, short MaxLevel, short Level)> Features =>
+        ServedFeatures.Zip(_levels, static (feature, level) => (feature.Name, feature.MaxLevel, level)).Where(static f => f.level > 0);
 
     /// <summary>The part of this table that a broker with this answer to ApiVersions serves too.</summary>
     public ApiVersionTable Intersect(ApiVersionsResponse broker)
     {
         var table = Intersect(broker.ApiKeys);
-        var level = broker.FinalizedFeatures.Find(static feature => feature.Name == TransactionFeature)?.MaxVersionLevel ?? 0;
-        table.TransactionVersion = broker.FinalizedFeaturesEpoch < 0 ? (short)0 : Math.Clamp(level, (short)0, TransactionVersion);
+        foreach (var (at, served) in ServedFeatures.Index())
+        {
+            var level = broker.FinalizedFeatures.Find(feature => feature.Name == served.Name)?.MaxVersionLevel ?? 0;
+            table._levels[at] = broker.FinalizedFeaturesEpoch < 0 ? (short)0 : Math.Clamp(level, (short)0, _levels[at]);
+        }
+
         return table;
     }
 
@@ -64,7 +77,7 @@ public sealed class ApiVersionTable
     /// <summary>The part of this table that another one has too.</summary>
     public ApiVersionTable Intersect(ApiVersionTable other)
     {
-        var table = new ApiVersionTable { TransactionVersion = Math.Min(TransactionVersion, other.TransactionVersion) };
+        var table = new ApiVersionTable { _levels = [.. _levels.Zip(other._levels, Math.Min)] };
         for (var key = 0; key < _served.Length; key++)
         {
             table._served[key] = _served[key].Intersect(other._served[key]);
@@ -105,7 +118,7 @@ public sealed class ApiVersionTable
 
     private static ApiVersionTable OfKnown()
     {
-        var table = new ApiVersionTable { TransactionVersion = MaxTransactionVersion };
+        var table = new ApiVersionTable { _levels = Array.ConvertAll(ServedFeatures, static feature => feature.MaxLevel) };
         Array.Fill(table._served, VersionRange.None);
         foreach (var api in ServedApis.All)
         {

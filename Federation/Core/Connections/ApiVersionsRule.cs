@@ -30,17 +30,15 @@ public static class ApiVersionsRule
             return new() { ErrorCode = (short)error };
         }
 
-        // This is the only feature whose requests the gateway serves.
         var answer = new ApiVersionsResponse { ApiKeys = table.Shown(signsIn) };
-        if (table.TransactionVersion is > 0 and var level)
+        foreach (var (name, maxLevel, level) in table.Features)
         {
             // Before version 4, clients reject a lowest version of 0.
-            answer.SupportedFeatures.Add(
-                new() { Name = ApiVersionTable.TransactionFeature, MinVersion = (short)(version < 4 ? 1 : 0), MaxVersion = ApiVersionTable.MaxTransactionVersion });
-            answer.FinalizedFeatures.Add(new() { Name = ApiVersionTable.TransactionFeature, MinVersionLevel = level, MaxVersionLevel = level });
+            answer.SupportedFeatures.Add(new() { Name = name, MinVersion = (short)(version < 4 ? 1 : 0), MaxVersion = maxLevel });
+            answer.FinalizedFeatures.Add(new() { Name = name, MinVersionLevel = level, MaxVersionLevel = level });
 
             // Clients keep the features with the highest epoch. The cluster's epoch differs between regions, and shows how often other tenants change its metadata.
-            answer.FinalizedFeaturesEpoch = level;
+            answer.FinalizedFeaturesEpoch = Math.Max(0, answer.FinalizedFeaturesEpoch) + level;
         }
 
         return answer;

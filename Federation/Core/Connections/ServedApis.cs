@@ -57,6 +57,8 @@ public static class ServedApis
         new(ApiKey.CreatePartitions, "topics mapped by name"),
         new(ApiKey.DeleteGroups, "groups mapped"),
         new(ApiKey.IncrementalAlterConfigs, "topics and groups mapped; the broker's settings refused, all tenants share them"),
+        new(ApiKey.AlterPartitionReassignments, "topics mapped by name; only the number of replicas changes; the gateway chooses brokers"),
+        new(ApiKey.ListPartitionReassignments, "topics mapped, others left out; brokers replaced by the virtual ones"),
         new(ApiKey.OffsetDelete, "group and topics mapped"),
         new(ApiKey.DescribeClientQuotas, "the tenant's own applications and client ids, from the control ledger") { IsOwn = true },
         new(ApiKey.AlterClientQuotas, "the tenant's own applications and client ids, in the control ledger") { IsOwn = true },

@@ -59,6 +59,14 @@ public sealed class VirtualBrokers
         return position < 0 || real.Count == 0 || (IsAlias(nodeId) && position >= real.Count) ? null : real.Keys.ElementAt(position % real.Count);
     }
 
+    /// <summary>How many aliases have this gateway's address, for a client that sees so many brokers.</summary>
+    public int CountOwnAliases(int brokers) =>
+        Enumerable.Range(0, Math.Min(brokers, MaxListed)).Skip(_all.Length).Count(at => _all[at % _all.Length].NodeId == _own.NodeId);
+
+    /// <summary>The replicas that clients see of a partition with so many, by the tenant's name of the topic.</summary>
+    public List<int> ReplicasOf(string topic, int partition, int count) =>
+        [.. Enumerable.Range(0, count).Select(position => IdAt(position, PositionOf(LeaderOf(topic, partition).NodeId)))];
+
     private bool IsAlone => _all.Length == 1 && _all[0].NodeId == _own.NodeId;
 
     /// <summary>The broker that clients see as the leader of a partition, by the tenant's name of the topic.</summary>

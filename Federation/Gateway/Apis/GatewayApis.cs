@@ -17,6 +17,7 @@ internal static class GatewayApis
         new ShareGroupHeartbeatApi(), new ShareGroupDescribeApi(), new ShareFetchApi(), new ShareAcknowledgeApi(),
         new DescribeShareGroupOffsetsApi(), new AlterShareGroupOffsetsApi(), new DeleteShareGroupOffsetsApi(),
         new CreateTopicsApi(), new DeleteTopicsApi(), new CreatePartitionsApi(),
+        new AlterPartitionReassignmentsApi(), new ListPartitionReassignmentsApi(),
         new DescribeConfigsApi(), new IncrementalAlterConfigsApi(), new AlterConfigsApi(), new ListConfigResourcesApi(),
         new DescribeTopicPartitionsApi(), new DescribeLogDirsApi(),
         new DescribeAclsApi(), new CreateAclsApi(), new DeleteAclsApi(),

@@ -64,14 +64,30 @@ internal sealed class ListGroupsApi : GatewayApi<ListGroupsRequest, ListGroupsRe
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ListGroupsRequest request)
     {
         r.ToCluster(request);
-        var asked = r.Cluster.Routes.Brokers.Keys.Select(node => r.Cluster.Broker(node) is { } broker
-            ? r.AskAsync<ListGroupsResponse>(broker, request).AsTask() : Task.FromResult<UpstreamReply<ListGroupsResponse>?>(null)).ToList();
-        var replies = await Task.WhenAll(asked).ConfigureAwait(false);
-        var merged = new ListGroupsResponse();
-        foreach (var reply in replies)
+        var clusters = CoordinatorLists.ClustersOf(r);
+        var lists = await Task.WhenAll(clusters.Select(cluster => ListAsync(r, request, cluster))).ConfigureAwait(false);
+        var merged = lists[0];
+
+        // If a bundle's home does not answer, its groups are listed as this region has their mirrored offsets.
+        foreach (var (home, list) in clusters.Zip(lists).Skip(1).Where(static asked => asked.Second.ErrorCode == 0))
         {
-            // A list without one broker's groups would look complete.
-            var part = reply?.Message ?? new() { ErrorCode = (short)ErrorCode.CoordinatorNotAvailable };
+            merged.Groups.RemoveAll(group => CoordinatorCalls.ClusterOf(r, group.GroupId) == home);
+            merged.Groups.AddRange(list.Groups.Where(group => CoordinatorCalls.ClusterOf(r, group.GroupId) == home));
+        }
+
+        r.Tenant.Filter.Groups(merged);
+        r.ToTenant(merged);
+        merged.Groups.RemoveAll(group => !r.Brokers.Lists(group.GroupId));
+        return r.Write(merged);
+    }
+
+    private static async Task<ListGroupsResponse> ListAsync(GatewayRequest r, ListGroupsRequest request, UpstreamCluster? cluster)
+    {
+        var merged = new ListGroupsResponse();
+        var parts = await CoordinatorLists.AskAllAsync(r, cluster, broker => r.AskAsync<ListGroupsResponse>(broker, request))
+            .ConfigureAwait(false);
+        foreach (var part in parts ?? [new() { ErrorCode = (short)ErrorCode.CoordinatorNotAvailable }])
+        {
             merged.ErrorCode = merged.ErrorCode == 0 ? part.ErrorCode : merged.ErrorCode;
             merged.ThrottleTimeMs = Throttle(merged.ThrottleTimeMs, part.ThrottleTimeMs);
             merged.Groups.AddRange(part.Groups);
@@ -79,9 +95,6 @@ internal sealed class ListGroupsApi : GatewayApi<ListGroupsRequest, ListGroupsRe
 
         // While a group gets another coordinator, two brokers may list it.
         merged.Groups = [.. merged.Groups.DistinctBy(static group => group.GroupId)];
-        r.Tenant.Filter.Groups(merged);
-        r.ToTenant(merged);
-        merged.Groups.RemoveAll(group => !r.Brokers.Lists(group.GroupId));
-        return r.Write(merged, [.. replies.OfType<IDisposable>()]);
+        return merged;
     }
 }

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Federation.Gateway.Connections;
+using Federation.Gateway.Upstream;
 using Kernel;
 using Protocol.Transport;
 using Protocol.Wire;
@@ -22,6 +23,11 @@ internal sealed class ListTransactionsApi : GatewayApi<ListTransactionsRequest, 
 
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, ListTransactionsRequest request)
     {
+        if (r.Tenant.Aliases.IsAlias(r))
+        {
+            return r.Write(new ListTransactionsResponse());
+        }
+
         var pattern = request.TransactionalIdPattern;
         var answer = await ListAsync(r, request).ConfigureAwait(false);
         answer.TransactionStates.RemoveAll(transaction => !r.Brokers.Lists(transaction.TransactionalId));
@@ -37,16 +43,10 @@ internal sealed class ListTransactionsApi : GatewayApi<ListTransactionsRequest, 
 
     private static async Task<ListTransactionsResponse> ListAsync(GatewayRequest r, ListTransactionsRequest request)
     {
-        // With a pattern, brokers leave out the transactions of other tenants.
-        var version = r.Cluster.Apis!.Serves((short)ApiKey.ListTransactions, FirstWithPattern) ? FirstWithPattern : r.Version;
-        request.TransactionalIdPattern = version < FirstWithPattern ? null : $"(?s){Regex.Escape(r.Tenant.Names.Prefix)}.*";
-        var parts = await Task.WhenAll(r.Cluster.Routes.Brokers.Keys.Select(async node =>
-        {
-            using var reply = r.Cluster.Broker(node) is { } broker ? await r.AskFirstAsync<ListTransactionsResponse>(broker, request, version).ConfigureAwait(false) : null;
-
-            // A list without one broker's transactions would look complete. Java's admin client repeats the request only after this error.
-            return reply?.Message ?? new() { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress };
-        })).ConfigureAwait(false);
+        // With a pattern, brokers leave out the transactions of other tenants. Earlier versions of the request do not send it.
+        request.TransactionalIdPattern = $"(?s){Regex.Escape(r.Tenant.Names.Prefix)}.*";
+        var asked = CoordinatorLists.ClustersOf(r).Select(cluster => ListInAsync(r, request, cluster));
+        var parts = (await Task.WhenAll(asked).ConfigureAwait(false)).SelectMany(static answers => answers).ToArray();
         var merged = new ListTransactionsResponse
         {
             ErrorCode = Array.Find(parts, static part => part.ErrorCode != 0)?.ErrorCode ?? 0,
@@ -59,6 +59,20 @@ internal sealed class ListTransactionsApi : GatewayApi<ListTransactionsRequest, 
         r.Tenant.Filter.Transactions(merged);
         r.ToTenant(merged);
         return merged;
+    }
+
+    private static async Task<List<ListTransactionsResponse>> ListInAsync(
+        GatewayRequest r, ListTransactionsRequest request, UpstreamCluster? cluster)
+    {
+        var version = cluster?.Apis?.Serves((short)ApiKey.ListTransactions, FirstWithPattern) == true ? FirstWithPattern : r.Version;
+        var parts = await CoordinatorLists.AskAllAsync(
+            r, cluster, broker => r.AskFirstAsync<ListTransactionsResponse>(broker, request, version)).ConfigureAwait(false);
+
+        // A bundle's former home still has its ids, and another region has transactions of its own.
+        parts?.ForEach(part => part.TransactionStates.RemoveAll(t => CoordinatorCalls.ClusterOf(r, t.TransactionalId) != cluster));
+
+        // Java's admin client repeats the request only after this error.
+        return parts ?? [new() { ErrorCode = (short)ErrorCode.CoordinatorLoadInProgress }];
     }
 
     /// <summary>Keeps the ids that the pattern matches as a whole. False if the pattern is invalid, or takes too long.</summary>

@@ -32,9 +32,13 @@ internal sealed class DescribeUserScramCredentialsApi : GatewayApi<DescribeUserS
         return new(r.Write(new DescribeUserScramCredentialsResponse
         {
             ErrorMessage = null,
-            Results = [.. names.Distinct().Select(name => Describe(name, credentials?.GetValueOrDefault(name)))],
+            Results = [.. names.CountBy(static name => name).Select(
+                user => user.Value > 1 ? Duplicate(user.Key) : Describe(user.Key, credentials?.GetValueOrDefault(user.Key)))],
         }));
     }
+
+    private static Described Duplicate(string name) =>
+        new() { User = name, ErrorCode = (short)ErrorCode.DuplicateResource, ErrorMessage = "The request names this user more than once." };
 
     private static Described Describe(string name, Credential? credential)
     {
@@ -102,7 +106,7 @@ internal sealed class AlterUserScramCredentialsApi : GatewayApi<AlterUserScramCr
         var mechanisms = request.Deletions.Where(d => d.Name == name).Select(static d => d.Mechanism).Concat(upsertions.Select(static u => u.Mechanism)).ToList();
         return name.Length == 0 ? (ErrorCode.UnacceptableCredential, "Username must not be empty")
             : !mechanisms.TrueForAll(ScramMechanismIds.IsKnown) ? (ErrorCode.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
-            : mechanisms.Distinct().Count() != mechanisms.Count ? (ErrorCode.DuplicateResource, "A user credential cannot be altered twice in the same request")
+            : mechanisms.Count > 1 ? (ErrorCode.DuplicateResource, "A user credential cannot be altered twice in the same request")
             : upsertions.Exists(static u => u.Iterations < TenantLimits.ScramIterations) ? (ErrorCode.UnacceptableCredential, "Too few iterations")
             : upsertions.Exists(static u => u.Iterations > TenantLimits.MaxScramIterations) ? (ErrorCode.UnacceptableCredential, "Too many iterations")
             : upsertions.Exists(static u => u.Salt.Length is 0 or > MaxSaltBytes || u.SaltedPassword.Length is 0 or > MaxSaltBytes)

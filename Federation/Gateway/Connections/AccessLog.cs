@@ -21,6 +21,8 @@ internal sealed class AccessLog(ILogger log, Clock clock, RecentRefusals refusal
         CreateTopicsResponse created => created.Topics.Select(static topic => (topic.Name, topic.ErrorCode)),
         DeleteTopicsResponse deleted => deleted.Responses.Select(static topic => (topic.Name ?? $"{topic.TopicId}", topic.ErrorCode)),
         CreatePartitionsResponse created => created.Results.Select(static topic => (topic.Name, topic.ErrorCode)),
+        AlterPartitionReassignmentsResponse reassigned => reassigned.Responses
+            .Select(static topic => (topic.Name, topic.Partitions.Find(static p => p.ErrorCode != 0)?.ErrorCode ?? 0)),
         DeleteRecordsResponse deleted => deleted.Topics.Select(static topic => (topic.Name, topic.Partitions.Find(static p => p.ErrorCode != 0)?.ErrorCode ?? 0)),
         IncrementalAlterConfigsResponse altered => altered.Responses.Select(static resource => (resource.ResourceName, resource.ErrorCode)),
         AlterConfigsResponse altered => altered.Responses.Select(static resource => (resource.ResourceName, resource.ErrorCode)),

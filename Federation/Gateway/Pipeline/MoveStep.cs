@@ -33,7 +33,7 @@ internal sealed class MoveStep(IRequestStep next) : IRequestStep
     private static bool IsChange(ApiKey api) => api is ApiKey.Produce or ApiKey.OffsetCommit or ApiKey.OffsetDelete or ApiKey.DeleteGroups or ApiKey.AlterShareGroupOffsets
         or ApiKey.DeleteShareGroupOffsets or ApiKey.InitProducerId or ApiKey.AddPartitionsToTxn or ApiKey.AddOffsetsToTxn or ApiKey.TxnOffsetCommit or ApiKey.EndTxn
         or ApiKey.WriteTxnMarkers or ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions or ApiKey.DeleteRecords or ApiKey.AlterConfigs
-        or ApiKey.IncrementalAlterConfigs;
+        or ApiKey.IncrementalAlterConfigs or ApiKey.AlterPartitionReassignments;
 
     /// <summary>Clients accept an answer without partitions only as that of a broker that throttles them (KIP-219).</summary>
     private static async ValueTask<Answer> FetchNothingAsync(GatewayRequest r)

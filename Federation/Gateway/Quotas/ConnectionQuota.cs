@@ -257,7 +257,7 @@ internal sealed class ConnectionQuota(LeasedQuotas quotas, string tenant, string
         {
             ApiKey.Produce => Produce,
             ApiKey.Fetch or ApiKey.ShareFetch => Fetch,
-            ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions => TopicChanges,
+            ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions or ApiKey.AlterPartitionReassignments => TopicChanges,
             _ => [],
         };
 

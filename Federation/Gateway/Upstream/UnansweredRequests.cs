@@ -68,6 +68,7 @@ internal sealed class UnansweredRequests
         CreateTopicsRequest create => create.TimeoutMs,
         DeleteTopicsRequest delete => delete.TimeoutMs,
         CreatePartitionsRequest extend => extend.TimeoutMs,
+        AlterPartitionReassignmentsRequest reassign => reassign.TimeoutMs,
         DeleteRecordsRequest cut => cut.TimeoutMs,
         _ => 0,
     };

@@ -135,6 +135,35 @@ public sealed class BundleRoutesTests : IAsyncLifetime
         Assert.Equal(isFromHome ? -1 : 3, Assert.Single(Sent<ListOffsetsRequest>(isFromHome ? _home : _local)).Topics[0].Partitions[0].CurrentLeaderEpoch);
     }
 
+    [Fact]
+    public async Task Transactions_and_groups_are_listed_as_the_cluster_that_coordinates_them_has_them()
+    {
+        (_local.Answer, _home.Answer) = (static r => new(ListOf(r.Key, "local")), static r => new(ListOf(r.Key, "home")));
+        var transactions = await Door.CallAsync<ListTransactionsResponse>(_client, 1, new ListTransactionsRequest());
+        var groups = await Door.CallAsync<ListGroupsResponse>(_client, 4, new ListGroupsRequest());
+        string[] expected = ["billing-1 home", "other local"];
+        Assert.Equal(expected, transactions.TransactionStates.Select(static t => $"{t.TransactionalId} {t.TransactionState}").Order());
+        Assert.Equal(expected, groups.Groups.Select(static group => $"{group.GroupId} {group.GroupState}").Order());
+
+        // An application would take a shorter list for complete, and leave its transactions open.
+        _ledger.Do(new FederationCommand.MoveTopic("demo", Log, "eu"));
+        transactions = await Door.CallAsync<ListTransactionsResponse>(_client, 1, new ListTransactionsRequest());
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, (ErrorCode)transactions.ErrorCode);
+        Assert.Equal(2, (await Door.CallAsync<ListGroupsResponse>(_client, 4, new ListGroupsRequest())).Groups.Count);
+
+        static IWireMessage ListOf(ApiKey api, string state)
+        {
+            var (groups, transactions) = (new ListGroupsResponse(), new ListTransactionsResponse());
+            foreach (var id in (string[])["demo.billing-1", "demo.other", "foreign.billing-1"])
+            {
+                groups.Groups.Add(new() { GroupId = id, GroupState = state });
+                transactions.TransactionStates.Add(new() { TransactionalId = id, TransactionState = state });
+            }
+
+            return api == ApiKey.ListGroups ? groups : transactions;
+        }
+    }
+
     private static IEnumerable<T> Sent<T>(FakeBroker broker) => broker.Requests.Select(static r => r.Message).OfType<T>();
 
     private static IWireMessage Accept(FakeBroker.Received received) => received.Message switch

@@ -133,6 +133,74 @@ public sealed class RealClusterTests(RealClusterTests.Region region) : IClassFix
         await Wait.UntilAsync(async () => (await Door.CallAsync<OffsetCommitResponse>(client, 8, commit)).Topics[0].Partitions[0].ErrorCode == 0);
     }
 
+    [Fact]
+    public async Task The_features_of_consumer_groups_and_share_groups_are_announced()
+    {
+        await Wait.UntilAsync(() => region.Brokers.Nodes.Values.All(static node => node.Metadata.Image.Features.Count >= 3));
+        await using var gateway = await region.StartGatewayAsync("demo");
+        await using var client = await FrameClient.ConnectAsync("127.0.0.1", gateway.EndPoint.Port, "test");
+        var hello = new ApiVersionsRequest { ClientSoftwareName = Java, ClientSoftwareVersion = "4.3.1" };
+        var answer = await Door.CallAsync<ApiVersionsResponse>(client, 4, hello);
+        string[] expected = ["group.version 1", "share.version 1", "transaction.version 2"];
+        Assert.Equal(expected, answer.FinalizedFeatures.Select(static feature => $"{feature.Name} {feature.MaxVersionLevel}"));
+        Assert.Equal(expected, answer.SupportedFeatures.Select(static feature => $"{feature.Name} {feature.MaxVersion}"));
+    }
+
+    [Fact]
+    public async Task A_client_that_asks_all_aliases_gets_a_transaction_once_and_a_client_with_the_same_id_misses_none()
+    {
+        await using FrameClient a = await ConnectAsync(Java), b = await ConnectAsync(Java), c = await ConnectAsync(Java);
+        await using FrameClient x = await ConnectAsync(Java), y = await ConnectAsync(Java), z = await ConnectAsync(Java);
+        var init = new InitProducerIdRequest { TransactionalId = "listed", TransactionTimeoutMs = 60_000 };
+        await Wait.UntilAsync(async () => (await Door.CallAsync<InitProducerIdResponse>(a, 4, init)).ErrorCode == 0);
+        await Wait.UntilAsync(async () => (await ListAsync(a)).ErrorCode == 0);
+        Assert.Equal(1, await CountAsync(a, b, c));
+        Assert.InRange(await CountAsync(x, y, z), 1, 3);
+        Assert.Equal(1, await CountAsync(c, b, a));
+
+        static Task<ListTransactionsResponse> ListAsync(FrameClient client) =>
+            Door.CallAsync<ListTransactionsResponse>(client, 1, new ListTransactionsRequest());
+
+        static async Task<int> CountAsync(params FrameClient[] connections) =>
+            (await Task.WhenAll(connections.Select(ListAsync))).Sum(static answer => answer.TransactionStates.Count);
+    }
+
+    [Fact]
+    public async Task A_client_changes_the_replication_factor_of_its_topic_but_cannot_place_replicas()
+    {
+        const int Own = Door.NodeId, Alias = VirtualBrokers.FirstAlias;
+        await using var client = await ConnectAsync("sarama");
+        await CreateAsync(client, new() { Name = "resized", NumPartitions = 1, ReplicationFactor = 1 });
+        foreach (var replicas in (List<int>[])[[Own, Alias + 1, Alias], [Own, Alias], [Own, Alias]])
+        {
+            Assert.Equal(ErrorCode.None, await AlterAsync(replicas));
+            await Wait.UntilAsync(async () => await Door.CallAsync<ListPartitionReassignmentsResponse>(
+                client, 0, new ListPartitionReassignmentsRequest()) is { ErrorCode: 0, Topics: [] });
+            var metadata = await Door.CallAsync<MetadataResponse>(client, 12, MetadataLookUp.Of(["resized"]));
+            Assert.Equal(replicas.Order(), metadata.Topics[0].Partitions[0].IsrNodes);
+        }
+
+        foreach (var replicas in (List<int>[])[[Alias, Own], [Own, Own, Alias], [Own, Alias, 77], []])
+        {
+            Assert.Equal(ErrorCode.InvalidReplicaAssignment, await AlterAsync(replicas));
+        }
+
+        Assert.Equal(ErrorCode.NoReassignmentInProgress, await AlterAsync(null));
+        Assert.Equal(ErrorCode.InvalidReplicationFactor, await AlterAsync([Own], allowsChange: false));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, await AlterAsync([Own], "missing"));
+
+        async Task<ErrorCode> AlterAsync(List<int>? replicas, string topic = "resized", bool allowsChange = true)
+        {
+            var answer = await Door.CallAsync<AlterPartitionReassignmentsResponse>(client, 1, new AlterPartitionReassignmentsRequest
+            {
+                AllowReplicationFactorChange = allowsChange,
+                Topics = [new() { Name = topic, Partitions = [new() { Replicas = replicas }] }],
+            });
+            Assert.Equal(topic, Assert.Single(answer.Responses).Name);
+            return (ErrorCode)Assert.Single(answer.Responses[0].Partitions).ErrorCode;
+        }
+    }
+
     private static async Task CreateAsync(FrameClient client, CreateTopicsRequest.CreatableTopic topic)
     {
         var created = Assert.Single((await Door.CallAsync<CreateTopicsResponse>(client, 7, new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] })).Topics);

@@ -55,6 +55,21 @@ public sealed class RepeatedChangesTests : IAsyncLifetime, IFederationView
     }
 
     [Fact]
+    public async Task A_user_that_a_request_names_twice_is_refused()
+    {
+        await SetAsync(Sha256, "first");
+        await SetAsync(Sha512, "second");
+        var both = new AlterUserScramCredentialsRequest
+        {
+            Deletions = [new() { Name = "app", Mechanism = Sha256 }, new() { Name = "app", Mechanism = Sha512 }],
+        };
+        Assert.Equal(ErrorCode.DuplicateResource, await AlterAsync(both));
+        var twice = new DescribeUserScramCredentialsRequest { Users = [new() { Name = "app" }, new() { Name = "app" }] };
+        var described = await CallAsync<DescribeUserScramCredentialsResponse>(0, twice);
+        Assert.Equal(ErrorCode.DuplicateResource, (ErrorCode)Assert.Single(described.Results).ErrorCode);
+    }
+
+    [Fact]
     public async Task Passwords_of_both_mechanisms_are_removed_at_once()
     {
         Do(new FederationCommand.CreateCredential("demo", "app", "app", Accounts.Secrets("old")));

@@ -161,6 +161,9 @@ public class TenantMatrixTests
         [(ApiKey.ListOffsets, new(Meaning.BrokerId))] = NoReplica,
         [(ApiKey.OffsetForLeaderEpoch, new(Meaning.BrokerId))] = NoReplica,
 
+        // The gateway chooses the brokers itself, and only for partitions that exist.
+        [(ApiKey.AlterPartitionReassignments, new(Meaning.BrokerId))] = AllGet(ErrorCode.UnknownTopicOrPartition),
+
         // The gateway has its own share sessions with the brokers.
         [(ApiKey.ShareFetch, new(Meaning.MemberId))] = AllGateways,
         [(ApiKey.ShareAcknowledge, new(Meaning.MemberId))] = AllGateways,

@@ -64,6 +64,12 @@ public sealed partial class RequestAccess
         return ErrorCode.None;
     }
 
+    /// <summary>Kafka checks only the cluster. Here a cluster without ACLs is open to all, so the ACLs of topics count too.</summary>
+    private ErrorCode Take(AlterPartitionReassignmentsRequest request) => request.Topics
+        .Select(topic => Topic(AclOperation.Alter, topic.Name))
+        .Prepend(Cluster(AclOperation.Alter))
+        .FirstOrDefault(static error => error != ErrorCode.None);
+
     private ErrorCode Take(CreatePartitionsRequest request)
     {
         Take<CreatePartitionsRequest.CreatePartitionsTopic, CreatePartitionsResponse>(

@@ -99,7 +99,8 @@ public sealed partial class RequestAccess(
         // Kafka requires no permission for this.
         DescribeClusterRequest => ErrorCode.None,
         ListConfigResourcesRequest => Cluster(AclOperation.DescribeConfigs),
-        DescribeLogDirsRequest => Cluster(AclOperation.Describe),
+        DescribeLogDirsRequest or ListPartitionReassignmentsRequest => Cluster(AclOperation.Describe),
+        AlterPartitionReassignmentsRequest reassign => Take(reassign),
         DescribeAclsRequest or DescribeUserScramCredentialsRequest => Cluster(AclOperation.Describe),
         DescribeClientQuotasRequest => Cluster(AclOperation.DescribeConfigs),
         AlterClientQuotasRequest => Cluster(AclOperation.AlterConfigs),

@@ -71,12 +71,13 @@ internal static class GroupCommands
         return describe.Does(async (client, parsed, format, cancel) =>
         {
             var (list, code) = await client.GetAsync(PathOf(parsed.GetValue(name)!, parsed.GetValue(tenant), "?lag=true"), GroupJson.Default.GroupList, cancel).ConfigureAwait(false);
-            var rows = list.Groups.SelectMany(g => g.Regions).SelectMany(r => r.Positions.Select(p => (r.Region, At: p)))
+            var rows = list.Groups.SelectMany(g => g.Regions).SelectMany(r => r.AllPartitions().Select(p => (r.Region, At: p)))
                 .OrderBy(row => row.At.Topic, StringComparer.Ordinal).ThenBy(row => row.At.Partition);
             Print(parsed, list, GroupJson.Default.GroupList, ["TOPIC", "PARTITION", "REGION", "POSITION", "END", "LAG", "SECONDS", "CATCH-UP", "RETENTION", "STATUS"],
                 rows.Select(row => (string[])
                 [
-                    row.At.Topic, $"{row.At.Partition}", row.Region, $"{row.At.Offset}", MirrorTable.Known(row.At.LogEnd),
+                    row.At.Topic, $"{row.At.Partition}", row.Region, row.At.Offset < 0 ? "-" : $"{row.At.Offset}",
+                    MirrorTable.Known(row.At.LogEnd),
                     row.At.LogEnd < 0 ? "?" : $"{row.At.Lag?.LagRecords ?? Math.Max(0, row.At.LogEnd - row.At.Offset)}", SecondsOf(row.At.Lag),
                     row.At.Lag is null ? "?" : Roughly(row.At.Lag.CatchUpSeconds), row.At.Lag is null ? "?" : Roughly(row.At.Lag.RetentionSeconds), row.At.Lag?.Status ?? "?",
                 ]));
@@ -150,6 +151,12 @@ internal static class GroupCommands
             if (region.Details?.Lag?.DeletedRecords is > 0 and var deleted)
             {
                 yield return $"{group.Name} in {region.Region}: {deleted} records were deleted before the group had committed them";
+            }
+
+            foreach (var waiting in region.AllPartitions().Where(static at => at.Transaction is not null).GroupBy(at => at.Transaction!))
+            {
+                var partitions = string.Join(", ", waiting.Select(static at => $"{at.Topic}:{at.Partition}"));
+                yield return $"{group.Name} in {region.Region} waits for the open {waiting.Key.Describe()} in {partitions}";
             }
 
             if (region.Details?.CrashLoops is [_, ..] loops)

@@ -8,6 +8,9 @@ internal abstract class Group(string groupId)
     /// <summary>The last append of the machine that has records of this group.</summary>
     public long LastAppend { get; set; }
 
+    /// <inheritdoc cref="GroupListing.ExpiredMembers"/>
+    public int ExpiredMembers { get; set; }
+
     public abstract GroupType Type { get; }
 
     /// <summary>Whether the group has no members.</summary>

@@ -112,7 +112,8 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
                 _shares.Delete(i);
                 break;
             case GroupInput.List i:
-                _table.Answer(i.Request, new GroupReply.Listed(Protocol.Wire.ErrorCode.None, [.. _table.Groups.Values.Select(static group => group.Listing)]));
+                var listings = _table.Groups.Values.Select(static group => group.Listing with { ExpiredMembers = group.ExpiredMembers });
+                _table.Answer(i.Request, new GroupReply.Listed(Protocol.Wire.ErrorCode.None, [.. listings]));
                 break;
             case GroupInput.ClusterChanged i:
                 _table.Cluster = i.Cluster;
@@ -134,9 +135,12 @@ public sealed class GroupMachine : IReactor<GroupInput, GroupEffect>
         switch (_table.Find(deadline.Group.GroupId))
         {
             case ClassicGroup group when group == deadline.Group:
+                var members = group.MemberCount;
                 _classic.OnOver(group, deadline);
+                group.ExpiredMembers += members - group.MemberCount;
                 break;
             case ModernGroup group when group == deadline.Group:
+                group.ExpiredMembers++;
                 _modern.Remove(group, deadline.MemberId!);
                 _migration.TryDowngrade(group);
                 break;

@@ -86,6 +86,9 @@ public readonly record struct GroupListing(string GroupId, string ProtocolType, 
 {
     /// <summary>The protocol of the group.</summary>
     public GroupType Type { get; init; }
+
+    /// <summary>How many members this coordinator has removed because they missed a deadline.</summary>
+    public int ExpiredMembers { get; init; }
 }
 
 /// <summary>A group as DescribeGroups shows it. Subscriptions are shown in a stable group only, assignments as they were last given.</summary>

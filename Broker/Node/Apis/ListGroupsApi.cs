@@ -20,7 +20,11 @@ internal sealed class ListGroupsApi(GroupCoordinator coordinator) : Api<ListGrou
             var (state, type) = (group.State.ToString(), group.Type.ToString().ToLowerInvariant());
             if ((states.Count == 0 || states.Contains(state)) && (types.Count == 0 || types.Contains(type)))
             {
-                response.Groups.Add(new() { GroupId = group.GroupId, ProtocolType = group.ProtocolType, GroupState = state, GroupType = type });
+                response.Groups.Add(new()
+                {
+                    GroupId = group.GroupId, ProtocolType = group.ProtocolType, GroupState = state, GroupType = type,
+                    ExpiredMembers = context.IsFromFederation ? group.ExpiredMembers : -1,
+                });
             }
         }
 

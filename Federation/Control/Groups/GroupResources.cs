@@ -13,7 +13,9 @@ internal static class GroupResources
     public static GroupResource Describe(GroupLag group, RegionId region, FederationImage image)
     {
         var (tenant, name) = QualifiedName.Parse(group.Name);
-        var (isCurrent, isKnown) = (MeasuredGroups.IsCurrentIn(image, region, tenant, name), group.Partitions.All(static at => at.Lag is not null));
+        var counted = group.Partitions.Where(static at => !at.IsUnsubscribed).ToList();
+        var (isCurrent, isKnown) = (MeasuredGroups.IsCurrentIn(image, region, tenant, name), counted.All(static at => at.Lag is not null));
+        var byCommit = group.Partitions.ToLookup(static at => at.Committed.Offset >= 0, at => PositionOf(at, isCurrent));
         return new()
         {
             Tenant = tenant,
@@ -26,17 +28,14 @@ internal static class GroupResources
                     Region = region.Name,
                     State = group.State,
                     Members = group.Members,
-                    Lag = isKnown ? group.Partitions.Sum(static at => at.Committed.Lag >= 0 ? at.Committed.Lag : Math.Max(0, at.End - at.Committed.Offset)) : -1,
-                    Positions =
-                    [
-                        .. group.Partitions.Select(at => new GroupPosition(NameOf(at.Partition.Topic), at.Partition.Partition, at.Committed.Offset, at.End)
-                        {
-                            Lag = isCurrent && at.Lag is { } lag ? Describe(lag) : null,
-                        }),
-                    ],
+                    Lag = isKnown ? counted.Sum(OffsetsBehind) : -1,
+                    Positions = [.. byCommit[true]],
                     Details = new(
                         NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown && group.Partitions.Count + group.CrashLoops.Count > 0 ? Describe(group.Total) : null,
-                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))]),
+                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))])
+                    {
+                        Uncommitted = isCurrent && byCommit.Contains(false) ? [.. byCommit[false]] : null,
+                    },
                 },
             ],
         };
@@ -45,7 +44,10 @@ internal static class GroupResources
     /// <summary>The group as clients before version 0.3.0 know it. They refuse further members.</summary>
     public static GroupResource WithoutLag(GroupResource group) => group with
     {
-        Regions = [.. group.Regions.Select(static region => region with { Details = null, Positions = [.. region.Positions.Select(static at => at with { Lag = null })] })],
+        Regions = [.. group.Regions.Select(static region => region with
+        {
+            Details = null, Positions = [.. region.Positions.Select(static at => at with { Lag = null, Transaction = null })],
+        })],
     };
 
     /// <summary>The lag of several partitions.</summary>
@@ -55,6 +57,20 @@ internal static class GroupResources
     public static string NameOf(GroupType type) => type.ToString().ToLowerInvariant();
 
     public static string NameOf(LagStatus status) => status == LagStatus.FallingBehind ? "falling-behind" : status.ToString().ToLowerInvariant();
+
+    private static GroupPosition PositionOf(PartitionLag at, bool isCurrent) =>
+        new(NameOf(at.Partition.Topic), at.Partition.Partition, at.Committed.Offset, at.End)
+        {
+            Lag = isCurrent && at.Lag is { } lag ? Describe(lag) : null,
+            Transaction = isCurrent && at.Transaction is { } open ? new(open.ProducerId, open.TransactionalId) : null,
+        };
+
+    private static long OffsetsBehind(PartitionLag at) => at.Committed switch
+    {
+        { Offset: < 0 } => at.Lag!.Records,
+        { Lag: >= 0 } => at.Committed.Lag,
+        _ => Math.Max(0, at.End - at.Committed.Offset),
+    };
 
     private static string NameOf(string clusterName) => QualifiedName.Parse(clusterName).Name;
 

@@ -80,10 +80,14 @@ internal sealed class GroupSampler(ClusterAddress address, IFederationView ledge
             return;
         }
 
-        var cluster = await ClusterLogs.OpenAsync(calls, wanted.Select(static partition => partition.Topic).Distinct(), cancel).ConfigureAwait(false);
+        var layout = await calls.LayoutAsync(wanted.Select(static partition => partition.Topic).Distinct(), cancel).ConfigureAwait(false);
+        var (cluster, transactions) = (new ClusterLogs(calls, layout), new OpenTransactions(calls, layout));
+        var existing = cluster.Partitions.ToLookup(static partition => partition.Topic, StringComparer.Ordinal);
+        groups = groups.ConvertAll(group => WithAllPartitions(group, existing));
+        wanted.UnionWith(groups.SelectMany(static group => group.Offsets.Keys));
         var bounds = await cluster.BoundsAsync(wanted, cancel).ConfigureAwait(false);
         var sampledAt = clock.Monotonic;
-        var behind = groups.SelectMany(static group => group.Offsets).Where(at => bounds.GetValueOrDefault(at.Key)?.End > at.Value.Offset).Select(static at => at.Key.Topic).Distinct();
+        var behind = groups.SelectMany(static group => group.Offsets).Where(at => bounds.GetValueOrDefault(at.Key)?.End > Math.Max(0, at.Value.Offset)).Select(static at => at.Key.Topic).Distinct();
         var cleanup = await cluster.CleanupAsync(behind, cancel).ConfigureAwait(false);
         var logs = bounds.ToDictionary(
             static log => log.Key,
@@ -93,13 +97,26 @@ internal sealed class GroupSampler(ClusterAddress address, IFederationView ledge
         _watch.Observe(groups.Select(group => group with { Members = [.. group.Members.Select(member => WithExisting(member, cluster.Partitions))] }), logs, sampledAt);
         foreach (var (group, partition, offset) in _watch.RecordsToRead(groups.Select(static group => group.Name), MaxRecordReads, sampledAt))
         {
-            _watch.NoteRecord(group, partition, await FirstUnreadAsync(cluster, partition, offset, cancel).ConfigureAwait(false), clock.Monotonic);
+            var first = await FirstUnreadAsync(cluster, partition, offset, cancel).ConfigureAwait(false);
+            if (first is { TimestampMs: null } && first.Offset < logs[partition].End)
+            {
+                first = first with { Transaction = await transactions.FindAsync(partition, first.Offset, cancel).ConfigureAwait(false) };
+            }
+
+            _watch.NoteRecord(group, partition, first, clock.Monotonic);
             if (clock.Monotonic - sampledAt > RecordReadTime)
             {
                 return;
             }
         }
     }
+
+    /// <summary>Adds the partitions of the group's topics in which it has not committed. Records may wait there too.</summary>
+    private static GroupSample WithAllPartitions(GroupSample group, ILookup<string, TopicPartition> existing) => group with
+    {
+        Offsets = group.Offsets.Keys.Select(static at => at.Topic).Distinct().SelectMany(topic => existing[topic]).Union(group.Offsets.Keys)
+            .ToDictionary(static partition => partition, partition => group.Offsets.GetValueOrDefault(partition, new(-1))),
+    };
 
     private static GroupMember WithExisting(GroupMember member, IReadOnlySet<TopicPartition> existing) => member with { Assigned = member.Assigned?.Where(existing.Contains).ToList() };
 

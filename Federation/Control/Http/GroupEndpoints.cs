@@ -84,7 +84,7 @@ internal static class GroupEndpoints
     {
         group.CheckExists();
         bool IsWanted(GroupPosition at) => topic is null || at.Topic == topic || ActiveActiveTopic.WholeOf(image, new(group.Tenant), at.Topic) == topic;
-        var places = group.Places.Where(place => place.Positions.Any(IsWanted)).ToList();
+        var places = group.Places.Where(place => place.AllPartitions().Any(IsWanted)).ToList();
         if (places.Count == 0)
         {
             throw RefusedException.NotFound($"group {group.Name} has committed no offset{(topic is null ? "" : $" for topic {topic}")}, so its lag is unknown");
@@ -92,7 +92,7 @@ internal static class GroupEndpoints
 
         var lags = (places.FindAll(static place => place.Members > 0) is [_, ..] active ? active : places)
             .Select(place => topic is null ? place.Details?.Lag
-                : place.Positions.Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null) ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
+                : place.AllPartitions().Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null) ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
         return lags.OfType<LagResource>().MaxBy(static lag => lag.LagRecords) ?? throw RefusedException.Unavailable(
             $"the lag of group {group.Name} is unknown: a partition has no leader, the region has an older version, or it is not the home of the group's bundle");
     }

@@ -27,6 +27,8 @@ internal sealed class CrashWatch
 
     private readonly Dictionary<TopicPartition, Attempts> _partitions = [];
     private Dictionary<string, Member> _members = [];
+    private int _expiredMembers;
+    private Instant? _mayHaveCrashedAt;
 
     /// <summary>The partitions that were recently assigned to a member, also those without a committed offset.</summary>
     public IEnumerable<TopicPartition> Assigned => _partitions.Where(static partition => partition.Value.Owner is not null).Select(static partition => partition.Key);
@@ -35,8 +37,14 @@ internal sealed class CrashWatch
     public void ForgetMembers() => _members = [];
 
     /// <param name="partitions">They have observed the same sample.</param>
-    public void Observe(IReadOnlyList<GroupMember> members, IReadOnlyDictionary<TopicPartition, PartitionWatch> partitions, Instant now)
+    /// <param name="expiredMembers">See <see cref="GroupSample.ExpiredMembers"/>.</param>
+    /// <param name="isRead">Whether the group still reads a topic.</param>
+    public void Observe(
+        IReadOnlyList<GroupMember> members, int expiredMembers, IReadOnlyDictionary<TopicPartition, PartitionWatch> partitions,
+        Func<string, bool> isRead, Instant now)
     {
+        _mayHaveCrashedAt = expiredMembers < 0 || expiredMembers > _expiredMembers ? now : _mayHaveCrashedAt;
+        _expiredMembers = expiredMembers;
         var before = _members;
         _members = members.DistinctBy(static member => member.Id).ToDictionary(
             static member => member.Id, member => new Member(before.GetValueOrDefault(member.Id)?.JoinedAt ?? now, member.ClientId, member.Assigned is null));
@@ -50,7 +58,9 @@ internal sealed class CrashWatch
         foreach (var (partition, watch) in partitions)
         {
             var attempts = _partitions.TryGetValue(partition, out var known) ? known : _partitions[partition] = new();
-            attempts.Expire(watch.ChangedAt, now);
+
+            // Members cannot get past an open transaction.
+            attempts.Expire(watch.Transaction is null ? watch.ChangedAt : now, now);
             if (attempts.HadUnread && watch.Log is { } log)
             {
                 if (attempts.Owner is { } owner && ended.TryGetValue(owner, out var member))
@@ -64,7 +74,7 @@ internal sealed class CrashWatch
                 }
             }
 
-            attempts.HadUnread = watch.Unread > 0;
+            attempts.HadUnread = watch.Unread > 0 && isRead(partition.Topic);
         }
 
         foreach (var member in members)
@@ -83,7 +93,8 @@ internal sealed class CrashWatch
         foreach (var (partition, attempts) in _partitions)
         {
             var watch = partitions[partition];
-            if (attempts.List is [var first, .., var last] && attempts.SuspectEnd > watch.Next)
+            if (attempts.List is [var first, .., var last]
+                && attempts.SuspectEnd > watch.Next && !AreCleanRestarts(watch, first.JoinedAt))
             {
                 yield return new(
                     partition, watch.Next, attempts.SuspectEnd - 1, watch.Committed.Offset >= 0, attempts.List.Count, last.EndedAt - first.EndedAt, last.ClientId,
@@ -91,6 +102,12 @@ internal sealed class CrashWatch
             }
         }
     }
+
+    /// <summary>
+    /// Without a committed offset, members may have begun at the end of the log, and had nothing to read. So one of them must have ended
+    /// without leaving the group. With an offset, leaving proves nothing: many applications close their consumer after an exception.
+    /// </summary>
+    private bool AreCleanRestarts(PartitionWatch watch, Instant since) => watch.Committed.Offset < 0 && !(_mayHaveCrashedAt > since);
 
     private sealed record Member(Instant JoinedAt, string ClientId, bool IsRebalancing);
 

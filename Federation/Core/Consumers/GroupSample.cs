@@ -18,9 +18,13 @@ public enum GroupType
 /// <summary>A member of a group.</summary>
 /// <param name="Type">The member's own protocol. During a migration, a group of the consumer protocol has classic members too.</param>
 /// <param name="Assigned">Its partitions; null while the group rebalances, or if the assignment cannot be read.</param>
-public sealed record GroupMember(string Id, string? InstanceId, string ClientId, GroupType Type, IReadOnlyList<TopicPartition>? Assigned);
+public sealed record GroupMember(string Id, string? InstanceId, string ClientId, GroupType Type, IReadOnlyList<TopicPartition>? Assigned)
+{
+    /// <summary>The topics that a member of a share group subscribes to; null for other members.</summary>
+    public IReadOnlyList<string>? Subscribed { get; init; }
+}
 
-/// <summary>A group's committed offset in a partition, or the start offset of a share group.</summary>
+/// <summary>A group's committed offset in a partition, or the start offset of a share group; -1 if it has none.</summary>
 /// <param name="Lag">The records that a share group has not completed; -1 if the cluster does not say.</param>
 public readonly record struct SampledOffset(long Offset, long Lag = -1)
 {
@@ -30,7 +34,11 @@ public readonly record struct SampledOffset(long Offset, long Lag = -1)
 
 /// <summary>A group as its coordinator describes it at one moment. Names are the cluster's.</summary>
 /// <param name="State">Kafka's name for it: Stable, Empty and so on.</param>
-public sealed record GroupSample(string Name, GroupType Type, string State, IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets);
+public sealed record GroupSample(string Name, GroupType Type, string State, IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets)
+{
+    /// <summary>How many members the coordinator has removed after a timeout; -1 if it does not say, as in Apache Kafka.</summary>
+    public int ExpiredMembers { get; init; } = -1;
+}
 
 /// <summary>A partition's log at one moment.</summary>
 /// <param name="End">The high watermark.</param>
@@ -47,4 +55,12 @@ public sealed record LogSample(long Start, long End)
 /// <param name="Offset">The record's offset. If none was found, the offset at which the search has stopped.</param>
 /// <param name="TimestampMs">Null if no record was found; negative if the record has none.</param>
 /// <param name="BytesPerRecord">The average in the record's batch, as stored.</param>
-public sealed record FirstUnread(long Offset, long? TimestampMs, double BytesPerRecord);
+public sealed record FirstUnread(long Offset, long? TimestampMs, double BytesPerRecord)
+{
+    /// <summary>The open transaction at which the search has stopped; null if there is none.</summary>
+    public BlockingTransaction? Transaction { get; init; }
+}
+
+/// <summary>An open transaction, beyond whose first record consumers with read_committed cannot read.</summary>
+/// <param name="TransactionalId">The tenant's name for it; null if no coordinator of the cluster has it, as in a mirror.</param>
+public sealed record BlockingTransaction(long ProducerId, string? TransactionalId);

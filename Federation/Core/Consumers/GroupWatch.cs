@@ -33,15 +33,18 @@ public sealed class GroupWatch
         {
             var group = _groups.TryGetValue(sample.Name, out var known) && now - known.SampledAt <= MaxGap ? known : _groups[sample.Name] = new();
             var partitions = PartitionsOf(sample).ToDictionary(static partition => partition, partition => group.Partitions.GetValueOrDefault(partition) ?? new(ArrivalsOf(partition)));
+            group.ObserveTopics(sample);
             foreach (var (partition, watch) in partitions)
             {
-                watch.Observe(sample.Offsets.GetValueOrDefault(partition, new(-1)), logs.GetValueOrDefault(partition), sample.Members.Count > 0, now);
+                var hasReaders = sample.Members.Count > 0 && group.Reads(partition.Topic);
+                watch.Observe(sample.Offsets.GetValueOrDefault(partition, new(-1)), logs.GetValueOrDefault(partition), hasReaders, now);
             }
 
             (group.Sample, group.Partitions, group.SampledAt) = (sample, partitions, now);
 
             // Brokers count the deliveries of share groups themselves.
-            group.Crashes.Observe(sample.Type == GroupType.Share ? [] : sample.Members, partitions, now);
+            var members = sample.Type == GroupType.Share ? [] : sample.Members;
+            group.Crashes.Observe(members, sample.ExpiredMembers, partitions, group.Reads, now);
         }
     }
 
@@ -82,13 +85,23 @@ public sealed class GroupWatch
     /// <summary>A group that was observed.</summary>
     public GroupLag Describe(string name, LagLimits limits, Now now)
     {
-        var (sample, partitions, crashes) = (_groups[name].Sample!, _groups[name].Partitions, _groups[name].Crashes);
+        var group = _groups[name];
+        var (sample, partitions, crashes) = (group.Sample!, group.Partitions, group.Crashes);
+
+        // The lag of a group without any commit is unknown: it may store its offsets elsewhere.
+        var commits = partitions.Values.Any(static watch => watch.Committed.Offset >= 0);
+        bool MayHaveLag(TopicPartition partition, PartitionWatch watch) =>
+            commits && (watch.Log is null ? sample.Offsets.ContainsKey(partition) : watch.Unread > 0);
         return new(
             name, sample.Type, sample.State, sample.Members.Count,
             [
-                .. partitions.Where(static partition => partition.Value.Committed.Offset >= 0)
+                .. partitions.Where(partition => partition.Value.Committed.Offset >= 0 || MayHaveLag(partition.Key, partition.Value))
                     .OrderBy(static partition => partition.Key.Topic, StringComparer.Ordinal).ThenBy(static partition => partition.Key.Partition)
-                    .Select(partition => new PartitionLag(partition.Key, partition.Value.Committed, partition.Value.Log?.End ?? -1, partition.Value.Judge(limits, now))),
+                    .Select(at => new PartitionLag(at.Key, at.Value.Committed, at.Value.Log?.End ?? -1, at.Value.Judge(limits, now))
+                    {
+                        IsUnsubscribed = sample.Members.Count > 0 && !group.Reads(at.Key.Topic),
+                        Transaction = at.Value.Transaction,
+                    }),
             ],
             [.. partitions.Keys.Select(static partition => partition.Topic).Distinct().Order(StringComparer.Ordinal)],
             [.. crashes.Judge(partitions).OrderBy(static loop => loop.Partition.Topic, StringComparer.Ordinal).ThenBy(static loop => loop.Partition.Partition)])
@@ -104,6 +117,9 @@ public sealed class GroupWatch
 
     private sealed class WatchedGroup
     {
+        // The topics that the latest members have read; null if that is not known.
+        private HashSet<string>? _topics;
+
         public GroupSample? Sample { get; set; }
 
         public Instant SampledAt { get; set; }
@@ -111,5 +127,23 @@ public sealed class GroupWatch
         public Dictionary<TopicPartition, PartitionWatch> Partitions { get; set; } = [];
 
         public CrashWatch Crashes { get; } = new();
+
+        /// <summary>A group keeps its offsets for some time in a topic that its members no longer subscribe to.</summary>
+        public bool Reads(string topic) => _topics?.Contains(topic) != false;
+
+        public void ObserveTopics(GroupSample sample)
+        {
+            var ofMembers = sample.Members.Select(static m => m.Subscribed ?? m.Assigned?.Select(static at => at.Topic)).ToList();
+            var topics = ofMembers.SelectMany(static own => own ?? []).ToHashSet(StringComparer.Ordinal);
+            if (sample is { State: "Stable", Members.Count: > 0 } && !ofMembers.Contains(null))
+            {
+                _topics = topics.Count > 0 ? topics : null;
+            }
+            else
+            {
+                // During a rebalance, a topic may have no owner.
+                _topics?.UnionWith(topics);
+            }
+        }
     }
 }

@@ -22,6 +22,7 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
     private (long From, Instant At)? _rewind;
     private (long Committed, FirstUnread Record)? _first;
     private Instant? _movedAloneAt;
+    private Instant? _blockedAt;
     private bool _hasMembers;
     private bool _isNew = true;
 
@@ -46,6 +47,9 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
     /// <summary>The offsets from <see cref="Next"/> to the end; 0 if the end is unknown.</summary>
     public long Unread => Log is null ? 0 : Math.Max(0, Log.End - Next);
 
+    /// <summary>The open transaction that begins at <see cref="Next"/>; null if none was found.</summary>
+    public BlockingTransaction? Transaction => _first?.Record is { } first && first.Offset == Next ? first.Transaction : null;
+
     /// <summary>The record at <see cref="Next"/>; null if it was not read.</summary>
     private FirstUnread? Record => _first?.Record is { TimestampMs: not null } first && first.Offset == Next ? first : null;
 
@@ -62,6 +66,7 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
         }
 
         (Committed, Log, _hasMembers, _isNew) = (committed, log, hasMembers, false);
+        _blockedAt = Transaction is null ? _blockedAt : now;
         if (log is not null && committed.Offset >= 0 && (_newer is not { } newer || now - newer.At >= RateWindow))
         {
             var point = new Point(now, committed.Offset, log.End);
@@ -71,7 +76,7 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
 
     /// <summary>Whether the first unread record should be read, for its timestamp or to see that there is none.</summary>
     public bool NeedsRecord(Instant now) =>
-        Committed.Offset >= 0 && Unread > 0 && Record is null && arrivals.AgeOf(Next, now) is { Least: >= ReadAfterSeconds } or { Most: double.PositiveInfinity };
+        Unread > 0 && Record is null && arrivals.AgeOf(Next, now) is { Least: >= ReadAfterSeconds } or { Most: double.PositiveInfinity };
 
     /// <param name="first">Null if the partition could not be read.</param>
     public void NoteRecord(FirstUnread? first, Instant now) =>
@@ -85,7 +90,7 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
             return null;
         }
 
-        var deleted = Math.Max(0, log.Start - Committed.Offset);
+        var deleted = Committed.Offset < 0 ? 0 : Math.Max(0, log.Start - Committed.Offset);
 
         // A share group completes records in any order, so only its broker can count the others.
         var records = Committed.Lag >= 0 ? Math.Min(Committed.Lag, Unread) : Unread;
@@ -127,11 +132,28 @@ internal sealed class PartitionWatch(ArrivalTimes arrivals)
 
         // Clients that assign partitions themselves commit without being members. So does the link, for a group that consumes in another region.
         var isConsumed = _hasMembers || (_movedAloneAt is { } moved && (now - moved).TotalSeconds < stall);
-        return _rewind is { } rewind && now - rewind.At < RewindShown ? LagStatus.Rewound
-            : !isConsumed ? LagStatus.Stopped
-            : Math.Min(seconds, (now - ChangedAt).TotalSeconds) >= stall ? LagStatus.Stalled
-            : isLosing && seconds > allowed ? LagStatus.FallingBehind
-            : LagStatus.Ok;
+        if (_rewind is { } rewind && now - rewind.At < RewindShown)
+        {
+            return LagStatus.Rewound;
+        }
+
+        if (!isConsumed)
+        {
+            return LagStatus.Stopped;
+        }
+
+        if (Transaction is not null)
+        {
+            return seconds > allowed ? LagStatus.Blocked : LagStatus.Ok;
+        }
+
+        var readableSince = _blockedAt > ChangedAt ? _blockedAt.Value : ChangedAt;
+        if (Math.Min(seconds, (now - readableSince).TotalSeconds) >= stall)
+        {
+            return LagStatus.Stalled;
+        }
+
+        return isLosing && seconds > allowed ? LagStatus.FallingBehind : LagStatus.Ok;
     }
 
     /// <summary>Brokers delete whole segments, and only now and then, so a record may stay longer.</summary>

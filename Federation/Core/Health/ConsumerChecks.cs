@@ -55,6 +55,11 @@ public static class ConsumerChecks
                 subject,
                 $"{Named(subject)} has {Count(group.Members, "member")}, but its offsets do not move: {waiting}",
                 $"See in the consumers' logs whether they hang, repeat a record or fail to commit. `fed group describe {arguments}` shows the partitions."),
+            LagStatus.Blocked => FindingKind.GroupBlocked.About(
+                subject,
+                $"{Named(subject)} cannot read beyond {TransactionIn(late.First(static at => at.Transaction is not null))}: {waiting}",
+                "Let its producer commit or abort, or lower the producer's `transaction.timeout.ms`. "
+                + "`kafka-transactions.sh forceTerminateTransaction` aborts it now."),
             _ when topic is not null && group.Members >= topic.Value.Partitions && late.Count == partitions.Count => FindingKind.GroupNeedsPartitions.About(
                 subject,
                 $"{Named(subject)} falls behind wherever it reads, although it has a member for each partition: {waiting}",
@@ -86,6 +91,12 @@ public static class ConsumerChecks
             + $"{string.Join(',', overtaken.Where(at => at.Partition.Topic == topic).Select(static at => at.Partition.Partition))} --to-earliest`. "
             + "Raise the topic's `retention.ms` or `retention.bytes` if the group has to lag so much.")
             with { Partitions = overtaken.Count };
+    }
+
+    private static string TransactionIn(PartitionLag at)
+    {
+        var name = at.Transaction!.TransactionalId is { } id ? $"'{Shown(id)}'" : $"of producer {at.Transaction.ProducerId}";
+        return $"the open transaction {name} in {QualifiedName.Parse(at.Partition.Topic).Name}:{at.Partition.Partition}";
     }
 
     private static FindingSubject SubjectOf(GroupLag group) => FindingSubject.Group(Shown(group.Name));

@@ -62,7 +62,11 @@ public static class Doctor
     /// </summary>
     public static IEnumerable<Finding> Join(IEnumerable<Finding> findings)
     {
-        FindingKind[] withMembers = [FindingKind.GroupStalled, FindingKind.GroupFallingBehind, FindingKind.GroupNeedsPartitions, FindingKind.GroupCrashLoop];
+        FindingKind[] withMembers =
+        [
+            FindingKind.GroupStalled, FindingKind.GroupBlocked, FindingKind.GroupFallingBehind, FindingKind.GroupNeedsPartitions,
+            FindingKind.GroupCrashLoop,
+        ];
         var all = findings.DistinctBy(static finding => finding.Code == FindingKind.RecordsDeletedUnread.Code ? finding with { Region = null } : finding).ToList();
         var consumed = all.Where(finding => withMembers.Any(kind => kind.Code == finding.Code)).Select(static finding => finding.Subject).ToHashSet();
         return all.Where(finding => finding.Code != FindingKind.GroupStopped.Code || finding.More > 0 || !consumed.Contains(finding.Subject));

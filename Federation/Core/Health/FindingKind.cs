@@ -149,6 +149,7 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind GroupNeedsPartitions = new("group-needs-partitions", Severity.Warning, "Add partitions and members.") { IsLikely = true };
     public static readonly FindingKind GroupFallingBehind = new("group-falling-behind", Severity.Warning, "Make the consumers faster, or run more of them.");
     public static readonly FindingKind GroupStalled = new("group-stalled", Severity.Warning, "See the consumers' logs.");
+    public static readonly FindingKind GroupBlocked = new("group-blocked", Severity.Warning, "End the open transaction.");
     public static readonly FindingKind GroupStopped = new("group-stopped", Severity.Warning, "Start its consumers, or delete the group.") { IsLikely = true };
     public static readonly FindingKind RecordsDeletedUnread = new("records-deleted-unread", Severity.Critical, "Raise the topic's retention.");
     public static readonly FindingKind TopicOneReplica = new("topic-one-replica", Severity.Warning, "Add replicas with `fed topic reassign`.");

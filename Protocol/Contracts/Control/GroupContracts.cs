@@ -34,6 +34,9 @@ public sealed record GroupInRegion
 
     /// <summary>Only with `?lag=true`, and not from regions with an older version.</summary>
     public GroupDetails? Details { get; init; }
+
+    /// <summary>The <see cref="Positions"/>, and the partitions in which the group has lag but no offset.</summary>
+    public IEnumerable<GroupPosition> AllPartitions() => Positions.Concat(Details?.Uncommitted ?? []);
 }
 
 /// <summary>What a region has observed of a group.</summary>
@@ -41,7 +44,11 @@ public sealed record GroupInRegion
 /// <param name="Topics">Those that the group has offsets for, or that were recently assigned to a member.</param>
 /// <param name="Lag">In all partitions. Absent if the group has no offsets, if a partition has no leader, and outside the home of the group's bundle.</param>
 /// <param name="CrashLoops">The partitions in which one member after the other has ended without committing.</param>
-public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag, SuspectOffsets[] CrashLoops);
+public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag, SuspectOffsets[] CrashLoops)
+{
+    /// <summary>The partitions without a committed offset in which records may wait. Their offset is -1.</summary>
+    public GroupPosition[]? Uncommitted { get; init; }
+}
 
 /// <summary>The offsets of which one probably crashes a group's members.</summary>
 /// <param name="To">The last of them.</param>
@@ -49,7 +56,7 @@ public sealed record GroupDetails(string Type, string[] Topics, LagResource? Lag
 public sealed record SuspectOffsets(string Topic, int Partition, long From, long To, int Members);
 
 /// <summary>How far a group is behind. Also the answer of `GET /v1/groups/NAME/lag`.</summary>
-/// <param name="Status">ok, rewound, falling-behind, stalled or stopped.</param>
+/// <param name="Status">ok, rewound, falling-behind, blocked, stalled or stopped.</param>
 /// <param name="LagSeconds">How long the first unread record has waited.</param>
 /// <param name="CatchUpSeconds">When the lag will be 0 at the present rates; absent if it does not shrink.</param>
 /// <param name="RetentionSeconds">When retention may delete the first unread record; absent if it will not.</param>
@@ -64,6 +71,17 @@ public sealed record GroupPosition(string Topic, int Partition, long Offset, lon
 {
     /// <summary>Only with `?lag=true`, and if the end is known.</summary>
     public LagResource? Lag { get; init; }
+
+    /// <summary>Only with `?lag=true`: the open transaction that begins at the first unread record.</summary>
+    public OpenTransactionResource? Transaction { get; init; }
+}
+
+/// <summary>A transaction for whose end consumers with read_committed wait.</summary>
+/// <param name="TransactionalId">Absent if no coordinator of the region has it, as in a mirror.</param>
+public sealed record OpenTransactionResource(long ProducerId, string? TransactionalId)
+{
+    /// <summary>The transaction in a sentence. A client has chosen its id.</summary>
+    public string Describe() => TransactionalId is null ? $"transaction of producer {ProducerId}" : $"transaction '{TransactionalId}'";
 }
 
 /// <summary>Answer of `GET /v1/groups` and `GET /v1/groups/NAME`.</summary>

@@ -40,5 +40,9 @@ public sealed partial class ListGroupsResponse
 
         [Field("5+", Meaning = Meaning.Opaque)]
         public string GroupType { get; set; } = "";
+
+        /// <summary>Only for control: how many members the coordinator has removed because they missed a deadline.</summary>
+        [Field("3+", Tag = FieldAttribute.FirstOwnTag, Tagged = "3+")]
+        public int ExpiredMembers { get; set; } = -1;
     }
 }

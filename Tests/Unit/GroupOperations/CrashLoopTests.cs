@@ -71,6 +71,25 @@ public sealed class CrashLoopTests
         Assert.Equal((100, 999, false), (Assert.Single(Loops).From, Loops[0].To, Loops[0].HasCommitted));
     }
 
+    [Fact]
+    public void Without_a_commit_restarts_are_a_loop_only_if_a_member_has_not_left_its_group()
+    {
+        (_cluster.Committed[0], _cluster.ExpiredMembers) = (-1, 7);
+        _cluster.Run();
+        Restart(5);
+        Assert.Empty(Loops);
+        Restart(1, beforeEnd: () => _cluster.ExpiredMembers++);
+        Assert.Single(Loops);
+    }
+
+    [Fact]
+    public void Restarts_behind_an_open_transaction_are_no_loop()
+    {
+        (_cluster.Committed[0], _cluster.Read) = (600, static offset => new(offset, null, 0) { Transaction = new(7, "import") });
+        Restart(5);
+        Assert.Empty(Loops);
+    }
+
     /// <summary>A member that has crashed stays until its session ends. Its successor waits for that, and crashes before the next sample.</summary>
     [Fact]
     public void Members_that_are_only_seen_during_rebalances_count()

@@ -32,6 +32,9 @@ internal sealed class WatchedCluster(int partitions = 1)
     /// <summary>What a read from an offset finds. By default, a record without a timestamp.</summary>
     public Func<long, FirstUnread?> Read { get; set; } = static offset => new(offset, -1, 100);
 
+    /// <inheritdoc cref="GroupSample.ExpiredMembers"/>
+    public int ExpiredMembers { get; set; } = -1;
+
     public int Reads { get; private set; }
 
     public Now Now => new(new Instant(TimeSpan.TicksPerSecond * _seconds), StartMs + (_seconds * 1000L));
@@ -56,7 +59,10 @@ internal sealed class WatchedCluster(int partitions = 1)
             each?.Invoke();
             var sample = new GroupSample(
                 Group, Type, "Stable", [.. Members.Select(member => new GroupMember(member.Key, null, "app", Type, member.Value?.Select(Partition).ToList()))],
-                Committed.Index().Where(static at => at.Item >= 0).ToDictionary(static at => Partition(at.Index), at => new SampledOffset(at.Item, ShareLag)));
+                Committed.Index().Where(static at => at.Item >= 0).ToDictionary(static at => Partition(at.Index), at => new SampledOffset(at.Item, ShareLag)))
+            {
+                ExpiredMembers = ExpiredMembers,
+            };
             Watch.Observe([sample], Logs.Index().Where(static log => log.Item is not null).ToDictionary(static log => Partition(log.Index), static log => log.Item!), Now.Monotonic);
             foreach (var (group, partition, offset) in Watch.RecordsToRead([Group], most: 100, Now.Monotonic))
             {

@@ -3,6 +3,7 @@ using Broker.Core.Configs;
 using Broker.Core.Groups;
 using Broker.Core.Groups.Modern;
 using Broker.Core.Metadata;
+using Broker.Core.Sharing;
 using Protocol.Wire;
 
 namespace Tests.Unit.Groups;
@@ -23,7 +24,7 @@ public class ModernGroupTests
 
         var revoking = Beat("a", a.MemberEpoch);
         Assert.Equal((a.MemberEpoch, 2), (revoking.MemberEpoch, revoking.Partitions!.Count));
-        Assert.Null(Beat("b", b.MemberEpoch).Partitions);
+        Assert.Null(Beat("b", b.MemberEpoch, b.Partitions).Partitions);
         Assert.Equal(GroupState.Reconciling, Describe().State);
 
         Assert.Equal(b.MemberEpoch, Beat("a", a.MemberEpoch, revoking.Partitions).MemberEpoch);
@@ -37,7 +38,7 @@ public class ModernGroupTests
         var a = Join("a");
         Send(Joining("b"));
         _world.Advance(TimeSpan.FromMilliseconds(999));
-        Assert.Null(Beat("a", a.MemberEpoch).Partitions);
+        Assert.Null(Beat("a", a.MemberEpoch, a.Partitions).Partitions);
         Assert.Equal(GroupState.Assigning, Describe().State);
 
         _world.Advance(TimeSpan.FromMilliseconds(1));
@@ -163,6 +164,95 @@ public class ModernGroupTests
         Assert.Equal(ErrorCode.GroupIdNotFound, Send(Joining("a")).Error);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, _world.Join().Error);
         Assert.Equal(ErrorCode.GroupIdNotFound, _world.Commit(1).Error);
+    }
+
+    [Fact]
+    public void The_heartbeat_interval_is_the_configured_one_during_a_rebalance()
+    {
+        Join("a");
+        Assert.Equal(5000, Join("b").HeartbeatIntervalMs);
+    }
+
+    [Fact]
+    public void An_assignment_is_repeated_until_the_member_confirms_it()
+    {
+        var a = Join("a");
+        Assert.Equal(a.Partitions, Beat("a", a.MemberEpoch).Partitions);
+        Assert.Null(Beat("a", a.MemberEpoch, a.Partitions).Partitions);
+        Assert.Null(Beat("a", a.MemberEpoch).Partitions);
+
+        Join("b");
+        var kept = Beat("a", a.MemberEpoch).Partitions;
+        Assert.Equal(kept, Beat("a", a.MemberEpoch, a.Partitions).Partitions);
+        _world.Restart();
+        SetTopics(("t", 4));
+        Assert.Equal(kept, Beat("a", a.MemberEpoch).Partitions);
+        Assert.Null(Beat("a", a.MemberEpoch, kept).Partitions);
+    }
+
+    [Fact]
+    public void A_member_of_a_share_group_confirms_its_assignment_with_its_epoch()
+    {
+        var first = JoinShareGroup().MemberEpoch;
+        SetTopics(("t", 5));
+        _world.Advance(TimeSpan.FromSeconds(1));
+        var lost = BeatWith(first);
+        Assert.Equal(5, BeatWith(first).Partitions?.Count);
+        Assert.Null(BeatWith(lost.MemberEpoch).Partitions);
+
+        GroupReply.Assigned BeatWith(int epoch) => (GroupReply.Assigned)Send(Heartbeat("worker", epoch) with { Type = GroupType.Share });
+    }
+
+    [Fact]
+    public void A_share_group_begins_an_added_partition_at_0_also_if_it_had_no_members_then()
+    {
+        JoinShareGroup();
+        Assert.Equal(70, StartOffsetOf("t", 0, latest: 70));
+        Send(Heartbeat("worker", -1) with { Type = GroupType.Share });
+        _world.Restart();
+        SetTopics(("t", 6), ("other", 6));
+        Assert.Equal(0, StartOffsetOf("t", 5, latest: 70));
+        Assert.Equal(0, StartOffsetOf("t", 4, latest: 70));
+        Assert.Equal(70, StartOffsetOf("t", 3, latest: 70));
+        Assert.Equal(70, StartOffsetOf("other", 5, latest: 70));
+    }
+
+    [Fact]
+    public void Members_whose_sessions_end_are_counted_and_those_that_leave_are_not()
+    {
+        _world.Join(group: "classic");
+        Join("crashes");
+        Join("leaves");
+        Send(Heartbeat("leaves", -1));
+        _world.Advance(TimeSpan.FromMinutes(1));
+        var listed = _world.ReplyTo<GroupReply.Listed>(_world.Send(static request => new GroupInput.List(request)))!;
+        Assert.Equal([1, 1], listed.Groups.Select(static group => group.ExpiredMembers));
+    }
+
+    [Fact]
+    public void The_matches_of_a_pattern_reach_only_members_with_the_same_scope()
+    {
+        foreach (var (member, scope) in ((string, string)[])[("a", "app"), ("b", "app"), ("c", "guest")])
+        {
+            Send(Joining(member) with { Pattern = "#[x]", PatternScope = scope });
+        }
+
+        Send(Joining("a") with { Pattern = "#[x]", PatternScope = "app", Topics = ["t", "secret"] });
+        Assert.Equal([2, 2, 1], Describe().Members.Select(static member => member.Subscription.Topics.Count));
+    }
+
+    private GroupReply.Assigned JoinShareGroup() =>
+        (GroupReply.Assigned)Send(Joining("worker") with { Type = GroupType.Share, Owned = null });
+
+    /// <summary>Reads and then writes a partition's state, as its leader does.</summary>
+    private long StartOffsetOf(string topic, int partition, long latest)
+    {
+        var read = Call(new(IsRead: true, latest, new(0, 0, []), WantsTurn: false));
+        Call(new(IsRead: false, read.StartOffset, new(read.State!.Epoch, 1, []), WantsTurn: false));
+        return read.StartOffset;
+
+        ShareAnswer Call(ShareCall call) => _world.ReplyTo<GroupReply.Shared>(_world.Send(
+            id => new GroupInput.AccessShareState(id, GroupWorld.Group, new(topic, GroupWorld.IdOf(topic)), partition, call)))!.Answer;
     }
 
     private static GroupInput.ModernHeartbeat Heartbeat(string member, int epoch) => new(0, GroupWorld.Group, GroupType.Consumer, member, epoch, "client", "/host");

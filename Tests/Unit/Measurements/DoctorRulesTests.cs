@@ -103,6 +103,20 @@ public sealed class DoctorRulesTests
     }
 
     [Fact]
+    public void A_group_behind_an_open_transaction_is_blocked_and_has_time_to_commit_after_its_end()
+    {
+        var group = new WatchedCluster { Members = { ["a"] = [0] }, Read = static at => new(at, null, 0) { Transaction = new(7, "load") } };
+        group.Write(10);
+        var finding = Assert.Single(Of(group, seconds: 100));
+        Assert.Equal("group-blocked", finding.Code);
+        Assert.Contains("the open transaction 'load' in orders:0", finding.Evidence, StringComparison.Ordinal);
+
+        group.Read = static offset => new(offset, -1, 100);
+        Assert.Empty(Of(group, seconds: 20));
+        Assert.Equal("group-stalled", Assert.Single(Of(group, seconds: 20)).Code);
+    }
+
+    [Fact]
     public void A_stopped_group_is_no_finding_within_its_own_limit_or_where_its_offsets_are_copies()
     {
         var group = new WatchedCluster();

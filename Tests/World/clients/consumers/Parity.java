@@ -35,8 +35,9 @@ public class Parity {
     /** Flink takes a new id for each checkpoint. "Aa" and "BB" have one hash code, so these ids fill one coordinator's partition. */
     static int useManyIds(Admin admin) throws Exception {
         var ids = IntStream.range(2048, 2048 + IDS).mapToObj(n -> Integer.toBinaryString(n).replace("0", "Aa").replace("1", "BB")).toList();
-        for (int from = 0; from < IDS; from += 50) {
-            admin.fenceProducers(ids.subList(from, from + 50)).all().get();
+        for (var id : ids) {
+            // Between the ids of one call, the client would back off.
+            admin.fenceProducers(List.of(id)).all().get();
         }
 
         return ids.size();

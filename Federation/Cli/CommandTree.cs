@@ -89,7 +89,17 @@ internal static class CommandTree
     public static async Task<int> RunAsync(string[] args, InvocationConfiguration? configuration = null)
     {
         configuration ??= new();
-        var words = WordsOf(args);
+        string[] words;
+        try
+        {
+            words = WordsOf(ResponseFiles.Expand(args, static start => Parse(WordsOf(start))));
+        }
+        catch (InvalidDataException e)
+        {
+            await configuration.Error.WriteLineAsync($"fed: {e.Message}").ConfigureAwait(false);
+            return ExitCode.Usage;
+        }
+
         var parsed = Parse(words);
         if (UsageErrors.Find(parsed, words) is { Count: > 0 } errors)
         {

@@ -25,7 +25,7 @@ public sealed record ControlOutcome(FederationError Error, string? Message, Topi
 /// A region's control node: answers operators' requests about the federation and its topics, and writes their changes to the ledger. It queries all regions in
 /// parallel and keeps no state of its own. Thread-safe.
 /// </summary>
-public sealed class ControlNode(ControlOptions options, IControlLedger ledger)
+public sealed partial class ControlNode(ControlOptions options, IControlLedger ledger)
 {
     private static readonly TimeSpan LookAgainAfter = TimeSpan.FromMilliseconds(100);
 

@@ -3,7 +3,16 @@ using Federation.Cli;
 using Federation.Standalone.Up;
 
 HttpClient.DefaultProxy = new ProxyExceptLoopback(HttpClient.DefaultProxy);
-var parsed = UpCommand.Parse(args);
+ParseResult parsed;
+try
+{
+    parsed = UpCommand.Parse(ResponseFiles.Expand(args, UpCommand.Parse));
+}
+catch (InvalidDataException e)
+{
+    await Console.Error.WriteLineAsync($"fed: {e.Message}").ConfigureAwait(false);
+    return UpCommand.UsageError;
+}
 
 // The command handles the signals itself: what runs is closed in order, which takes as long as it takes.
 var code = await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null }).ConfigureAwait(false);

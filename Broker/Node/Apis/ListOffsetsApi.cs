@@ -15,7 +15,8 @@ namespace Broker.Node.Apis;
 /// stable offset.
 /// </summary>
 /// <param name="remoteLimit">Returns how long a request may search the object store; null: 30 s.</param>
-public sealed class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null) : Api<ListOffsetsRequest, ListOffsetsResponse>
+public sealed partial class ListOffsetsApi(PartitionTable partitions, Func<TimeSpan>? remoteLimit = null)
+    : Api<ListOffsetsRequest, ListOffsetsResponse>
 {
     /// <summary>The timestamp that asks for the latest offset.</summary>
     internal const long Latest = -1;

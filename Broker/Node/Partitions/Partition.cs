@@ -14,7 +14,7 @@ public delegate void BatchVisitor(ReadOnlySpan<byte> batches);
 /// This broker's replica of a partition. It opens the log when that is first used, and closes or deletes it. Each other job has its own class (see
 /// <see cref="PartitionPart"/>), to which this one passes the calls. Appends take the partition's lock; reads do not.
 /// </summary>
-public sealed class Partition : IFlushable
+public sealed partial class Partition : IFlushable
 {
     internal Partition(Topic topic, int index, PartitionServices services, in ReplicaAssignment assignment)
     {

@@ -43,7 +43,7 @@ internal sealed record FedCommand
     }
 
     /// <summary>Whether `fed` could take a word for an option, such as -x or /h, or for the start of a comment.</summary>
-    private static bool IsAmbiguous(string word) => word is ['-', ..] or "/h" or "/?" or "#";
+    private static bool IsAmbiguous(string word) => word is ['-' or '@', ..] or "/h" or "/?" or "#";
 
     /// <summary>A terminal acts on control characters as soon as they are pasted, also within quotes. So they are written as escapes.</summary>
     private static string Quote(string text) =>

@@ -13,7 +13,7 @@ namespace Federation.Control.Moves;
 /// Forecasts what a failover of a region would do now: which records would be missing, which groups would read records again, and which clients would have to be
 /// restarted. Changes nothing.
 /// </summary>
-public sealed class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
+public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves moves, GroupAdmin groups, Func<RegionId, IRegionPeer?> peerOf)
 {
     /// <summary>The forecast for all clusters of a region.</summary>
     public Task<(string? Problem, FailoverPlan? Plan)> PlanAsync(string? region, string? to, CancellationToken cancel, bool acceptsRecent = false) =>

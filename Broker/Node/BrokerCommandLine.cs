@@ -21,6 +21,7 @@ internal sealed class BrokerCommandLine
           --cluster-id ID          the cluster's id (default: what the directory says, or a new one)
           --controllers ID@HOST:PORT[,…]  the brokers that vote on the cluster's metadata, the same on all brokers (default: a
                                    cluster of this broker alone). With three, any one may fail
+          --feature-level auto|hold  hold: keep the metadata readable for the previous version during an upgrade
           --rack R                 the broker's rack or availability zone; replicas are spread over the racks
           --region-slot N          number of the region, from 0: producer ids of different regions never meet
           --federation-secret FILE  accept mirrors only from machines that know this secret: the file `secret` beside the
@@ -129,6 +130,10 @@ internal sealed class BrokerCommandLine
                 return With(Options with { ClusterId = value });
             case "--controllers":
                 return TryControllers(value);
+            case "--feature-level":
+                return Kernel.Choice.Find(value, "auto", "hold") is { } choice
+                    ? With(Options with { HoldsFeatureLevel = choice == "hold" })
+                    : $"--feature-level is auto or hold, not '{value}'.";
             case "--rack":
                 return With(Options with { Rack = value });
             case "--region-slot":

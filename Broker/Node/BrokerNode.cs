@@ -348,7 +348,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         }
 
         // Also syncs the data directory, whose entry for the logs' folder may be new.
-        var metadata = MetadataStore.Open(Path.Combine(options.DataDirectory, "metadata"), configs, options.Clock, options.Logger);
+        var metadata = SingleBrokerMetadata.Open(
+            Path.Combine(options.DataDirectory, "metadata"), configs, options.Clock, options.Logger, options.HoldsFeatureLevel);
         var image = metadata.Image;
         var why = options.ClusterId is { } wanted && image.ClusterId is { Length: > 0 } known && wanted != known
             ? $"Data directory {options.DataDirectory} belongs to cluster {known}, not to {wanted}."
@@ -379,7 +380,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
         if (Cluster is null)
         {
             var clusterId = Options.ClusterId ?? ClusterIds.New();
-            await Metadata.ExecuteAsync(new ClusterCommand.StartBroker(clusterId, Registration(clusterId))).ConfigureAwait(false);
+            var start = new ClusterCommand.StartBroker(clusterId, Registration(clusterId)) { HoldsFeatures = Options.HoldsFeatureLevel };
+            await Metadata.ExecuteAsync(start).ConfigureAwait(false);
         }
         else
         {

@@ -38,6 +38,9 @@ public sealed record BrokerOptions
     /// </summary>
     public bool KeepsEarlierClusterId { get; init; }
 
+    /// <summary>This node does not raise the feature level of existing metadata, so that the previous version can still read it.</summary>
+    public bool HoldsFeatureLevel { get; init; }
+
     /// <summary>
     /// The brokers that vote on the cluster's metadata, usually including this one. The list must be the same on all brokers. Empty: this is the cluster's only
     /// broker. An odd number is best; with three, the cluster survives the loss of any one.

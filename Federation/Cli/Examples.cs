@@ -10,6 +10,8 @@ internal static class Examples
     public static IReadOnlyList<string> All { get; } =
     [
         "fed demo --duration 1h",
+        "fed demo stop us",
+        "fed demo start us",
         "fed topic create flights --partitions 6 --home eu --mirror us",
         "fed topic create payments --home eu --mirror us,ap --config retention.ms=86400000 --config rpo.max=5s",
         "fed topic create orders --partitions 6 --active-active eu,us",
@@ -149,9 +151,14 @@ internal sealed class HelpWithExamples : SynchronousCommandLineAction
 
     public override int Invoke(ParseResult parseResult)
     {
-        var code = _help.Invoke(parseResult);
         var command = parseResult.CommandResult.Command;
-        var examples = command.Parents.Any() ? Examples.For(command).ToList() : [];
+        if (!command.Parents.Any())
+        {
+            return CommandGroups.WriteHelp(_help, parseResult);
+        }
+
+        var code = _help.Invoke(parseResult);
+        var examples = Examples.For(command).ToList();
         if (examples.Count > 0)
         {
             parseResult.InvocationConfiguration.Output.WriteLine($"Examples:\n  {string.Join("\n  ", examples)}\n");

@@ -37,17 +37,15 @@ public sealed class FederationHost : IAsyncDisposable
     // An election of a control leader is shorter.
     private static readonly TimeSpan AnnouncementLimit = TimeSpan.FromSeconds(10);
     private readonly List<IAsyncDisposable> _parts = [];
-    private readonly List<RegionHost> _regions = [];
+    private readonly ProcessRegions _regions = new();
     private readonly FederationOptions _options;
     private volatile bool _isStarted;
-
-    // The regions for requests from other threads; empty until their parts run.
-    private volatile RegionHost[] _serving = [];
+    private volatile bool _isServing;
 
     private FederationHost(FederationOptions options) => _options = options;
 
-    /// <summary>The regions that run in this process.</summary>
-    internal IReadOnlyList<RegionHost> Regions => _serving;
+    /// <summary>The regions that run in this process; empty until their parts run.</summary>
+    internal IReadOnlyList<RegionHost> Regions => _isServing ? _regions.Running : [];
 
     /// <summary>Returns when every region serves. Throws <see cref="FederationStartException"/> or <see cref="BrokerStartException"/>.</summary>
     public static async Task<FederationHost> StartAsync(FederationOptions options, ILoggerFactory loggers, CancellationToken cancel)
@@ -78,8 +76,7 @@ public sealed class FederationHost : IAsyncDisposable
     /// </summary>
     public async Task<string?> UntilBrokerStopsAsync(CancellationToken cancel)
     {
-        var clusters = _regions.SelectMany(static region => region.Clusters);
-        Task[] ends = [Task.Delay(Timeout.Infinite, cancel), .. clusters.Select(static cluster => cluster.UntilBrokerStopsAsync())];
+        Task[] ends = [Task.Delay(Timeout.Infinite, cancel), _regions.BrokerStopped];
         if (_options.Node is not null && _parts.OfType<LedgerAccess>().FirstOrDefault() is { } access)
         {
             ends = [.. ends, RegionExit.UntilRemovedAsync(access.Ledger, _options.Regions[0].Region, Clock.System, cancel)];
@@ -94,17 +91,15 @@ public sealed class FederationHost : IAsyncDisposable
 
         try
         {
-            // Together: each waits some seconds for requests under way.
-            await Task.WhenAll(_regions.Select(static region => region.CloseHttpAsync())).ConfigureAwait(false);
+            await _regions.CloseHttpAsync().ConfigureAwait(false);
         }
         finally
         {
-            _serving = [];
+            _isServing = false;
             await Disposal.ReverseAsync(_parts).ConfigureAwait(false);
         }
 
         _parts.Clear();
-        _regions.Clear();
     }
 
     private async Task StartPartsAsync(ILoggerFactory loggers, Clock clock, CancellationToken cancel)
@@ -178,6 +173,8 @@ public sealed class FederationHost : IAsyncDisposable
             Clock = clock,
             Loggers = loggers,
             Traces = traces,
+            HoldsFeatureLevel = _options.HoldsFeatureLevel,
+            Demo = _options.IsDemo ? new(_regions) : null,
         };
         if (_options.Witness is not null)
         {
@@ -187,7 +184,7 @@ public sealed class FederationHost : IAsyncDisposable
 
             // A region without roles only reports when the machine's certificate expires.
             await StartRegionsAsync([new(_options.Regions[0], Slot: 0, context)], cancel).ConfigureAwait(false);
-            _serving = [.. _regions];
+            _isServing = true;
             return;
         }
 
@@ -212,16 +209,16 @@ public sealed class FederationHost : IAsyncDisposable
         }
 
         await StartRegionsAsync(contexts, cancel).ConfigureAwait(false);
-        foreach (var region in _regions)
+        foreach (var region in _regions.Running)
         {
             await region.StartControlAsync(cancel).ConfigureAwait(false);
         }
 
-        _serving = [.. _regions];
-        await Task.WhenAll(_regions.Select(region => region.StartRegistryAsync(cancel))).ConfigureAwait(false);
+        _isServing = true;
+        await Task.WhenAll(Regions.Select(region => region.StartRegistryAsync(cancel))).ConfigureAwait(false);
 
         // Update the front ends' view of the registries before this process reports readiness. Otherwise the first requests could be refused.
-        await Task.WhenAll(_regions.Select(region => region.ProbeAsync(cancel))).ConfigureAwait(false);
+        await Task.WhenAll(Regions.Select(region => region.ProbeAsync(cancel))).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -273,21 +270,10 @@ public sealed class FederationHost : IAsyncDisposable
         }
     }
 
-    private async Task StartRegionsAsync(IEnumerable<RegionContext> contexts, CancellationToken cancel)
+    private Task StartRegionsAsync(IReadOnlyList<RegionContext> contexts, CancellationToken cancel)
     {
-        var starting = contexts.Select(region => RegionHost.StartAsync(region, cancel)).ToList();
-        try
-        {
-            await Task.WhenAll(starting).ConfigureAwait(false);
-        }
-        finally
-        {
-            foreach (var region in starting.Where(static s => s.IsCompletedSuccessfully).Select(static s => s.Result))
-            {
-                _regions.Add(region);
-                _parts.Add(region);
-            }
-        }
+        _parts.Add(_regions);
+        return _regions.StartAllAsync(contexts, cancel);
     }
 
     /// <summary>Serves the health and metrics of each region that has a listener for them. It opens first, so that a process that waits for others counts as live.</summary>
@@ -295,7 +281,7 @@ public sealed class FederationHost : IAsyncDisposable
     {
         foreach (var options in _options.Regions.Where(static region => region.Metrics is not null))
         {
-            RegionHost? Find() => Array.Find(_serving, region => region.Region == options.Region);
+            RegionHost? Find() => Regions.FirstOrDefault(region => region.Region == options.Region);
             Own(MetricsEndpoint.Start(options.Metrics!.Bind, () => Find() is { } region ? MetricsOf(region) : null, () => Find() is { } region ? region.NotReadyReason : "starting"));
         }
     }

@@ -43,6 +43,15 @@ public sealed record FederationOptions
     /// <summary>Certificates for mutual TLS between machines; null: connections between them are neither encrypted nor authenticated.</summary>
     public TlsFiles? Tls { get; init; }
 
+    /// <summary>
+    /// This process does not raise the feature levels of the control ledger and the brokers' metadata, so that the previous version can
+    /// still read them.
+    /// </summary>
+    public bool HoldsFeatureLevel { get; init; }
+
+    /// <summary>`fed up`: `fed demo` may stop and start the regions, and the start logs only problems.</summary>
+    internal bool IsDemo { get; init; }
+
     /// <summary>The form of the log lines of `fed run` and `fed up`.</summary>
     public LogFormat LogFormat { get; init; }
 

@@ -37,7 +37,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
 
         if (options.ControlNode is not { } control)
         {
-            var store = ControlStore.Open(folder, options.ControlName, clock, logger);
+            var store = ControlStore.Open(folder, options.ControlName, clock, logger, options.HoldsFeatureLevel);
             try
             {
                 return new(store, FederationSecret.ReadOrCreate(folder));
@@ -85,6 +85,7 @@ internal sealed class LedgerAccess : IAsyncDisposable
                 Folder = folder,
                 Node = isVoter ? options.ControlName : RegionNode.KeyOf(region.Region.Name, options.Node!),
                 Voters = options.ControlQuorum,
+                Raft = new() { RaisesLevel = !options.HoldsFeatureLevel },
                 Secure = tls is null ? null : tls.Connect,
             },
             clock,

@@ -18,7 +18,9 @@ internal static class ServeCommand
     /// <returns>The exit code: 0 stopped, 1 cannot start or a broker has stopped by itself, 2 wrong options.</returns>
     public static async Task<int> RunAsync(string name, FederationOptions options, bool isVerbose, Func<TimeSpan, string> describe, string? heading, CancellationToken cancel)
     {
-        using var loggers = LogLines.CreateLoggers(options.LogFormat, isVerbose);
+        var usual = isVerbose ? LogLevel.Debug : LogLevel.Information;
+        var lowest = options is { IsDemo: true, LogFormat: LogFormat.Text } && !isVerbose ? LogLevel.Warning : usual;
+        using var loggers = LogLines.CreateLoggers(options.LogFormat, () => lowest);
 
         // A log collector reads standard output too, and expects JSON in every line.
         void Print(LogLevel level, string text)
@@ -49,9 +51,15 @@ internal static class ServeCommand
             stop.Cancel();
         }
 
+        void PrintAfterStart(string text)
+        {
+            Print(LogLevel.Information, text);
+            lowest = usual;
+        }
+
         try
         {
-            if (await ServeAsync(options, loggers, describe, text => Print(LogLevel.Information, text), stop.Token).ConfigureAwait(false) is { } failure)
+            if (await ServeAsync(options, loggers, describe, PrintAfterStart, stop.Token).ConfigureAwait(false) is { } failure)
             {
                 // The exit code makes systemd or the container runtime start the process again.
                 Print(LogLevel.Critical, $"{name}: this process has stopped, because {failure}");

@@ -34,8 +34,12 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
 
             if (decision.Records.Any(r => _codec.LevelOf(r) > _machine.Log.Config.Level))
             {
+                var why = _options.Raft.RaisesLevel
+                    ? "another node of the quorum runs a version that cannot read this change: upgrade all nodes first"
+                    : "this change needs a newer feature level, and the level is held: upgrade all nodes, and remove `feature-level: hold`";
+
                 // After an upgrade on a full disk, the new level could not be written yet.
-                return new(LedgerError.Refused, default, null, _refusal ?? "another node of the quorum runs a version that cannot read this change: upgrade all nodes first");
+                return new(LedgerError.Refused, default, null, _refusal ?? why);
             }
 
             proposal = new Proposal(_machine.Epoch, decision.Reply, new(TaskCreationOptions.RunContinuationsAsynchronously));

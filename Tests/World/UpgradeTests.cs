@@ -5,9 +5,7 @@ using Xunit;
 namespace Tests.World;
 
 /// <summary>
-/// Regions of an earlier release are upgraded one after the other, as docs/operate/upgrade.md describes, while applications write and read.
-/// EARLIER_RELEASE names the folder
-/// with that release's Federation.Standalone.dll. <see cref="RegionBrokersTests"/> upgrades the processes of one region.
+/// The processes of an <see cref="EarlierRelease"/> are upgraded one after the other, while applications write and read.
 /// </summary>
 public sealed class UpgradeTests
 {
@@ -17,13 +15,12 @@ public sealed class UpgradeTests
     /// <param name="names">With two regions, the first one is the only control node that votes. Three have a quorum.</param>
     /// <param name="order">The order of the upgrades.</param>
     [Theory]
-    [InlineData("eu us", "us eu")]
-    [InlineData("eu us", "eu us")]
+    [InlineData("eu us", "us eu", Explicit = true)]
+    [InlineData("eu us", "eu us", Explicit = true)]
     [InlineData("eu us ap", "us eu ap")]
     public async Task Regions_with_both_versions_move_topics_and_change_the_ledger_without_losing_a_record(string names, string order)
     {
-        var earlier = Environment.GetEnvironmentVariable("EARLIER_RELEASE");
-        Assert.SkipWhen(earlier is null, "set EARLIER_RELEASE to the programs of the last release");
+        var earlier = EarlierRelease.Programs();
         var regions = names.Split(' ');
         await using var federation = TestFederation.OfSingleMachines(regions);
         foreach (var machine in federation.Machines)
@@ -55,10 +52,7 @@ public sealed class UpgradeTests
             Assert.Equal(0, await machine.StopAsync());
             machine.Programs = null;
             await machine.StartAsync();
-            await Wait.UntilAsync(
-                async () => (await Task.WhenAll(regions.Select(region => federation.FedAsync(region, "status", "-o", "json"))))
-                    .All(static status => !status.Contains("unreachable", StringComparison.Ordinal)),
-                () => federation.Output);
+            await UntilConnectedAsync(federation);
             await federation.FedAsync(upgraded, "topic", "move", Topic, "--to", upgraded);
             home = upgraded;
             foreach (var (region, next) in regions.Zip([.. regions[1..], regions[0]]))
@@ -70,6 +64,67 @@ public sealed class UpgradeTests
         await load.GroupCommitsAsync(() => federation.Output);
         await load.CheckAsync([.. regions.OrderBy(region => region != home).Select(federation.Gateway)]);
     }
+
+    /// <param name="others">The regions beside eu, with one broker each. With two of them, the control ledger has a quorum.</param>
+    /// <param name="brokers">The brokers of eu.</param>
+    [Theory]
+    [InlineData("us", 3)]
+    [InlineData("us ap", 1, Explicit = true)]
+    public async Task While_the_feature_level_is_held_all_processes_can_go_back(string others, int brokers)
+    {
+        var earlier = EarlierRelease.Programs();
+        RegionPlan[] plans = [RegionPlan.Of("eu", brokers, gateways: 1), .. others.Split(' ').Select(RegionPlan.Single)];
+        await using var federation = new TestFederation(plans) { HasTls = false };
+        foreach (var machine in federation.Machines)
+        {
+            machine.Programs = earlier;
+        }
+
+        await federation.StartAsync();
+        await (plans.Length > 2 ? federation.UntilAllVoteAsync() : Task.CompletedTask);
+        await federation.FedAsync("eu", "topic", "create", Topic, "--partitions", $"{Partitions}", "--home", "eu", "--mirror", "us");
+        await using var load = new CheckedLoad(federation.Gateway("us"), Topic, Partitions, perSecond: 50);
+
+        await RestartAllAsync(programs: null, holds: true);
+        Assert.Contains("feature-level-held", await federation.FedAsync("eu", "status", "-o", "json"), StringComparison.Ordinal);
+        await ChangesArriveAsync(federation, "eu", "us", "held");
+        await federation.FedAsync("eu", "topic", "move", Topic, "--to", "us");
+        await load.GroupCommitsAsync(() => federation.Output);
+
+        await RestartAllAsync(earlier, holds: false);
+        await ChangesArriveAsync(federation, "us", "eu", "back");
+        await federation.FedAsync("eu", "topic", "move", Topic, "--to", "eu");
+
+        await RestartAllAsync(programs: null, holds: false);
+        await ChangesArriveAsync(federation, "eu", "us", "upgraded");
+        await load.GroupCommitsAsync(() => federation.Output);
+        await load.CheckAsync([federation.Gateway("eu"), federation.Gateway("us")]);
+
+        async Task RestartAllAsync(string? programs, bool holds)
+        {
+            // The first control node is upgraded last, and goes back first.
+            foreach (var machine in programs is null ? federation.Machines.Reverse() : federation.Machines)
+            {
+                await load.ContinuesAsync(() => federation.Output);
+                Assert.Equal(0, await machine.StopAsync());
+                machine.Programs = programs;
+                machine.Settings.Clear();
+                if (holds)
+                {
+                    machine.Settings["feature-level"] = "hold";
+                }
+
+                await machine.StartAsync();
+            }
+
+            await UntilConnectedAsync(federation);
+        }
+    }
+
+    private static Task UntilConnectedAsync(TestFederation federation) => Wait.UntilAsync(
+        async () => (await Task.WhenAll(federation.Regions.Select(region => federation.FedAsync(region.Name, "status", "-o", "json"))))
+            .All(static status => !status.Contains("unreachable", StringComparison.Ordinal)),
+        () => federation.Output);
 
     /// <summary>Creates a topic, a schema and a committed offset in one region, and waits until another one has them.</summary>
     private static async Task ChangesArriveAsync(TestFederation federation, string from, string to, string name)

@@ -144,6 +144,7 @@ internal sealed partial class ClusterMember : IAsyncDisposable
                     Raft = new Consensus.RaftSettings
                     {
                         Contacts = [.. _others.Select(o => (o.NodeId, $"{o.Host}:{o.Port}"))],
+                        RaisesLevel = !_options.HoldsFeatureLevel,
 
                         // Metadata on the disk may be an older copy.
                         StartWait = !_hadMetadata ? default : SessionTimeout < StartTimeout / 2 ? SessionTimeout : StartTimeout / 2,

@@ -55,7 +55,7 @@ public abstract class MetadataStore : IDisposable
     /// the log cannot be read.
     /// </summary>
     public static MetadataStore Open(string directory, StaticBrokerConfigs configs, Clock clock, ILogger logger) =>
-        SingleBrokerMetadata.Open(directory, configs, clock, logger);
+        SingleBrokerMetadata.Open(directory, configs, clock, logger, holdsLevel: false);
 
     /// <summary>
     /// Decides a command, commits and publishes its changes, then returns the reply. Throws <see cref="IOException"/> if the changes cannot be committed, for

@@ -18,7 +18,7 @@ internal static class SingleBrokerMetadata
     private const long MinGrowthBytes = 256 * 1024;
 
     /// <summary>See <see cref="MetadataStore.Open"/>.</summary>
-    public static QuorumMetadataStore Open(string directory, StaticBrokerConfigs configs, Clock clock, ILogger logger)
+    public static QuorumMetadataStore Open(string directory, StaticBrokerConfigs configs, Clock clock, ILogger logger, bool holdsLevel)
     {
         // The folder above may have other new folders, whose names must be durable too.
         Directory.CreateDirectory(directory);
@@ -32,6 +32,7 @@ internal static class SingleBrokerMetadata
                 Folder = directory,
                 Name = "cluster metadata",
                 MinGrowthBytes = MinGrowthBytes,
+                Raft = new() { RaisesLevel = !holdsLevel },
 
                 // The number in the old file's name is the version of an earlier image.
                 ReplacesOldLogAt = hasOldLog ? ledger.Image.Version + 1 : null,

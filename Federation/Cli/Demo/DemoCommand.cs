@@ -18,8 +18,11 @@ internal static class DemoCommand
         CustomParser = NumberOption.ReadSeconds,
     };
 
-    public static Command Build() => new Command("demo", "Fills a running `fed up` with tenants, schemas, traffic and a few typical mistakes") { Duration }
-        .Does(static (client, parsed, _, cancel) => RunAsync(client, parsed, cancel));
+    public static Command Build() => new Command(
+        "demo", "Fills a running `fed up` with tenants, schemas, traffic and a few typical mistakes")
+    {
+        Duration, OutageCommands.BuildStop(), OutageCommands.BuildStart(),
+    }.Does(static (client, parsed, _, cancel) => RunAsync(client, parsed, cancel));
 
     private static async Task<int> RunAsync(ControlClient client, ParseResult parsed, CancellationToken cancel)
     {

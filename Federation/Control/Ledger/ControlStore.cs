@@ -53,7 +53,12 @@ public sealed class ControlStore : IControlLedger, IDisposable
     /// <see cref="InvalidDataException"/> if the ledger is damaged or has other voters.
     /// </summary>
     /// <param name="node">The node's name, if it creates the ledger.</param>
-    public static ControlStore Open(string folder, string node, Clock clock, ILogger logger)
+    public static ControlStore Open(string folder, string node, Clock clock, ILogger logger) =>
+        Open(folder, node, clock, logger, holdsLevel: false);
+
+    /// <inheritdoc cref="Open(string, string, Clock, ILogger)"/>
+    /// <param name="holdsLevel">Whether an existing ledger keeps its feature level, so that the previous version can still read it.</param>
+    public static ControlStore Open(string folder, string node, Clock clock, ILogger logger, bool holdsLevel)
     {
         Disk.CreateDirectory(folder);
         var log = Path.Combine(Path.GetFullPath(folder), ControlLog.Name);
@@ -69,8 +74,11 @@ public sealed class ControlStore : IControlLedger, IDisposable
             ledger.Return(StoredCopy.Read(folder) ?? ledger.Image);
         }
 
+        var raft = Fetches with { RaisesLevel = !holdsLevel };
+
         // `fed up` may name its regions in another order than before, so the id of the first start counts.
-        var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = moved ?? QuorumOptions.IdOf(node), Raft = Fetches };
+        var id = moved ?? QuorumOptions.IdOf(node);
+        var options = new LedgerOptions { Folder = folder, Name = "control ledger", NodeId = id, Raft = raft };
         var host = Host.Open(options, ledger, new ControlCodec(), NoPeers.Instance, clock, logger);
         try
         {

@@ -20,6 +20,18 @@ public sealed class RegionPeers(Func<IReadOnlyList<RegionAddresses>> regions, Cl
     /// <summary>Adds a region that runs in this process. Its owner disposes it.</summary>
     public void Add(IRegionPeer region) => _local[region.Region] = region;
 
+    /// <summary>Makes a region of this process unreachable, like a machine that is down, until <see cref="Add"/> replaces it.</summary>
+    /// <param name="address">The address of its control node, for messages.</param>
+    /// <param name="reason">The error of each call.</param>
+    /// <returns>What the caller disposes after the region was replaced.</returns>
+    public IDisposable Disconnect(RegionId region, Uri address, string reason)
+    {
+        var channel = new PeerChannel(address, handler => handler.ConnectCallback = (_, _) => throw new IOException(reason));
+        var unreachable = new RemoteRegion(region, channel, clock);
+        Add(unreachable);
+        return unreachable;
+    }
+
     /// <summary>The region's peer; null when no process of the region is known.</summary>
     public IRegionPeer? Find(RegionId region)
     {

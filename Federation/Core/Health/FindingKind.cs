@@ -14,6 +14,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind ClockSkew = new("clock-skew", Severity.Warning, "Correct the wrong clock, for example with NTP.");
     public static readonly FindingKind CertificateExpiring = new("certificate-expiring", Severity.Warning, "Replace the certificate and its key. The process reads them without a restart.");
     public static readonly FindingKind CertificateExpired = CertificateExpiring with { Code = "certificate-expired", Severity = Severity.Critical };
+    public static readonly FindingKind FeatureLevelHeld = new(
+        "feature-level-held", Severity.Notice, "To finish the upgrade, remove `feature-level: hold` from all processes, and restart them.");
     public static readonly FindingKind OlderRegionProblem = new(
         "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 

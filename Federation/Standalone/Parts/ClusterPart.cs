@@ -200,6 +200,7 @@ internal sealed class ClusterPart : IRegionPart
         KeepsEarlierClusterId = clusterId == context.ClusterName,
         Controllers = [.. role.Controllers.Select(static c => new NodeAddress(c.NodeId, c.Address.Host, c.Address.Port))],
         IsOnlyController = role.IsOnlyController,
+        HoldsFeatureLevel = context.Federation.HoldsFeatureLevel,
         RegionSlot = context.Slot,
         FederationSecret = () => context.Federation.Secret,
         NeedsApiProofs = () => context.Ledger.HasApiProofs,

@@ -75,6 +75,12 @@ public sealed record FederationContext
 
     public required ILoggerFactory Loggers { get; init; }
 
+    /// <inheritdoc cref="FederationOptions.HoldsFeatureLevel"/>
+    internal bool HoldsFeatureLevel { get; init; }
+
+    /// <summary>Stops and starts regions for `fed demo`; null unless this process is `fed up`.</summary>
+    internal Up.DemoRoutes? Demo { get; init; }
+
     /// <summary>Sends the spans of this process; null if it records none.</summary>
     internal Telemetry.TraceExport? Traces { get; init; }
 }

@@ -99,6 +99,11 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(new CertificatePart(certificates, context.Clock));
             }
 
+            if (context.Federation.HoldsFeatureLevel)
+            {
+                host.Add(new HeldLevelPart(context.NodeName));
+            }
+
             if (context.Federation.Traces is { } traces)
             {
                 host.Add(new TracesPart(traces));
@@ -147,6 +152,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
             (Find<BridgePart>() is { } bridge ? bridge.Node.Map : (Action<IEndpointRouteBuilder>)BridgeNode.MapAbsent)(server);
             ApiDocument.Map(server, Find<ControlPart>()?.Routes);
             ConsoleRoute.Map(server, _context);
+            _context.Federation.Demo?.Map(server);
         }
     }
 

@@ -160,6 +160,7 @@ internal sealed class RegionFile
             OwnControlNode = controlNodes.Find(node => node.Key == controlName).Value,
             ControlQuorum = controlNodes.Count < MinQuorum ? [] : controlNodes,
             Witness = witness,
+            HoldsFeatureLevel = _root.Choice("feature-level", false, ("auto", false), ("hold", true)),
             Tls = _tls,
             OperatorsFile = operators,
             AdminToken = adminToken,

@@ -38,8 +38,10 @@ internal sealed class LogLines(LogFormat format, Clock clock) : ConsoleFormatter
     ];
 
     /// <summary>The loggers of a process, which write to standard error.</summary>
-    public static ILoggerFactory CreateLoggers(LogFormat format, bool isVerbose) => LoggerFactory.Create(logging => logging
-        .SetMinimumLevel(isVerbose ? LogLevel.Debug : LogLevel.Information)
+    /// <param name="lowest">Returns the lowest level that is written at present.</param>
+    public static ILoggerFactory CreateLoggers(LogFormat format, Func<LogLevel> lowest) => LoggerFactory.Create(logging => logging
+        .AddFilter(level => level >= lowest())
+        .AddFilter("audit", LogLevel.Information)
         .AddFilter("Microsoft", LogLevel.Warning)
         .AddFilter("Grpc", LogLevel.Warning)
         .AddFilter("Yarp", LogLevel.Error)

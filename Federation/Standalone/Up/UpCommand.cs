@@ -15,26 +15,24 @@ internal static class UpCommand
     public const int UsageError = 2;
 
     // More brokers could collide with other ports, and have no benefit on one machine.
-    private const int MaxBrokers = 9;
-    private const int MaxClusters = 9;
+    public const int MaxBrokers = 9;
+    public const int MaxClusters = 9;
 
     private static readonly Option<string> Regions = new("--regions")
     {
-        Description = "The regions, separated by commas",
-        DefaultValueFactory = _ => "eu,us",
+        Description = "The regions, separated by commas (default: eu,us, or those in the data folder)",
     };
 
     private static readonly Option<int> Brokers = new("--brokers")
     {
-        Description = "Brokers in each region's cluster: 1, or 3 to survive the loss of any one",
-        DefaultValueFactory = _ => 1,
+        Description = "Brokers in each region's cluster: 1, or 3 to survive the loss of any one (default: as in the data folder, or 1)",
         CustomParser = NumberOption.Read,
     };
 
     private static readonly Option<int> Clusters = new("--clusters")
     {
-        Description = "Clusters in each region. Those after the first are named as eu-2, and new tenants go to the least loaded one",
-        DefaultValueFactory = _ => 1,
+        Description = "Clusters in each region. Those after the first are named as eu-2, and new tenants go to the least loaded one "
+            + "(default: as in the data folder, or 1)",
         CustomParser = NumberOption.Read,
     };
 
@@ -82,7 +80,8 @@ internal static class UpCommand
 
     private static async Task<int> RunAsync(ParseResult parsed, CancellationToken cancel)
     {
-        if (Read(parsed, out var wrong) is not { } options)
+        var stored = UpFolder.Read(parsed.GetValue(Data)!);
+        if (Read(parsed, stored, out var wrong) is not { } options)
         {
             await Console.Error.WriteLineAsync($"fed up: {wrong}").ConfigureAwait(false);
             return UsageError;
@@ -96,20 +95,23 @@ internal static class UpCommand
             return UsageError;
         }
 
+        var missing = string.Join(' ', stored.OptionsMissingIn(options));
+        var warning = missing.Length == 0 ? "" : $"{Environment.NewLine}warning: a part of this federation is not started: use {missing}";
         return await ServeCommand.RunAsync(
             "fed up",
-            process,
+            process with { IsDemo = true },
             parsed.GetValue(Verbose),
             ready => $"ready in {ready.TotalSeconds:F1} s; data in {options.DataFolder}; flush {options.Flush.ToString().ToLowerInvariant()}; Ctrl+C stops"
                 + $"{Environment.NewLine}console: {UpRegions.ConsoleUrl(options)}",
-            UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected),
+            UpRegions.Table(options, isNarrow: !Console.IsOutputRedirected) + warning,
             cancel).ConfigureAwait(false);
     }
 
-    private static UpOptions? Read(ParseResult parsed, out string wrong)
+    private static UpOptions? Read(ParseResult parsed, UpFolder stored, out string wrong)
     {
         wrong = "";
-        var names = parsed.GetValue(Regions)!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        var names = parsed.GetValue(Regions)?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            ?? [.. stored.DefaultRegions];
         if (names.Length == 0 || names.Length > Kernel.Limits.MaxRegions || names.Distinct().Count() != names.Length)
         {
             wrong = $"--regions takes 1 to {Kernel.Limits.MaxRegions} different names, separated by commas";
@@ -128,14 +130,14 @@ internal static class UpCommand
             return null;
         }
 
-        var brokers = parsed.GetValue(Brokers);
+        var brokers = parsed.GetResult(Brokers) is null ? stored.Brokers : parsed.GetValue(Brokers);
         if (brokers is < 1 or > MaxBrokers)
         {
             wrong = $"--brokers takes 1 to {MaxBrokers}; with 3, the loss of any one is tolerated";
             return null;
         }
 
-        var clusters = parsed.GetValue(Clusters);
+        var clusters = parsed.GetResult(Clusters) is null ? stored.Clusters : parsed.GetValue(Clusters);
         if (clusters is < 1 or > MaxClusters)
         {
             wrong = $"--clusters takes 1 to {MaxClusters}";

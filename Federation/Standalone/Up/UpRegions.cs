@@ -10,14 +10,19 @@ internal static class UpRegions
     public static IReadOnlyList<RegionOptions> Of(UpOptions options) => [.. options.Regions.Select((_, number) => Describe(options, number))];
 
     /// <summary>A table of the endpoints.</summary>
-    /// <param name="isNarrow">Leaves out `http://`, so that the table fits into a terminal of 80 columns. Scripts may expect whole URLs.</param>
+    /// <param name="isNarrow">Leaves out `http://` and the brokers, for a terminal of 80 columns. Scripts may expect both.</param>
     public static string Table(UpOptions options, bool isNarrow)
     {
         string[][] rows =
         [
             ["REGION", "KAFKA (tenant demo)", "BROKER", "HTTP", "SCHEMA REGISTRY"],
-            .. Of(options).Select(r => new[] { r.Region.Name, $"{r.Gateways[0].Listeners[0].Address}", $"{r.Brokers[0].Listeners[0].Address}", Url(r.Http!.Listener), Url(r.Registry!.Listener) }),
+            .. Of(options).Select(r => new[]
+            {
+                r.Region.Name, $"{r.Gateways[0].Listeners[0].Address}", $"{r.Brokers[0].Listeners[0].Address}", Url(r.Http!.Listener),
+                $"{Url(r.Http.Listener)}/registry",
+            }),
         ];
+        rows = isNarrow ? Array.ConvertAll(rows, static string[] (row) => [.. row[..2], .. row[3..]]) : rows;
         return string.Join(Environment.NewLine, rows.Select(row => string.Join("  ", row.Select((cell, at) => cell.PadRight(rows.Max(other => other[at].Length)))).TrimEnd()));
 
         string Url(ListenerOptions listener) => isNarrow ? $"{listener.Address}" : listener.Url.OriginalString;

@@ -27,6 +27,7 @@ public sealed partial class HelpTests
         var run = await Fed.RunAsync();
         Assert.Equal((2, ""), (run.Code, run.Errors));
         Assert.All(["up", "run", "control", "load", "topic", "completion"], command => Assert.Matches($"\n  {command}[ ,]", run.Output));
+        Assert.Matches(@"\nMonitor and troubleshoot:\n  status ", run.Output);
     }
 
     [Fact]

@@ -10,13 +10,14 @@ public sealed class UpTableTests
     [Fact]
     public void They_fit_into_a_terminal() => Assert.Equal(
         """
-        REGION    KAFKA (tenant demo)  BROKER           HTTP             SCHEMA REGISTRY
-        eu        127.0.0.1:11092      127.0.0.1:21092  127.0.0.1:10080  127.0.0.1:10081
-        ap-south  127.0.0.1:11192      127.0.0.1:21192  127.0.0.1:10180  127.0.0.1:10181
+        REGION    KAFKA (tenant demo)  HTTP             SCHEMA REGISTRY
+        eu        127.0.0.1:11092      127.0.0.1:10080  127.0.0.1:10080/registry
+        ap-south  127.0.0.1:11192      127.0.0.1:10180  127.0.0.1:10180/registry
         """.ReplaceLineEndings(),
         Up.UpRegions.Table(Options, isNarrow: true));
 
     [Fact]
     public void Scripts_get_whole_URLs() => Assert.Matches(
-        @"\neu +127.0.0.1:11092 +127.0.0.1:21092 +http://127.0.0.1:10080 +http://127.0.0.1:10081\r?\n", Up.UpRegions.Table(Options, isNarrow: false));
+        @"\neu +127.0.0.1:11092 +127.0.0.1:21092 +http://127.0.0.1:10080 +http://127.0.0.1:10080/registry\r?\n",
+        Up.UpRegions.Table(Options, isNarrow: false));
 }

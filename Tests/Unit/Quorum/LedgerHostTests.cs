@@ -274,6 +274,20 @@ public sealed class LedgerHostTests : IDisposable
     }
 
     [Fact]
+    public async Task While_the_level_is_held_new_records_are_refused_and_the_previous_version_can_return()
+    {
+        Open(level: 1).Dispose();
+        using (var held = Open(level: 2, holds: true))
+        {
+            await held.ExecuteAsync("old");
+            Assert.Contains("the level is held", (await held.ExecuteAsync("NEW")).Message, StringComparison.Ordinal);
+        }
+
+        using var previous = Open(level: 1);
+        Assert.Equal(["old"], previous.Image.All);
+    }
+
+    [Fact]
     public async Task After_an_upgrade_on_a_full_disk_new_records_are_taken_when_there_is_room()
     {
         using (var host = Open(level: 1))
@@ -328,9 +342,10 @@ public sealed class LedgerHostTests : IDisposable
 
     private string[] Logs() => Directory.GetFiles(_folder, "*.log");
 
-    private LedgerHost<string, string, string, Words.State> Open(int node = 0, int level = 1, long minGrowthBytes = 1 << 20, TimeProvider? time = null) =>
+    private LedgerHost<string, string, string, Words.State> Open(
+        int node = 0, int level = 1, long minGrowthBytes = 1 << 20, TimeProvider? time = null, bool holds = false) =>
         LedgerHost<string, string, string, Words.State>.Open(
-            new LedgerOptions { Folder = _folder, NodeId = node, MinGrowthBytes = minGrowthBytes },
+            new LedgerOptions { Folder = _folder, NodeId = node, MinGrowthBytes = minGrowthBytes, Raft = new() { RaisesLevel = !holds } },
             new Words(),
             new Words.Codec(level) { OnWriteImage = FailIfBroken },
             NoPeers.Instance,

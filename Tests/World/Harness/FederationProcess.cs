@@ -20,7 +20,8 @@ internal sealed class FederationProcess : IAsyncDisposable
         Regions = regions;
         _extra = extra;
         DataFolder = Directory.CreateTempSubdirectory("federation-world-").FullName;
-        PortOffset = Ports.Offset([.. regions.SelectMany((_, i) => new[] { 9092, 9093, 19092, 19093, 19094, 19102, 8080, 8081, 8082, 8083, 8084, 18080 }.Select(port => port + (100 * i)))]);
+        int[] ports = [9092, 9093, 19092, 19093, 19094, 19102, 19103, 19104, 8080, 8081, 8082, 8083, 8084, 18080];
+        PortOffset = Ports.Offset([.. regions.SelectMany((_, i) => ports.Select(port => port + (100 * i)))]);
     }
 
     public string[] Regions { get; }

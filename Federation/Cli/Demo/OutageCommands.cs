@@ -1,0 +1,71 @@
+using System.CommandLine;
+using System.Text.Json;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli.Demo;
+
+/// <summary>`fed demo stop` and `fed demo start`: the loss and the return of a region of `fed up`.</summary>
+internal static class OutageCommands
+{
+    public static Command BuildStop() => Build("stop", "Stops a region of `fed up` as if it were lost, to try a failover");
+
+    public static Command BuildStart() => Build("start", "Starts a region again that `fed demo stop` has stopped, with its data");
+
+    private static Command Build(string verb, string description)
+    {
+        var region = new Argument<string>("region") { Description = "The region's name" };
+        return new Command(verb, description) { region }.Does(async (client, parsed, format, cancel) =>
+        {
+            var name = parsed.GetValue(region)!;
+            var (list, _) = await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+            var target = Array.Find(list.Regions, each => each.Name == name)
+                ?? throw new CliException($"'{name}' is not a region here. See `fed region list`.", ExitCode.NotFound);
+
+            // A region cannot confirm its own stop, so another one gets the request.
+            var url = HttpAddress.Parse(CommandTree.UrlOf(parsed));
+            var stopsOwn = verb == "stop" && Uri.TryCreate(target.Http, UriKind.Absolute, out var own) && own.Port == url.Port;
+            var other = stopsOwn ? await FindRunningAsync(list.Regions.Except([target]), cancel).ConfigureAwait(false) : null;
+            using var server = new ControlClient(other is null ? url : new(other));
+            var changed = await ChangeAsync(server, name, verb, cancel).ConfigureAwait(false);
+
+            var text = changed.Ready ? $"{name} runs." : $"{name} is stopped. `fed demo start {name}` starts it again.";
+            text += other is null ? "" : $"{Environment.NewLine}Until then, use another region: export FED_URL={other}";
+            await parsed.InvocationConfiguration.Output.WriteLineAsync(
+                format == Output.Json ? JsonSerializer.Serialize(changed, ControlJson.Default.RegionResource) : text).ConfigureAwait(false);
+            return ExitCode.Ok;
+        });
+    }
+
+    private static async Task<RegionResource> ChangeAsync(ControlClient server, string name, string verb, CancellationToken cancel)
+    {
+        try
+        {
+            var path = $"/demo/regions/{name}/{verb}";
+            return (await server.PostAsync(path, ControlJson.Default.RegionResource, cancel).ConfigureAwait(false)).Value;
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.NotFound)
+        {
+            throw new CliException($"`fed demo {verb}` is only for the HTTP address of `fed up`", ExitCode.Denied);
+        }
+    }
+
+    /// <summary>The HTTP address of the first region that answers; null if none does.</summary>
+    private static async Task<string?> FindRunningAsync(IEnumerable<RegionResource> regions, CancellationToken cancel)
+    {
+        foreach (var region in regions.Where(static each => Uri.TryCreate(each.Http, UriKind.Absolute, out var url) && url.IsLoopback))
+        {
+            try
+            {
+                using var client = new ControlClient(new(region.Http));
+                await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+                return region.Http.TrimEnd('/');
+            }
+            catch (CliException e) when (e.ExitCode == ExitCode.Unreachable)
+            {
+                // This region is stopped too.
+            }
+        }
+
+        return null;
+    }
+}

@@ -12,7 +12,10 @@ internal static class RandomSeed
     /// <param name="variables">Further variables that the run depends on, such as "KILLS=20".</param>
     public static int Choose(int? usual = null, string variables = "")
     {
-        var seed = Environment.GetEnvironmentVariable("SEED") is { Length: > 0 } given ? int.Parse(given, CultureInfo.InvariantCulture) : usual ?? Random.Shared.Next(1, 1_000_000_000);
+        // .ci/long sets FROM_SEED for all tests, because SEED would limit a simulation to one run.
+        var seed = (Environment.GetEnvironmentVariable("SEED") ?? Environment.GetEnvironmentVariable("FROM_SEED")) is { Length: > 0 } given
+            ? int.Parse(given, CultureInfo.InvariantCulture)
+            : usual ?? Random.Shared.Next(1, 1_000_000_000);
         var test = TestContext.Current;
         var project = Assembly.GetExecutingAssembly().GetName().Name!.Replace('.', '/');
         test.TestOutputHelper?.WriteLine(

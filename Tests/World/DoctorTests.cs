@@ -236,7 +236,7 @@ public sealed class DoctorTests : IAsyncDisposable
 [Collection(nameof(ApacheKafka))]
 public sealed class DoctorOnKafkaTests(ApacheKafka kafka)
 {
-    [Fact(Timeout = 900_000, Explicit = true)]
+    [Fact(Timeout = 900_000)]
     public async Task Traffic_sizes_disks_and_findings_need_only_the_kafka_protocol()
     {
         kafka.Need();
@@ -259,5 +259,7 @@ public sealed class DoctorOnKafkaTests(ApacheKafka kafka)
         Assert.Contains("federation_disk_free_bytes{region=\"eu\",broker=\"3\"", metrics, StringComparison.Ordinal);
         var report = await http.GetFromJsonAsync($"{federation.Url("eu")}/v1/doctor", TrafficJson.Default.DoctorReport, TestContext.Current.CancellationToken);
         Assert.Contains(report!.Findings, static finding => finding is { Code: "producer-not-idempotent", Subject.Name: "measured" });
+        var printed = await Run.AsyncToEnd("dotnet", [Run.Fed, "doctor", "--url", federation.Url("eu")], Run.Limit);
+        Assert.Contains("producer-not-idempotent", printed.Output, StringComparison.Ordinal);
     }
 }

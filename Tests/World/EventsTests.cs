@@ -18,7 +18,7 @@ public sealed class EventsTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task No_event_is_missing_after_RabbitMQ_was_down_and_the_control_leader_was_killed_and_commands_are_answered()
     {
         await Run.AsyncOk("dotnet", [Run.Fed, "cert", "--out", _folder, "127.0.0.1"]);

@@ -18,7 +18,7 @@ public sealed class ImportTests : IAsyncDisposable
     private readonly int _port = Ports.Block(2);
     private string? _script;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Clients_keep_their_rights_and_offsets_and_the_cluster_keeps_everything()
     {
         await using var federation = TestFederation.OfSingleMachines("eu", "us");

@@ -10,7 +10,7 @@ namespace Tests.World;
 
 /// <summary>
 /// The regions eu and us each have a cluster of Apache Kafka, and ap has Federation's broker. The steps share them, because Kafka takes long to start. STEP_SECONDS limits each
-/// step (default 600).
+/// step (default 600). Moves under load, other writers and the failover need ALL_STEPS=1.
 /// </summary>
 public sealed class KafkaMirrorsTests : IAsyncDisposable
 {
@@ -30,14 +30,14 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         HasTls = false,
     };
 
-    [Fact(Explicit = true)]
-    public async Task Mirrors_have_the_same_offsets_and_homes_move_and_fail_over()
+    [Fact]
+    public async Task Mirrors_have_the_same_records_at_the_same_offsets()
     {
         await Task.WhenAll(_eu.StartAsync(), _us.StartAsync());
         await _regions.StartAsync();
         Func<Task>[] steps = [MirrorExistingTopicsAsync, FollowOffsetsAndSettingsAsync, MoveUnderLoadAsync, NoticeOtherWritersAsync, FailOverAsync];
         var failures = new List<string>();
-        foreach (var step in steps)
+        foreach (var step in TestSettings.Number("ALL_STEPS", 0) == 1 ? steps : steps[..2])
         {
             var (began, running) = (Stopwatch.GetTimestamp(), Task.Run(step));
             await Task.WhenAny(running, Task.Delay(StepLimit, TestContext.Current.CancellationToken));

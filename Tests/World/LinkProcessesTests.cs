@@ -17,7 +17,7 @@ public sealed class LinkProcessesTests(ITestOutputHelper output) : IAsyncDisposa
     private static readonly HttpClient Http = new() { Timeout = Wait.Limit };
     private readonly TestFederation _federation = new(new RegionPlan("eu", First, "link"), new RegionPlan("us", First, "link", "link"));
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task The_partitions_of_a_lost_link_process_go_to_the_others()
     {
         await _federation.StartAsync();

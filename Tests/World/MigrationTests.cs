@@ -28,7 +28,7 @@ public sealed class MigrationTests : IAsyncDisposable
 
     private List<string[]> Lines => [.. _lines.Concat(File.Exists(PathOf("java")) ? File.ReadAllText(PathOf("java")).Split('\n').SkipLast(1) : []).Select(static line => line.Split(' '))];
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Offsets_stay_the_same_no_record_is_lost_and_no_group_reads_one_again()
     {
         RealParts.Program("java");

@@ -19,7 +19,7 @@ public sealed class RemovalTests
     private const string Subjects = """["s"]""";
     private static readonly HttpClient Http = new();
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task Mirrors_tenants_and_regions_are_removed_and_added_again_without_losing_a_record()
     {
         await using var regions = TestFederation.OfSingleMachines("eu", "us", "ap");

@@ -9,7 +9,7 @@ namespace Tests.World;
 [Collection(nameof(ApacheKafka))]
 public sealed class SeveralClustersTests(ApacheKafka kafka)
 {
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task The_same_gateway_serves_all_clusters_and_the_loss_of_one_affects_only_its_tenant()
     {
         kafka.Need();

@@ -22,8 +22,13 @@ public sealed class StoredDataTests
     /// <summary>The control ledger as a backup, and as a node of a control quorum stores it.</summary>
     private static readonly (string Backup, string Quorum) Copies = ("control.backup", "control-quorum");
 
-    public static TheoryData<string> Formats =>
-        [.. Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz").Select(static file => Path.GetFileName(file)[..^".tar.gz".Length]).Order(StringComparer.Ordinal)];
+    /// <summary>Only .ci/long reads these. CI reads the formats before and after them.</summary>
+    private static readonly string[] Between = ["format-2", "format-2-brokers", "format-3", "format-4", "format-5", "format-6", "format-7"];
+
+    public static IEnumerable<TheoryDataRow<string>> Formats =>
+        Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stored"), "*.tar.gz")
+            .Select(static file => Path.GetFileName(file)[..^".tar.gz".Length]).Order(StringComparer.Ordinal)
+            .Select(static format => new TheoryDataRow<string>(format) { Explicit = Between.Contains(format) });
 
     [Theory]
     [MemberData(nameof(Formats))]
@@ -45,6 +50,25 @@ public sealed class StoredDataTests
         Assert.Equal(0, await federation.StopAsync());
         await federation.StartAsync();
         Assert.Equal(before, await DescribeAsync(federation, size, asked));
+    }
+
+    /// <summary>These archives are from the releases themselves. The script beside them reads everything, and then writes.</summary>
+    [Theory]
+    [InlineData("a2b5186")]
+    [InlineData("0d9d5c4", Explicit = true)]
+    public async Task The_archive_of_a_release_gives_the_lines_that_the_release_gave(string release)
+    {
+        var (stored, python) = (RealParts.SharedFile($"data/stored/{release}"), RealParts.PythonWith("confluent_kafka"));
+        var options = await File.ReadAllTextAsync(Path.Combine(stored, "options"));
+        await using var federation = new FederationProcess(["eu", "us"], options.Trim().Split(' '));
+        await ExtractAsync(Path.Combine(stored, "stopped"), federation);
+        await federation.StartAsync();
+        var read = await Run.AsyncOk(python, [Path.Combine(stored, "..", "dataset.py"), "read", $"{federation.PortOffset}", stored]);
+        var expected = await File.ReadAllLinesAsync(Path.Combine(stored, "expected.jsonl"));
+        var lines = read.TrimEnd().Split('\n');
+        Assert.True(
+            expected.SequenceEqual(lines),
+            $"missing:\n{string.Join('\n', expected.Except(lines))}\nunexpected:\n{string.Join('\n', lines.Except(expected))}");
     }
 
     [Theory]

@@ -13,11 +13,12 @@ public sealed class StreamsTests(ITestOutputHelper output) : IAsyncDisposable
     private const string Totals = "billing-totals";
     private const int Partitions = 3;
     private const int Customers = 20;
-    private readonly TestFederation _federation = new(RegionPlan.Single("us"), RegionPlan.Of("eu"));
+    private static readonly int Brokers = TestSettings.Number("BROKERS", 1);
+    private readonly TestFederation _federation = new(RegionPlan.Single("us"), RegionPlan.Of("eu", Brokers, Math.Min(Brokers, 2)));
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-streams-").FullName;
     private TestTenant _tenant = null!;
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task An_application_that_starts_in_another_region_counts_each_record_there_once()
     {
         RealParts.Program("javac");

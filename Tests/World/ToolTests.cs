@@ -10,7 +10,7 @@ public sealed class ToolTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    [Fact(Explicit = true)]
+    [Fact]
     public async Task The_package_installs_a_program_that_runs_a_region_its_commands_and_load_tests()
     {
         // The folder of the tests has the name of the configuration in which everything was built.

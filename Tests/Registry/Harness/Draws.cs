@@ -9,7 +9,8 @@ namespace Tests.Registry.Harness;
 /// </summary>
 internal static class Draws
 {
-    private static readonly ulong Seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1", CultureInfo.InvariantCulture);
+    private static readonly ulong Seed = ulong.Parse(
+        Environment.GetEnvironmentVariable("SEED") ?? Environment.GetEnvironmentVariable("FROM_SEED") ?? "1", CultureInfo.InvariantCulture);
 
     private static readonly uint? Alone =
         uint.TryParse(Environment.GetEnvironmentVariable("DRAW"), CultureInfo.InvariantCulture, out var draw) ? draw : null;

@@ -18,7 +18,7 @@ public sealed class RegionShareTests(ITestOutputHelper output)
     public void Parts_in_use_never_exceed_the_whole()
     {
         var runs = int.Parse(Environment.GetEnvironmentVariable("RUNS") ?? "300");
-        var seed = ulong.Parse(Environment.GetEnvironmentVariable("SEED") ?? "1");
+        var seed = SeedRuns.Wanted(1).From;
         double highest = 0;
         for (var run = 0; run < runs; run++)
         {

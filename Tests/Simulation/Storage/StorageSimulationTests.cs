@@ -42,7 +42,8 @@ internal static class StorageRuns
     public static (SeedRuns.Result Result, long States) FindFailure(long states, StorageBug bug = StorageBug.None)
     {
         var tried = 0L;
-        var result = SeedRuns.FindFailure(1, int.MaxValue, Run, () => Interlocked.Read(ref tried) >= states);
+        var first = bug == StorageBug.None ? SeedRuns.Wanted(1).From : 1;
+        var result = SeedRuns.FindFailure(first, int.MaxValue, Run, () => Interlocked.Read(ref tried) >= states);
         return (result, tried);
 
         string? Run(ulong seed)

@@ -34,7 +34,8 @@ public class TransactionStorageTests(ITestOutputHelper output)
     private static (string? Failure, long States) FindFailure(long states, TransactionStorageBug bug)
     {
         var tried = 0L;
-        var result = SeedRuns.FindFailure(1, int.MaxValue, Run, () => Interlocked.Read(ref tried) >= states);
+        var first = bug == TransactionStorageBug.None ? SeedRuns.Wanted(1).From : 1;
+        var result = SeedRuns.FindFailure(first, int.MaxValue, Run, () => Interlocked.Read(ref tried) >= states);
         return (result.Failure, tried);
 
         string? Run(ulong seed)

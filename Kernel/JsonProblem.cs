@@ -41,7 +41,8 @@ public static class JsonProblem
         return found switch
         {
             _ when text.Contains("escapable character", StringComparison.Ordinal) => @"write a backslash as \\",
-            _ when text.Contains("within a JSON string", StringComparison.Ordinal) => @"close the quotes, or write a line end as \n and a tab as \t",
+            _ when text.Contains("within a JSON string", StringComparison.Ordinal) =>
+                @"close the quotes, or write a line end as \n and a tab as \t",
             "/" or "#" => "JSON has no comments; remove them",
             "`" => "this is a code fence of Markdown; remove the lines with ```",
             "'" or "0xE2" => "JSON needs straight double quotes (\")",

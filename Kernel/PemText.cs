@@ -19,7 +19,9 @@ public static class PemText
     public static string? WhyNoCertificate(string text) =>
         LabelsOf(text).Contains("CERTIFICATE") ? null : "has no certificate in PEM format; name the file with `BEGIN CERTIFICATE`";
 
-    /// <summary>The first certificate of a text with its key. Throws <see cref="CryptographicException"/> or <see cref="ArgumentException"/>.</summary>
+    /// <summary>
+    /// The first certificate of a text with its key. Throws <see cref="CryptographicException"/> or <see cref="ArgumentException"/>.
+    /// </summary>
     public static X509Certificate2 Open(string certificates, string key) => WhyUnusable(certificates, key) is { } why
         ? throw new CryptographicException($"the file of the certificate {why}")
         : X509Certificate2.CreateFromPem(certificates, key);
@@ -34,7 +36,8 @@ public static class PemText
             var own = chain.FirstOrDefault(certificate => IsPair(certificate, key));
             if (own is not null)
             {
-                return own == chain[0] ? null : $"begins with {chain[0].Subject}, but the key belongs to a later one; move {own.Subject} to the top";
+                return own == chain[0] ? null
+                    : $"begins with {chain[0].Subject}, but the key belongs to a later one; move {own.Subject} to the top";
             }
 
             var algorithm = chain.FirstOrDefault()?.GetKeyAlgorithm() switch
@@ -44,7 +47,8 @@ public static class PemText
                 "1.2.840.113549.1.1.10" => "RSA-PSS",
                 _ => null,
             };
-            return algorithm is null ? null : $"is for an {algorithm} key, and .NET has no TLS with these; create one with ECDSA (P-256) or RSA";
+            return algorithm is null ? null
+                : $"is for an {algorithm} key, and .NET has no TLS with these; create one with ECDSA (P-256) or RSA";
         }
         catch (CryptographicException)
         {

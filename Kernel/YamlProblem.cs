@@ -14,6 +14,7 @@ public static class YamlProblem
             ['`', '`', '`', ..] => "the line is a code fence of Markdown; remove it",
             _ when indentation.Contains('\t') => "the line begins with a tab; write spaces",
             _ when indentation.ContainsAnyExcept(' ') => "the line begins with a non-breaking space; write plain spaces",
+            _ when content.Contains(":\u00A0", StringComparison.Ordinal) => "a non-breaking space follows the colon; write a plain space",
             _ => null,
         };
     }

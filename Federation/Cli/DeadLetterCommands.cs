@@ -16,7 +16,8 @@ internal static class DeadLetterCommands
     private static readonly Option<string?> Group = new("--group") { Description = "Only the dead letters of this group" };
     private static readonly Option<string?> From = new("--from") { Description = "Begin at this PARTITION:OFFSET, and continue with the later partitions" };
 
-    public static Command Build() => new("dlq", "Dead letters of share groups, `fed group park`, Kafka Connect, Kafka Streams, Spring and Quarkus") { List(), Show(), Replay() };
+    public static Command Build() =>
+        new("dlq", "Dead letters of share groups, `fed group park`, Kafka Connect, Kafka Streams, Spring and Quarkus") { List(), Show(), Replay() };
 
     private static Command List()
     {

@@ -27,7 +27,8 @@ public static partial class JsonNumbers
 
         var parts = LooseNotation().Match(text.Trim()).Groups;
         var (whole, fraction) = (parts["whole"].Value, parts["fraction"].Value.TrimEnd('.'));
-        return whole.Length + fraction.Length == 0 ? null : $"{parts["minus"]}{whole.TrimStart('0').PadLeft(1, '0')}{fraction}{parts["power"]}";
+        return whole.Length + fraction.Length == 0 ? null
+            : $"{parts["minus"]}{whole.TrimStart('0').PadLeft(1, '0')}{fraction}{parts["power"]}";
     }
 
     /// <summary>The value of a number; null for other values, and for numbers with too many digits.</summary>

@@ -9,7 +9,7 @@ public sealed class PlainNotation(string alternative)
 {
     private bool? _hasBytes;
 
-    internal string Hint => $"If the input is in Avro's JSON encoding, {alternative}";
+    internal string Hint { get; } = $"If the input is in Avro's JSON encoding, {alternative}";
 
     internal void CheckUnmixed(bool isBytes, Conversion at)
     {

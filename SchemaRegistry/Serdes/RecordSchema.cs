@@ -72,8 +72,12 @@ public sealed class RecordSchema
     public static string? NameOf(SchemaType type, string text) => Parse(0, type, SchemaSource.Of(text)).Name;
 
     /// <summary>The bytes of a key or value, with the schema's id. Throws <see cref="ConversionException"/> if the JSON does not match the schema.</summary>
-    /// <param name="json">For Avro, any form of <see cref="AvroJson"/>; dates and times may also be in ISO 8601. For Protobuf, its JSON mapping.</param>
-    /// <param name="message">A Protobuf message of the schema, or null for its first one. For Avro, a branch of the outermost union.</param>
+    /// <param name="json">
+    /// For Avro, any form of <see cref="AvroJson"/>; dates and times may also be in ISO 8601. For Protobuf, its JSON mapping.
+    /// </param>
+    /// <param name="message">
+    /// A Protobuf message of the schema, or null for its first one. For Avro, a branch of the outermost union.
+    /// </param>
     /// <param name="budget">Counts the work; null for none.</param>
     public byte[] Serialize(JsonElement json, string? message = null, ConversionBudget? budget = null) => Conversion.Run(json, budget, at => _codec.Serialize(Id, json, message, at));
 

@@ -57,7 +57,8 @@ public sealed class SchemaCatalog(RegistryCall call, TimeProvider time)
     /// <param name="subject">See <see cref="ByIdAsync"/>.</param>
     public async ValueTask<RecordSchema> OfAsync(SchemaId id, string? subject, CancellationToken cancel) =>
         (await AskAsync(new(Kind.InRecord, subject, id.Number, Guid: id.Guid), cancel).ConfigureAwait(false)).Schema
-            ?? throw new SchemaLookupException(SchemaLookupFailure.NotFound, $"the schema registry has no schema {id.Number ?? (object)id.Guid}");
+            ?? throw new SchemaLookupException(
+                SchemaLookupFailure.NotFound, $"the schema registry has no schema {id.Number ?? (object)id.Guid}");
 
     private async ValueTask<Found> AskAsync(Question question, CancellationToken cancel)
     {

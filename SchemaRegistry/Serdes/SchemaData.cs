@@ -18,7 +18,9 @@ public sealed class SchemaData
     public static string HeaderOf(string part) => part == "key" ? "__key_schema_id" : "__value_schema_id";
 
     /// <summary>Null if the key or value is null, or names no schema.</summary>
-    /// <param name="header">The header's value; null if there is none. With it, the data has no frame, whatever its first bytes are.</param>
+    /// <param name="header">
+    /// The header's value; null if there is none. With it, the data has no frame, whatever its first bytes are.
+    /// </param>
     public static SchemaData? Of(byte[]? data, byte[]? header)
     {
         // Serializers write a GUID only into the header, and much other data begins with its mark.

@@ -29,7 +29,8 @@ public sealed record V2Answer(IReadOnlyList<OffsetAnswer> Offsets, int? KeySchem
 
 /// <summary>A key or a value for the API v3.</summary>
 public sealed record V3Data(
-    string? Type = null, JsonElement? Data = null, string? Schema = null, int? SchemaId = null, int? SchemaVersion = null, string? Subject = null, string? SubjectNameStrategy = null)
+    string? Type = null, JsonElement? Data = null, string? Schema = null, int? SchemaId = null, int? SchemaVersion = null,
+    string? Subject = null, string? SubjectNameStrategy = null)
 {
     /// <summary>PLAIN: a string for an Avro decimal has its digits, not its bytes. TEXT: also, the data is typed text.</summary>
     public string? Notation { get; init; }

@@ -31,7 +31,8 @@ internal static class JsonInput
         {
             throw bytes.IsEmpty
                 ? ProblemKind.Invalid.Error("the body is empty", 42206)
-                : ProblemKind.Invalid.Error($"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {JsonProblem.Reason(e)}");
+                : ProblemKind.Invalid.Error(
+                    $"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {JsonProblem.Reason(e)}");
         }
     }
 
@@ -94,7 +95,8 @@ internal static class JsonInput
     }
 
     /// <summary>A key or a value with a schema, as it is stored.</summary>
-    public static byte[] Serialize(JsonElement json, string name, RecordSchema schema, ConversionBudget budget, PlainNotation? notation = null)
+    public static byte[] Serialize(
+        JsonElement json, string name, RecordSchema schema, ConversionBudget budget, PlainNotation? notation = null)
     {
         try
         {

@@ -37,7 +37,10 @@ internal static class ConsumeCommand
     public static Command Build()
     {
         Format.CompletionSources.Add(RecordPrinter.Names);
-        var command = new Command("consume", "Prints the records of a topic. Those with a schema are shown as JSON") { Topic, From, Follow, Count, Group, Partitions, Format, Dates, Uncommitted };
+        var command = new Command("consume", "Prints the records of a topic. Those with a schema are shown as JSON")
+        {
+            Topic, From, Follow, Count, Group, Partitions, Format, Dates, Uncommitted,
+        };
         GatewayAccess.AddTo(command);
         return command.RunsOnRecords(RunAsync);
     }
@@ -65,7 +68,8 @@ internal static class ConsumeCommand
         var output = StandardOutput.Open();
         var showsDates = parsed.GetValue(Dates) is { } dates ? dates == "iso" : isTerminal || format == RecordPrinter.Text;
         var style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain;
-        var printer = new RecordPrinter(output, format, isTerminal, topic, new(access.Schemas, topic, say, TimeProvider.System) { Style = style });
+        var printer =
+            new RecordPrinter(output, format, isTerminal, topic, new(access.Schemas, topic, say, TimeProvider.System) { Style = style });
         using var reader = new TopicReader(access, plan, output.Flush, say);
         try
         {

@@ -20,7 +20,10 @@ internal static class ProduceOptions
     private static readonly Option<string[]> Headers = new("--header", "-H") { Description = "A header for all records, as name=value; repeatable" };
     private static readonly Option<int?> Partition = new("--partition", "-p") { Description = "The partition for all records (default: by the key)", CustomParser = NumberOption.ReadIfSaid };
     private static readonly Option<bool> Repartition = new("--repartition") { Description = "Records: choose partitions by the keys, instead of keeping them" };
-    private static readonly Option<string?> Message = new("--message") { Description = "The Protobuf message of the values (default: the first one of the schema), or their record in an Avro union" };
+    private static readonly Option<string?> Message = new("--message")
+    {
+        Description = "The Protobuf message of the values (default: the first one of the schema), or their record in an Avro union",
+    };
     private static readonly Option<string?> Delimiter = new("--delimiter") { Description = "CSV: the character between columns (default: that of the header, one of , ; | and \\t)" };
     private static readonly Option<string[]> Columns = new("--columns") { Description = "CSV: the names of the columns, separated by commas, if the file has no header" };
     private static readonly Option<string[]> Numbers = new("--numbers") { Description = "CSV: the columns that become numbers, separated by commas. Without a schema, others stay strings" };
@@ -29,6 +32,11 @@ internal static class ProduceOptions
     private static readonly Option<string?> DecimalMark = new("--decimal-mark")
     {
         Description = "CSV: the character before a number's fraction, . or , (default: as the column's numbers show)",
+    };
+
+    private static readonly Option<string[]> SkipColumns = new("--skip-columns")
+    {
+        Description = "CSV: the columns to leave out of the value, separated by commas. One of them can still be the key",
     };
 
     private static readonly Option<string[]> Dates = new("--dates")
@@ -42,7 +50,10 @@ internal static class ProduceOptions
         Description = "CSV with a schema: the zone of timestamps that name none, such as UTC, +01:00 or Europe/Oslo",
     };
 
-    private static readonly Option<string[]> Nulls = new("--null") { Description = "CSV: a text that means an empty field, such as N/A; repeatable" };
+    private static readonly Option<string[]> Nulls = new("--null")
+    {
+        Description = "CSV: a text that means an empty field, such as N/A; repeatable",
+    };
 
     private static readonly Option<bool> AvroJson = new("--avro-json")
     {
@@ -56,7 +67,7 @@ internal static class ProduceOptions
     public static Option[] All { get; } =
     [
         Format, Key, KeyField, KeySeparator, Tombstones, Headers, Partition, Repartition, Schema, KeySchema, Message, AvroJson,
-        Delimiter, Columns, Numbers, DecimalMark, Dates, TimeZone, Nulls, SkipLines,
+        Delimiter, Columns, Numbers, DecimalMark, Dates, TimeZone, Nulls, SkipColumns, SkipLines,
     ];
 
     /// <summary>The settings without the schemas, which have to be fetched. Throws <see cref="CliException"/>.</summary>
@@ -81,6 +92,7 @@ internal static class ProduceOptions
             TimeZone = parsed.GetValue(TimeZone) is { } zone ? ZoneOf(zone) : null,
             Nulls = parsed.GetValue(Nulls) ?? [],
             IsAvroJson = parsed.GetValue(AvroJson),
+            SkipColumns = NamesIn(parsed.GetValue(SkipColumns)),
             SkipLines = parsed.GetValue(SkipLines) ?? 0,
         };
         var keys = new[] { settings.Key, settings.KeyField, settings.KeySeparator }.Count(static key => key is not null);
@@ -106,7 +118,8 @@ internal static class ProduceOptions
         var at = text.LastIndexOf('=');
         var form = text[(at + 1)..].ToLowerInvariant();
         return TimeCells.Forms.Contains(form) ? (at < 0 ? null : text[..at], form)
-            : throw new CliException($"--dates {text}: expected FORM or COLUMN=FORM, with {string.Join(", ", TimeCells.Forms)}", ExitCode.Usage);
+            : throw new CliException(
+                $"--dates {text}: expected FORM or COLUMN=FORM, with {string.Join(", ", TimeCells.Forms)}", ExitCode.Usage);
     }
 
     private static TimeZoneInfo ZoneOf(string text)
@@ -117,7 +130,8 @@ internal static class ProduceOptions
         }
 
         return TimeZoneInfo.TryFindSystemTimeZoneById(text, out var zone) ? zone
-            : throw new CliException($"--time-zone {text}: this machine has no such zone. Examples: UTC, +01:00, Europe/Oslo", ExitCode.Usage);
+            : throw new CliException(
+                $"--time-zone {text}: this machine has no such zone. Examples: UTC, +01:00, Europe/Oslo", ExitCode.Usage);
     }
 
     private static string? WithTab(string? text) => text == "\\t" ? "\t" : text;

@@ -19,7 +19,8 @@ internal static class ProduceChange
 
         // A key with other bytes than those of the topic's producers is another key, and has another partition.
         var keySchema = await api.TryGetAsync<int[]>($"/registry/subjects/{topic}-key/versions");
-        (string Name, string Label)[] keyFormats = [("schema", $"Stored with the latest schema of {topic}-key"), ("text", "Text, as it is")];
+        (string Name, string Label)[] keyFormats =
+            [("schema", $"Stored with the latest schema of {topic}-key"), ("text", "Text, as it is")];
         var hasKeySchema = keySchema is not null && form.Choice("key-format", "Format of the key", keyFormats) != "text" && key is not null;
 
         // If the topic has a schema, it is the default: its consumers could not read a plain text.

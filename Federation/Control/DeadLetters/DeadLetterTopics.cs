@@ -13,7 +13,10 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
     /// <summary>A list ends early after so many reads, so that the request ends in time.</summary>
     private const int MaxReadsPerList = 50;
 
-    /// <summary>The topics with dlq or dlt as a word of their name, or with the name that a framework gives them. A federated one is counted in its home.</summary>
+    /// <summary>
+    /// The topics with dlq or dlt as a word of their name, or with the name that a framework gives them. A federated one is counted in its
+    /// home.
+    /// </summary>
     /// <param name="tenant">Null: of all tenants.</param>
     public async Task<DeadLetterTopicList> ListTopicsAsync(string? tenant, CancellationToken cancel)
     {
@@ -123,7 +126,8 @@ internal sealed class DeadLetterTopics(GroupRegions regions)
         return new(partition, record.Offset, record.TimestampMs, source, (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0));
     }
 
-    private static bool IsDeadLetterName(string name) => name.ToLowerInvariant().Split('.', '-', '_').Any(static word => word is "dlq" or "dlt")
+    private static bool IsDeadLetterName(string name) =>
+        name.ToLowerInvariant().Split('.', '-', '_').Any(static word => word is "dlq" or "dlt")
         || name.StartsWith("dead-letter-topic-", StringComparison.Ordinal) || name.Split('.') is ["error", _, _, ..];
 
     private async Task<RecordPage> ReadAsync(FoundTopic topic, int partition, long from, long to, int most, CancellationToken cancel) =>

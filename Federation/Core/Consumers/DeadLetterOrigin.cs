@@ -39,12 +39,16 @@ public sealed record DeadLetterOrigin(string Format, string? Topic, int? Partiti
         new("spring-cloud-stream", "x-", "original-", Group: null, "exception-fqcn", "exception-message")
         {
             IsBinary = true, NeedsTopic = true,
-            Added = ["x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp", "x-exception-", .. SpringCounts],
+            Added =
+                ["x-original-topic", "x-original-partition", "x-original-offset", "x-original-timestamp", "x-exception-", .. SpringCounts],
         },
         new("quarkus", "dead-letter-", "", Group: null, "exception-class-name", "reason") { NeedsTopic = true, Added = QuarkusMarks },
 
         // Each retry puts its headers before the earlier ones, so the last ones name the original topic.
-        new("quarkus-retry", "delayed-retry-", "", Group: null, "exception-class-name", "reason") { NeedsTopic = true, Added = QuarkusMarks },
+        new("quarkus-retry", "delayed-retry-", "", Group: null, "exception-class-name", "reason")
+        {
+            NeedsTopic = true, Added = QuarkusMarks,
+        },
     ];
 
     /// <summary>Null if the headers have none of the formats. If a record was parked several times, the last time counts.</summary>

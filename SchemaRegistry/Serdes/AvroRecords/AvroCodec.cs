@@ -62,7 +62,8 @@ internal sealed class AvroCodec(AvroType root) : IRecordCodec
     }
 
     public IEnumerable<string> FieldsOf(string? message, Conversion at) =>
-        Alternatives(Chosen(message, at)).OfType<AvroRecord>().SelectMany(static record => record.Fields).Select(static field => field.Name);
+        Alternatives(Chosen(message, at)).OfType<AvroRecord>()
+            .SelectMany(static record => record.Fields).Select(static field => field.Name);
 
     private static IEnumerable<AvroType> Alternatives(AvroType type) => type is AvroUnion union ? BranchesOf(union) : [type];
 

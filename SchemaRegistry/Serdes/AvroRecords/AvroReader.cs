@@ -189,7 +189,8 @@ internal sealed class AvroReader(MemoryStream bytes, AvroJson style, JsonOutput 
 
     private void WriteBytes(ReadOnlySpan<byte> value, AvroType type)
     {
-        if (style != AvroJson.Standard && AvroLogicalValues.DecimalOf(type) is { } logical && AvroLogicalValues.TextOf(value, type, logical) is { } number)
+        if (style != AvroJson.Standard && AvroLogicalValues.DecimalOf(type) is { } logical
+            && AvroLogicalValues.TextOf(value, type, logical) is { } number)
         {
             output.Raw(Encoding.ASCII.GetBytes(number));
             return;

@@ -14,7 +14,9 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
 
     private readonly BinaryEncoder _encoder = new(bytes);
 
-    /// <summary>Whether the current value is from the schema. A default is always in Avro's notation, and has the first branch that fits.</summary>
+    /// <summary>
+    /// Whether the current value is from the schema. A default is always in Avro's notation, and has the first branch that fits.
+    /// </summary>
     private bool _isDefault;
 
     /// <summary>Whether a part of the value cannot be in Avro's notation.</summary>
@@ -71,15 +73,11 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
                 _encoder.WriteBoolean(json.GetBoolean());
                 break;
             case ({ Kind: AvroKind.Int }, _) when (JsonNumbers.Integer<int>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
-                if (at.Notation is { } plain && !_isDefault && AvroLogicalValues.TimeOf(type).Kind == TimeKind.Date
-                    && IsoTime.Parse($"{number:0000-00-00}", TimeKind.Date) is not null && IsoTime.ClockOf((Int128)number * IsoTime.Day) is null)
-                {
-                    throw at.Error($"a number for a date counts the days since 1970: write \"{number:0000-00-00}\". {plain.Hint}");
-                }
-
+                CheckUnit(number, type, json);
                 _encoder.WriteInt((int)number);
                 break;
             case ({ Kind: AvroKind.Long }, _) when (JsonNumbers.Integer<long>(json) ?? AvroLogicalValues.NumberOf(json, type, at)) is { } number:
+                CheckUnit(number, type, json);
                 _encoder.WriteLong(number);
                 break;
             case ({ Kind: AvroKind.Float }, _) when JsonNumbers.Floating<float>(json) is { } number:
@@ -135,16 +133,43 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
     private static bool DifferInMeaning(AvroType one, AvroType other) =>
         one is AvroNamed || other is AvroNamed || AvroLogicalType.Of(one) != AvroLogicalType.Of(other);
 
-    /// <summary>Whether a text has a control character, or the first byte of a small negative number. No person types these in an amount.</summary>
+    /// <summary>
+    /// Whether a text has a control character, or the first byte of a small negative number. No person types these in an amount.
+    /// </summary>
     private static bool LooksBinary(string text) =>
-        text is [>= '\xF0', ..] || text.Any(static c => char.IsControl(c) && c is not ('\t' or '\r' or '\n'));
+        text is ['\xFF', ..] || text.Any(static c => char.IsControl(c) && c is not ('\t' or '\r' or '\n'));
+
+    /// <summary>Refuses a person's number for a date or a time that evidently counts something else than its type does.</summary>
+    private void CheckUnit(long number, AvroType type, JsonElement json)
+    {
+        if (at.Notation is not { Hint: var hint } || _isDefault || json.ValueKind != JsonValueKind.Number)
+        {
+            return;
+        }
+
+        var (kind, unit) = AvroLogicalValues.TimeOf(type);
+        if (kind == TimeKind.Date && number >= 1000_00_00 && IsoTime.Parse($"{number:0000-00-00}", kind) is not null)
+        {
+            throw at.Error($"a number for a date counts the days since 1970: write \"{number:0000-00-00}\". {hint}");
+        }
+
+        for (var larger = unit * 1000; kind is TimeKind.Instant or TimeKind.Local && larger <= IsoTime.Second; larger *= 1000)
+        {
+            if (IsoTime.ClockOf((Int128)number * larger) is { Year: >= 2000 and < 2100 })
+            {
+                var (stored, meant) = (IsoTime.Format((Int128)number * unit, kind), IsoTime.Format((Int128)number * larger, kind));
+                throw at.Error($"as a {AvroLogicalType.Of(type)?.Name}, {number} is \"{stored}\". Write that, or \"{meant}\". {hint}");
+            }
+        }
+    }
 
     private byte[]? BytesOf(AvroType type, JsonElement json, bool isNamed)
     {
         var logical = AvroLogicalValues.DecimalOf(type);
         if (json.ValueKind != JsonValueKind.String)
         {
-            return json.ValueKind == JsonValueKind.Number && logical is not null ? AvroLogicalValues.BytesOf(json, type, logical.Value, at) : null;
+            return json.ValueKind == JsonValueKind.Number && logical is not null
+                ? AvroLogicalValues.BytesOf(json, type, logical.Value, at) : null;
         }
 
         var text = json.GetString()!;
@@ -166,6 +191,11 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         var isFromPerson = _isPlain || at.Notation is not null;
         if (raw is not null && AvroLogicalValues.IsEncoded(raw, type, logical.Value) && !(isDoubtful && isFromPerson))
         {
+            if (at.Notation is { } plain && JsonNumbers.FromText(text) is not null)
+            {
+                throw at.Expected("a decimal number without quotes", json, plain.Hint);
+            }
+
             at.Notation?.CheckUnmixed(isBytes: true, at);
             _hasDoubtfulBytes |= isDoubtful;
             return raw;
@@ -205,7 +235,8 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
             else
             {
                 (var wasDefault, _isDefault) = (_isDefault, true);
-                Write(field.Type, field.Default is not null ? defaultOf(field) : throw at.Error("the field is missing, and has no default"));
+                Write(
+                    field.Type, field.Default is not null ? defaultOf(field) : throw at.Error("the field is missing, and has no default"));
                 _isDefault = wasDefault;
             }
 
@@ -243,7 +274,9 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         _encoder.WriteArrayEnd();
     }
 
-    /// <summary>Writes the branch that fits best, unless another one fits as well. If none fits, the error is that of the most likely one.</summary>
+    /// <summary>
+    /// Writes the branch that fits best, unless another one fits as well. If none fits, the error is that of the most likely one.
+    /// </summary>
     private void WriteUnion(AvroUnion union, JsonElement json)
     {
         ConversionException? first = null;

@@ -84,7 +84,8 @@ internal sealed class JsonRules
         var standard = _standardPatterns.GetOrAdd(pattern, static pattern => new(pattern));
         if (standard.Problem is null)
         {
-            return standard.IsFound(text, Spend) ?? throw at.Limit($"the pattern {Conversion.Excerpt(pattern)} needs more work than is allowed");
+            return standard.IsFound(text, Spend)
+                ?? throw at.Limit($"the pattern {Conversion.Excerpt(pattern)} needs more work than is allowed");
         }
 
         // Schemas for Java and Python use more than ECMA-262 has, such as (?i) and \z. The platform matches these in linear time.

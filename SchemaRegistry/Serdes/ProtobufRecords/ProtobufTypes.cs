@@ -111,8 +111,10 @@ internal sealed class ProtobufTypes
     {
         foreach (var message in messages)
         {
-            var entries = message.NestedType.Where(static type => type.Options?.MapEntry == true).Select(static type => type.Name).ToHashSet();
-            foreach (var field in message.Field.Where(field => message.Options?.MapEntry == true || entries.Contains(field.TypeName.Split('.')[^1])))
+            var entries = message.NestedType.Where(static type => type.Options?.MapEntry == true)
+                .Select(static type => type.Name).ToHashSet();
+            foreach (var field in message.Field.Where(
+                field => message.Options?.MapEntry == true || entries.Contains(field.TypeName.Split('.')[^1])))
             {
                 ((field.Options ??= new()).Features ??= new()).MessageEncoding = FeatureSet.Types.MessageEncoding.LengthPrefixed;
             }

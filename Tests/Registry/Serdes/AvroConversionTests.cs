@@ -90,7 +90,8 @@ public class AvroConversionTests
 
         byte[] huge = [0xFE, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F];
         Assert.Contains("more work", ReadError("""{"type":"array","items":"null"}""", huge), StringComparison.Ordinal);
-        Assert.Contains("but 0 are left", ReadError("""{"type":"array","items":"bytes"}""", [2, .. huge]), StringComparison.Ordinal);
+        Assert.Contains(
+            "but 0 are left", ReadError("""{"type":"array","items":"bytes"}""", [2, .. huge]), StringComparison.Ordinal);
         Assert.Contains("nested more than 64", ReadError("""{"type":"record","name":"R","fields":[{"name":"r","type":"R"}]}""", []), StringComparison.Ordinal);
 
         static string ReadError(string text, byte[] data) =>

@@ -21,7 +21,8 @@ public class MeantValueTests
     [InlineData(Optional, """{"bytes":"1"}""", "0.49")]
     [InlineData($$"""{"type":"array","items":{{Money}}}""", """["1.5","10.67"]""", "[1.50,10.67]")]
     [InlineData("""{"type":"fixed","name":"F","size":5,"logicalType":"decimal","precision":10,"scale":2}""", "\"10.67\"", "10.67")]
-    [InlineData($$"""{"type":"record","name":"R","fields":[{"name":"a","type":[{{Money}},"null"],"default":"1"}]}""", "{}", """{"a":0.49}""")]
+    [InlineData($$"""{"type":"record","name":"R","fields":[{"name":"a","type":[{{Money}},"null"],"default":"1"}]}""",
+        "{}", """{"a":0.49}""")]
     [InlineData(Events, """{"id":1,"why":"x"}""", """{"Closed":{"id":1,"why":"x"}}""")]
     [InlineData(Events, """{"Opened":{"id":1}}""", """{"Opened":{"id":1}}""")]
     public void A_value_is_stored_as_it_was_meant(string text, string json, string stored)

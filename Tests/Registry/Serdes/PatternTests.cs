@@ -57,7 +57,10 @@ public class PatternTests
             """;
         var random = new Random(RandomSeed.Choose());
         var cases = Enumerable.Range(0, 5000).Select(_ => new[] { Pick("", "^") + Pattern(3) + Pick("", "$"), Text() }).ToList();
-        var start = new ProcessStartInfo(RealParts.Program("node"), ["-e", Script]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(RealParts.Program("node"), ["-e", Script])
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true,
+        };
         using var node = Process.Start(start)!;
         await node.StandardInput.WriteAsync(JsonSerializer.Serialize(cases));
         node.StandardInput.Close();

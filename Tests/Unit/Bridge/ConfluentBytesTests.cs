@@ -31,7 +31,8 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
             foreach (var data in new[] { text, "null" })
             {
                 var records = $$"""[{"key":{{text}},"value":{{data}}}]""";
-                (await world.Eu.V2Async(topic, format, $$"""{"key_schema_id":{{id}},"value_schema_id":{{id}},"records":{{records}}}""")).Ok();
+                (await world.Eu.V2Async(
+                    topic, format, $$"""{"key_schema_id":{{id}},"value_schema_id":{{id}},"records":{{records}}}""")).Ok();
                 await V3Async(topic, $$$"""{"key":{"data":{{{text}}}},"value":{"data":{{{data}}}}}""");
                 await ProduceAsync(topic, data, "--key-schema", "latest", $"--key={json}");
                 await SubmitAsync(topic, $"{json}", data == "null" ? null : data);
@@ -48,7 +49,8 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
         var (topic, kinds) = (await world.TopicAsync(), await SerializeAsync());
         foreach (var (_, _, _, _, key, value) in kinds)
         {
-            object[] headers = [new { key = "__key_schema_id", value = key.Header }, new { key = "__value_schema_id", value = value.Header }];
+            object[] headers =
+                [new { key = "__key_schema_id", value = key.Header }, new { key = "__value_schema_id", value = value.Header }];
             object[] records = [new { key = key.Framed, value = value.Framed }, new { key = key.Bare, value = value.Bare, headers }];
             (await world.Eu.V2Async(topic, "binary", JsonSerializer.Serialize(new { records }))).Ok();
         }
@@ -69,10 +71,12 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
         const string Sale = """{"amount":"10.67","day":"2026-03-04"}""";
         var topic = await world.TopicAsync();
         var schema = """
-            {"type":"record","name":"Sale","fields":[{"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}},
+            {"type":"record","name":"Sale","fields":[
+            {"name":"amount","type":{"type":"bytes","logicalType":"decimal","precision":18,"scale":2}},
             {"name":"day","type":{"type":"int","logicalType":"date"}}]}
             """;
-        await V3Async(topic, JsonSerializer.Serialize(new { value = new { type = "AVRO", schema, data = new { amount = "\u0004+", day = 20516 } } }));
+        await V3Async(topic, JsonSerializer.Serialize(
+            new { value = new { type = "AVRO", schema, data = new { amount = "\u0004+", day = 20516 } } }));
         await ProduceAsync(topic, Sale);
         await SubmitAsync(topic, "", Sale);
         Assert.Equal(Enumerable.Repeat("""{"amount":10.67,"day":20516}""", 3), await ConsumeAsync(topic, "value"));
@@ -84,7 +88,8 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
     private async Task<List<Kind>> SerializeAsync()
     {
         var clients = Path.Combine(SourceTree.Root, "Tests", "World", "clients");
-        RealParts.Need(Directory.Exists($"{clients}/node_modules/@confluentinc"), "Confluent's serializers (npm ci in Tests/World/clients)");
+        RealParts.Need(
+            Directory.Exists($"{clients}/node_modules/@confluentinc"), "Confluent's serializers (npm ci in Tests/World/clients)");
         string[] arguments = [$"{clients}/registry/serialized.mjs", $"http://127.0.0.1:{world.Port(8081)}", world.NewName("kind")];
         var lines = LinesOf(await Programs.RunAsync(new(RealParts.Program("node"), arguments)));
         return [.. lines.Select(static line => JsonSerializer.Deserialize<Kind>(line, JsonSerializerOptions.Web)!)];
@@ -100,7 +105,8 @@ public sealed class ConfluentBytesTests(BridgeWorld world)
         await Fed.RunProgramAsync("NO_COLOR", "1", "consume", topic, "--format", format, "--url", $"http://127.0.0.1:{world.Port(8080)}"));
 
     private async Task<string[]> StoredAsync(string topic) =>
-        [.. (await world.Eu.ReadAsync(topic, "format=binary")).Ok()["records"]!.AsArray().Select(static one => $"{one!["key"]} {one["value"]}")];
+        [.. (await world.Eu.ReadAsync(topic, "format=binary")).Ok()["records"]!.AsArray()
+            .Select(static one => $"{one!["key"]} {one["value"]}")];
 
     private async Task V3Async(string topic, string record)
     {

@@ -72,6 +72,7 @@ public sealed class TypedInputTests
     [InlineData(Whole, "a.csv", "v\n1.0", "--key-field v", """1={"v":1}""")]
     [InlineData(Day, "a.csv", "V\n20260304", "--key-field v", """2026-03-04={"v":20516}""")]
     [InlineData("\"string\"", "a.csv", "V\n1.0", "--key-field V", """1.0={"v":"1.0"}""")]
+    [InlineData(Whole, "a.csv", "v,id\n1,007", "--key-field id --skip-columns id", """007={"v":1}""")]
     public void Key_and_value_agree(string type, string file, string text, string options, string record) =>
         Assert.Equal([record], Read(RecordOf(type), file, text, options));
 
@@ -84,10 +85,12 @@ public sealed class TypedInputTests
     [InlineData("```json\n{}\n```", "code fence")]
     [InlineData("{'v':1}", "double quotes")]
     public void Wrong_JSON_is_refused_with_the_cause(string text, string cause) =>
-        Assert.Contains(cause, Assert.Throws<CliException>(() => Read(RecordOf(Money), "a.json", text, "")).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            cause, Assert.Throws<CliException>(() => Read(RecordOf(Money), "a.json", text, "")).Message, StringComparison.Ordinal);
 
     [Theory]
-    [InlineData(SchemaType.Json, """{"properties":{"sold_at":{"type":"string","format":"date-time"}}}""", "", """{"sold_at":"1970-01-01T00:01:00Z"}""")]
+    [InlineData(SchemaType.Json, """{"properties":{"sold_at":{"type":"string","format":"date-time"}}}""",
+        "", """{"sold_at":"1970-01-01T00:01:00Z"}""")]
     [InlineData(SchemaType.Protobuf, """
         syntax = "proto3"; import "google/protobuf/timestamp.proto"; message M { google.protobuf.Timestamp sold_at = 1; }
         """, "", """{"soldAt":"1970-01-01T00:01:00Z"}""")]
@@ -95,13 +98,24 @@ public sealed class TypedInputTests
         [{"type":"record","name":"A","fields":[]},{"type":"record","name":"B","fields":[{"name":"soldAt","type":{{Instant}}}]}]
         """, "--schema latest --message B", """{"B":{"soldAt":60000}}""")]
     public void Each_language_gives_columns_their_names_and_times(SchemaType type, string schema, string options, string value) =>
-        Assert.Equal([$"={value}"], Read(RecordSchema.Parse(1, type, SchemaSource.Of(schema)), "a.csv", "Sold At\n60", $"--dates seconds {options}"));
+        Assert.Equal(
+            [$"={value}"], Read(RecordSchema.Parse(1, type, SchemaSource.Of(schema)), "a.csv", "Sold At\n60", $"--dates seconds {options}"));
+
+    [Theory]
+    [InlineData(Whole, "a.csv", "v,Remarks\n1,x", "--skip-columns")]
+    [InlineData(Whole, "a.csv", "Exported today\nv\n1", "--skip-lines")]
+    [InlineData(Day, "a.json", """{"v":20260304}""", "write \"2026-03-04\"")]
+    [InlineData(Instant, "a.json", """{"v":1772625600}""", "or \"2026-03-04T12:00:00Z\"")]
+    [InlineData($"[\"null\",{Money}]", "a.json", """{"v":{"bytes":"10.67"}}""", "without quotes")]
+    public void A_file_that_does_not_fit_gets_a_remedy(string type, string file, string text, string remedy) =>
+        Assert.Contains(remedy, Assert.Throws<CliException>(() => Read(RecordOf(type), file, text, "")).Message, StringComparison.Ordinal);
 
     [Fact]
     public void A_random_cell_gives_a_record_or_an_error_for_the_user()
     {
         var random = new Random(RandomSeed.Choose());
-        string[] pieces = ["0001-01-01", "9999-12-31", " 23:59", "+14:00", "-99", "99999999999", "0", "31", ".", ",", "/", "e", "Mar", " PM", "Z"];
+        string[] pieces =
+            ["0001-01-01", "9999-12-31", " 23:59", "+14:00", "-99", "99999999999", "0", "31", ".", ",", "/", "e", "Mar", " PM", "Z"];
         string[] options = ["", "--dates excel --time-zone +14:00", "--dates days", "--dates nanos", "--dates mdy --time-zone Europe/Oslo"];
         for (var run = 0; run < 1500; run++)
         {
@@ -113,7 +127,8 @@ public sealed class TypedInputTests
     }
 
     private static RecordSchema RecordOf(string type) =>
-        RecordSchema.Parse(1, SchemaType.Avro, SchemaSource.Of($$"""{"type":"record","name":"R","fields":[{"name":"v","type":{{type}}}]}"""));
+        RecordSchema.Parse(
+            1, SchemaType.Avro, SchemaSource.Of($$"""{"type":"record","name":"R","fields":[{"name":"v","type":{{type}}}]}"""));
 
     private static List<string> Cells(string type, string cells, string options) =>
         Read(RecordOf(type), "a.csv", $"sep=;\nv\n{cells.Replace('|', '\n')}\n", options);
@@ -122,6 +137,7 @@ public sealed class TypedInputTests
     {
         var settings = ProduceOptions.Read(ProduceCommand.Build().Parse($"t {options}")) with { FileName = file, ValueSchema = schema };
         return [.. RecordInput.Read(new MemoryStream(Encoding.UTF8.GetBytes(text)), settings).Select(read =>
-            $"{Encoding.UTF8.GetString(read.Record.Key ?? [])}={Encoding.UTF8.GetString(schema.ToJson(read.Record.Value, AvroJson.Plain))}")];
+            $"{Encoding.UTF8.GetString(read.Record.Key ?? [])}="
+            + $"{Encoding.UTF8.GetString(schema.ToJson(read.Record.Value, AvroJson.Plain))}")];
     }
 }

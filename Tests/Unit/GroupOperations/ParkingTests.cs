@@ -133,7 +133,8 @@ public sealed class ParkingTests(RunningRegions regions)
         await regions.CreateAsync($"{origin}-wide", 0, "--partitions 6");
         Headers headers = origin == "unknown" ? []
             : [new Header("__connect.errors.topic", "other"u8.ToArray()), new Header("__connect.errors.partition", "0"u8.ToArray())];
-        var letters = Enumerable.Range(0, 12).Select(n => new Message<string, string> { Key = $"k{n}", Value = "v", Headers = headers }).ToArray();
+        var letters = Enumerable.Range(0, 12)
+            .Select(n => new Message<string, string> { Key = $"k{n}", Value = "v", Headers = headers }).ToArray();
         await regions.WriteAsync($"{origin}-dlq", letters);
         Assert.Equal(
             letters.Select(static letter => $"{Protocol.Wire.Records.KeyPartitioner.PartitionOf(Encoding.UTF8.GetBytes(letter.Key), 6)}"),

@@ -127,8 +127,10 @@ public sealed class TenantFileTests
     [InlineData("tenant: acme\nquotas: {{ limits }}", "f:2: a name is expected before ':'")]
     [InlineData("tenant: acme\nregions: [eu, us\nplan: small\n", "f:")]
     [InlineData("tenant: acme\n  plan: small", "f:2: not valid YAML")]
-    [InlineData("tenant: acme\nplan: small\ntopics:\n  orders:\n    home: eu\n\tpartitions: 3\n", "f:6: not valid YAML: the line begins with a tab")]
+    [InlineData("tenant: acme\nplan: small\ntopics:\n  orders:\n    home: eu\n\tpartitions: 3\n",
+        "f:6: not valid YAML: the line begins with a tab")]
     [InlineData("tenant: acme\nregions: [eu,\n  us]\ntopics:\n\torders: {}\n", "f:5: not valid YAML: the line begins with a tab")]
+    [InlineData("tenant:\u00A0acme\nplan: small\n", "f:1: not valid YAML: a non-breaking space")]
     [InlineData("```yaml\ntenant: acme\n```\n", "f:1: not valid YAML: the line is a code fence")]
     public void A_mistake_has_its_line_and_the_fix(string text, string says)
     {

@@ -32,7 +32,8 @@ public sealed class PemMistakeTests
     private static string CertificateOf(string name, PublicKey key, ECDsa authority)
     {
         var (request, from) = (new CertificateRequest(new($"CN={name}"), key, HashAlgorithmName.SHA256), DateTimeOffset.UnixEpoch);
-        using var certificate = request.Create(new("CN=ca"), X509SignatureGenerator.CreateForECDsa(authority), from, from.AddYears(99), [1]);
+        using var certificate = request.Create(
+            new("CN=ca"), X509SignatureGenerator.CreateForECDsa(authority), from, from.AddYears(99), [1]);
         return certificate.ExportCertificatePem() + "\n";
     }
 }

@@ -17,14 +17,17 @@ internal sealed class CsvValues
     /// <summary>The key's column with the type that the key's own schema gives it; null if the key is a text.</summary>
     private readonly CsvColumn? _typedKey;
     private readonly int _keyIndex;
+    private readonly HashSet<int> _skipped;
+    private readonly string[] _fields;
 
     /// <summary>Throws <see cref="CliException"/> if an option names an unknown column, or would have no effect.</summary>
     public CsvValues(string[] header, string delimiter, InputSettings settings)
     {
-        var fields = settings.ValueSchema?.FieldsOf(settings.Message) ?? [];
+        _fields = settings.ValueSchema?.FieldsOf(settings.Message) ?? [];
         var numbers = settings.Numbers.Select(IndexOf).ToList();
         var dates = settings.Dates.ToLookup(given => IndexOf(given.Column), static given => given.Form);
         _keyIndex = IndexOf(settings.KeyField);
+        _skipped = [.. settings.SkipColumns.Select(IndexOf)];
         _columns = [.. header.Select(ColumnOf)];
         if (_keyIndex >= 0 && settings.KeySchema?.ShapeOf(null) is { } key && !key.Kinds.HasFlag(JsonKinds.String))
         {
@@ -44,13 +47,14 @@ internal sealed class CsvValues
 
         CsvColumn ColumnOf(string column, int index)
         {
-            var name = FieldNames.Find(column, fields) is { } field && !header.Contains(field) ? field : column;
+            var name = FieldNames.Find(column, _fields) is { } field && !header.Contains(field) ? field : column;
             var shape = settings.ValueSchema?.ShapeOf(name, settings.Message) ?? new(JsonKinds.Any);
             shape = numbers.Contains(index) ? shape with { Kinds = JsonKinds.Number | JsonKinds.Null } : shape;
             return new(name, shape, settings, delimiter, DatesOf(index));
         }
 
-        int IndexOf(string? name) => name is null ? -1 : Array.IndexOf(header, FieldNames.Find(name, header) ?? throw NoColumn(name, header));
+        int IndexOf(string? name) =>
+            name is null ? -1 : Array.IndexOf(header, FieldNames.Find(name, header) ?? throw NoColumn(name, header));
     }
 
     /// <summary>A row's value, and its key as a text; null if no column is the key. Throws <see cref="FormatException"/>.</summary>
@@ -62,8 +66,9 @@ internal sealed class CsvValues
             writer.WriteStartObject();
             foreach (var (index, column) in _columns.Index())
             {
-                var value = column.Read(cells[index]);
-                if (value is not null)
+                var isSkipped = _skipped.Contains(index);
+                var value = isSkipped && index != _keyIndex ? null : column.Read(cells[index]);
+                if (value is not null && !isSkipped)
                 {
                     writer.WritePropertyName(column.Name);
                     writer.WriteRawValue(JsonMarshal.GetRawUtf8Value(value.Value), skipInputValidation: true);
@@ -81,6 +86,24 @@ internal sealed class CsvValues
         return (JsonElement.Parse(bytes.WrittenSpan, new() { MaxDepth = Limits.MaxConvertedDepth + 1 }), key);
     }
 
+    /// <summary>The schema's error for a row, with its likely cause in the file.</summary>
+    public string Explain(ConversionException error, string[] cells)
+    {
+        var index = Array.FindIndex(_columns, column => error.Path == $"$.{column.Name}");
+        if (_fields.Length > 0 && !_columns.Any(column => _fields.Contains(column.Name)))
+        {
+            return $"{error.Message}. No column has the name of a field. {CsvInput.TitleHint}; --columns names the columns";
+        }
+
+        if (index >= 0 && FieldNames.Find(_columns[index].Name, _fields) is null)
+        {
+            return $"{error.Message}. --skip-columns leaves a column out";
+        }
+
+        var isEmpty = index >= 0 && string.IsNullOrWhiteSpace(cells[index]);
+        return isEmpty ? $"{error.Message}. The cell is empty; if the row has totals or a note, remove it" : error.Message;
+    }
+
     private static string TextOf(JsonElement? value) => value?.ValueKind switch
     {
         null or JsonValueKind.Null => "",
@@ -89,6 +112,7 @@ internal sealed class CsvValues
     };
 
     private static CliException NoColumn(string name, string[] header) => new(
-        $"there is no column {name}{Spelling.Hint(name, header)}{(Spelling.Nearest(name, header) is null ? $". {CsvInput.TitleHint}" : "")}",
+        $"there is no column {name}{Spelling.Hint(name, header)}"
+        + $"{(Spelling.Nearest(name, header) is null ? $". {CsvInput.TitleHint}" : "")}",
         ExitCode.Usage);
 }

@@ -28,7 +28,8 @@ internal sealed partial record DateText(Int128? Date, Int128? Time, TimeSpan? Of
         var clock = Clock().Match(text);
         var (date, zone) = (clock.Success ? text[..clock.Index] : text, clock.Groups["zone"].Value);
         var read = new DateText(DateOf(date, order), clock.Success ? TimeOf(clock.Groups) : null, OffsetOf(zone));
-        var isComplete = read.Date.HasValue == date.Length > 0 && read.Time.HasValue == clock.Success && read.Offset.HasValue == zone.Length > 0;
+        var isComplete = read.Date.HasValue == date.Length > 0 && read.Time.HasValue == clock.Success
+            && read.Offset.HasValue == zone.Length > 0;
         return isComplete ? read : null;
     }
 
@@ -71,7 +72,8 @@ internal sealed partial record DateText(Int128? Date, Int128? Time, TimeSpan? Of
         if (dayFirst is { } one && monthFirst is { } other && one != other)
         {
             throw new FormatException(
-                $"can be {IsoTime.Format(one, TimeKind.Date)} or {IsoTime.Format(other, TimeKind.Date)}. Choose with --dates dmy or --dates mdy");
+                $"can be {IsoTime.Format(one, TimeKind.Date)} or {IsoTime.Format(other, TimeKind.Date)}. "
+                + "Choose with --dates dmy or --dates mdy");
         }
 
         return Read("d M yy", "M d yy", "d MMM yy", "MMM d yy") is null

@@ -52,7 +52,8 @@ internal static partial class InputFormat
             { Key: not null } when format == Records => "--key",
             { Repartitions: true } when format != Records => "--repartition",
             { SkipLines: > 0 } when format == Raw => "--skip-lines",
-            _ when format != Csv && HasCsvOptions(settings) => "--delimiter, --columns, --numbers, --decimal-mark, --dates, --time-zone or --null",
+            _ when format != Csv && HasCsvOptions(settings) =>
+                "--delimiter, --columns, --skip-columns, --numbers, --decimal-mark, --dates, --time-zone or --null",
             _ => null,
         };
         if (option is not null)
@@ -76,7 +77,8 @@ internal static partial class InputFormat
         }
     }
 
-    private static bool HasCsvOptions(InputSettings settings) => settings is { Delimiter: not null } or { Columns.Length: > 0 } or { Numbers.Length: > 0 }
+    private static bool HasCsvOptions(InputSettings settings) =>
+        settings is { Delimiter: not null } or { Columns.Length: > 0 } or { SkipColumns.Length: > 0 } or { Numbers.Length: > 0 }
         or { DecimalMark: not null } or { Dates.Length: > 0 } or { TimeZone: not null } or { Nulls.Length: > 0 };
 
     [GeneratedRegex(@"^\[\s*\{")]

@@ -31,5 +31,6 @@ internal sealed record InputSettings
     public TimeZoneInfo? TimeZone { get; init; }
     public string[] Nulls { get; init; } = [];
     public bool IsAvroJson { get; init; }
+    public string[] SkipColumns { get; init; } = [];
     public int SkipLines { get; init; }
 }

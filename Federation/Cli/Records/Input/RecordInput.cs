@@ -92,8 +92,7 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
         var values = At(input.Place, () => new CsvValues(csv.Columns, csv.Delimiter, settings));
         while (csv.Read() is var (fields, place))
         {
-            var (value, key) = At(place, () => values.Read(fields));
-            yield return (At(place, () => RecordOf(value, key)), place);
+            yield return (At(place, () => RecordOf(values, fields)), place);
         }
     }
 
@@ -128,13 +127,23 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
         return new(KeyOf(key.ValueKind == JsonValueKind.Number ? JsonElement.Parse(AsStored(key.GetRawText(), value)) : key), value);
     }
 
-    private TopicRecord RecordOf(JsonElement row, string? key)
+    private TopicRecord RecordOf(CsvValues values, string[] cells)
     {
-        var value = ValueOf(row);
-        return new(KeyOf(key is null ? settings.Key : AsStored(key, value)), value);
+        var (row, key) = values.Read(cells);
+        try
+        {
+            var value = ValueOf(row);
+            return new(KeyOf(key is null ? settings.Key : AsStored(key, value)), value);
+        }
+        catch (ConversionException e) when (!e.IsAmbiguous)
+        {
+            throw new FormatException(values.Explain(e, cells));
+        }
     }
 
-    /// <summary>If the schema stores 1.0 or 1e3 as a whole number, the key is that number too. Otherwise one id would have two keys.</summary>
+    /// <summary>
+    /// If the schema stores 1.0 or 1e3 as a whole number, the key is that number too. Otherwise one id would have two keys.
+    /// </summary>
     private string AsStored(string key, byte[]? value)
     {
         if (settings.ValueSchema is not { } schema || IsInteger(key) || !JsonNumbers.IsNumber(key))
@@ -195,7 +204,8 @@ internal sealed class RecordInput(TextInput input, InputSettings settings)
     {
         try
         {
-            return json.ValueKind != JsonValueKind.Null && settings.KeySchema is { } schema ? schema.SerializeFrom(_notation, json) : RecordJson.BytesOf(json);
+            return json.ValueKind != JsonValueKind.Null && settings.KeySchema is { } schema
+                ? schema.SerializeFrom(_notation, json) : RecordJson.BytesOf(json);
         }
         catch (ConversionException e)
         {

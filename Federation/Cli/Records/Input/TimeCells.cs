@@ -27,7 +27,8 @@ internal sealed class TimeCells(string column, FieldShape shape, string? form, T
     /// <summary>The time in ISO 8601, or as a number in the schema's unit.</summary>
     public string Read(string text)
     {
-        var isKept = shape is { KeepsText: true, Time: TimeKind.Instant } && zone is null && IsoTime.Parse(text, TimeKind.Local) is not null;
+        var isKept = shape is { KeepsText: true, Time: TimeKind.Instant } && zone is null
+            && IsoTime.Parse(text, TimeKind.Local) is not null;
         var isStandard = !text.Contains(' ', StringComparison.Ordinal) && text is not [.., 'T', _, _, ':', _, _, 'Z'];
         if (isKept || ((isStandard || shape.NanosPerUnit > 0) && IsoTime.Parse(text, shape.Time) is not null))
         {
@@ -48,7 +49,8 @@ internal sealed class TimeCells(string column, FieldShape shape, string? form, T
 
         // As days, the digits of a date are beyond the year 9999.
         var unit = Units.GetValueOrDefault(form ?? "");
-        var mayBeDigits = unit is 0 or IsoTime.Day && shape.Time != TimeKind.TimeOfDay && text is [not '0', ..] && text.All(char.IsAsciiDigit);
+        var mayBeDigits = unit is 0 or IsoTime.Day && shape.Time != TimeKind.TimeOfDay
+            && text is [not '0', ..] && text.All(char.IsAsciiDigit);
         if (mayBeDigits && DateText.Parse(text, form) is { } compact)
         {
             return Convert(compact);

@@ -3,7 +3,7 @@ using Kernel;
 namespace SchemaRegistry.Core.JsonSchema.Patterns;
 
 /// <summary>
-/// Turns a pattern of ECMA-262 into an automaton. A character is a code point, as with the flag u. As without that flag, any punctuation may
+/// Turns a pattern of ECMA-262 into an automaton. A character is a code point, as with the flag u. As without it, any punctuation may
 /// be escaped, and brackets that begin nothing are characters. Create one for each pattern. Throws <see cref="FormatException"/>.
 /// </summary>
 internal sealed class PatternParser(string pattern)

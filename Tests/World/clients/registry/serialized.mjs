@@ -33,7 +33,8 @@ const kinds = [
   avro({ type: 'array', items: 'int' }, [1, 2]), avro({ type: 'map', values: 'int' }, { a: 1 }), avro(['null', 'string'], 'Oslo'),
   avro([record('Opened', { id: 'int' }), record('Closed', { id: 'int' })], { Closed: { id: 1 } }),
   // Without a frame, this record begins like one: 0, and the id 2.
-  avro(record('City', { a: 'int', b: 'int', c: 'int', d: 'int', e: 'int', city: 'string' }), { a: 0, b: 0, c: 0, d: 0, e: 1, city: 'Oslo' }),
+  avro(record('City', { a: 'int', b: 'int', c: 'int', d: 'int', e: 'int', city: 'string' }),
+      { a: 0, b: 0, c: 0, d: 0, e: 1, city: 'Oslo' }),
   jsonSchema('object', { city: 'Zürich' }), jsonSchema('array', [1, null]), jsonSchema('string', 'Oslo'), jsonSchema('number', 1.5),
   jsonSchema('boolean', true),
   protobuf({ syntax: 'proto2' }), protobuf({ syntax: 'proto3' }), protobuf({ syntax: 'proto3' }, 'Second'),

@@ -83,6 +83,12 @@ public static partial class Limits
     /// <summary>The body of an HTTP request with records, a gRPC message, or one record of a stream. The limit applies before and after decompression.</summary>
     public const int MaxBridgeBodyBytes = 8 * 1024 * 1024;
 
+    /// <summary>What an HTTP or gRPC server receives from a connection before a request asks for it.</summary>
+    public const int MaxHttpReadAheadBytes = 256 * 1024;
+
+    /// <summary>A gRPC message without its records or acknowledgements. A stream keeps this part while it is idle.</summary>
+    public const int MaxBridgeEnvelopeBytes = 32 * 1024;
+
     /// <summary>Records in one HTTP or gRPC request, and in one answer.</summary>
     public const int MaxBridgeRecords = 10_000;
 
@@ -95,7 +101,7 @@ public static partial class Limits
     /// <summary>Combinations of a credential and a client's address for which a gateway keeps producers and connections.</summary>
     public const int MaxBridgeSessions = 10_000;
 
-    /// <summary>Partitions of one cursor. It must fit into a URL, and each server-sent event has one.</summary>
+    /// <summary>Partitions of one cursor. It must fit into a URL, and into the id of a server-sent event.</summary>
     public const int MaxCursorPartitions = 500;
 
     /// <summary>The longest cursor.</summary>
@@ -448,6 +454,9 @@ public static partial class Limits
 
     /// <summary>The path, and the details, of an entry in the audit log. Longer ones are cut, so that a page fits into a message between regions.</summary>
     public const int MaxAuditTextChars = 400;
+
+    /// <summary>How long a file that grants access still counts after it was last seen usable. A program may be replacing it.</summary>
+    public const int UnusableFileGraceMs = 5_000;
 
     /// <summary>Entries on one page of the audit log.</summary>
     public const int MaxAuditPageEntries = 500;

@@ -24,6 +24,9 @@ public sealed record GrpcListener(IPEndPoint Bind)
 
     /// <summary>Whether the certificates that this listener has verified are those of tenants' clients.</summary>
     public bool TakesCertificates { get; init; }
+
+    /// <summary>The networks of the load balancers whose X-Forwarded-For this listener trusts.</summary>
+    public IReadOnlyList<IPNetwork> ProxyNetworks { get; init; } = [];
 }
 
 /// <summary>The configuration of a <see cref="BridgeNode"/>. Clients can sign in only in those ways for which the gateway has a Kafka listener.</summary>

@@ -15,6 +15,10 @@ internal static class DeadLetterCommands
     private static readonly Option<string?> Region = new("--region") { Description = "The region in which to read the topic (default: its home)", CustomParser = RegionNames.Read };
     private static readonly Option<string?> Group = new("--group") { Description = "Only the dead letters of this group" };
     private static readonly Option<string?> From = new("--from") { Description = "Begin at this PARTITION:OFFSET, and continue with the later partitions" };
+    private static readonly Option<string?> Reason = new("--reason")
+    {
+        Description = "Why you use the tenant's records, for its audit log. Operators of the whole federation need one",
+    };
 
     public static Command Build() =>
         new("dlq", "Dead letters of share groups, `fed group park`, Kafka Connect, Kafka Streams, Spring and Quarkus") { List(), Show(), Replay() };
@@ -23,7 +27,7 @@ internal static class DeadLetterCommands
     {
         var topic = new Argument<string?>("topic") { Description = "The dead-letter topic. Without it: the topics that have dlq or dlt in their names", Arity = ArgumentArity.ZeroOrOne };
         var limit = new Option<int?>("--limit") { Description = $"The most dead letters to show (default: {DefaultLimit})", CustomParser = NumberOption.ReadIfSaid };
-        return new Command("list", "The dead letters in a topic, with their origins and reasons") { topic, Tenant, Region, Group, From, limit }.Does(async (client, parsed, format, cancel) =>
+        return new Command("list", "The dead letters in a topic, with their origins and reasons") { topic, Tenant, Region, Group, From, limit, Reason }.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(topic) is not { } name)
             {
@@ -49,7 +53,7 @@ internal static class DeadLetterCommands
     {
         var (topic, position) = (TopicArgument(), new Argument<string>("position") { Description = "PARTITION:OFFSET in this topic" });
         var raw = new Option<bool>("--raw") { Description = "Write only the value's bytes, unchanged, to a file or a pipe" };
-        return new Command("show", "One dead letter, with its key, value and headers") { topic, position, Tenant, Region, raw }.Does(async (client, parsed, format, cancel) =>
+        return new Command("show", "One dead letter, with its key, value and headers") { topic, position, Tenant, Region, raw, Reason }.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(raw) && !Console.IsOutputRedirected)
             {
@@ -89,7 +93,7 @@ internal static class DeadLetterCommands
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show where the records would be written" };
         var replay = new Command("replay", "Writes dead letters to their topics again, where all groups read them. The dead letters stay")
         {
-            topic, positions, Tenant, Region, all, Group, From, to, dryRun,
+            topic, positions, Tenant, Region, all, Group, From, to, dryRun, Reason,
         };
         return replay.Does(async (client, parsed, format, cancel) =>
         {
@@ -183,8 +187,15 @@ internal static class DeadLetterCommands
     private static string PathOf(ParseResult parsed, string topic, string below)
     {
         var path = topic is "" or "." or ".." ? throw new CliException($"'{topic}' is not a topic's name", ExitCode.Usage) : $"/v1/dead-letters/{Uri.EscapeDataString(topic)}{below}";
-        var region = parsed.GetValue(Region) is { } name ? $"{(below.Contains('?', StringComparison.Ordinal) ? '&' : '?')}region={Uri.EscapeDataString(name)}" : "";
-        return ControlClient.OfTenant(path + region, parsed.GetValue(Tenant));
+        foreach (var (name, option) in new[] { ("region", Region), ("reason", Reason) })
+        {
+            if (parsed.GetValue(option) is { } value)
+            {
+                path += $"{(path.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{name}={Uri.EscapeDataString(value)}";
+            }
+        }
+
+        return ControlClient.OfTenant(path, parsed.GetValue(Tenant));
     }
 
     private static string RecordOf(DeadLetterSource? source) =>

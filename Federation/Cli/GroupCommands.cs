@@ -32,7 +32,7 @@ internal static class GroupCommands
 
     /// <summary>Prints a table whose cells may have text that clients have chosen.</summary>
     public static void Print<T>(ParseResult parsed, T value, System.Text.Json.Serialization.Metadata.JsonTypeInfo<T> type, string[] columns, IEnumerable<string[]> rows) =>
-        Output.Print(value, type, CommandTree.FormatOf(parsed), columns, rows.Select(static row => Array.ConvertAll(row, static cell => TerminalText.Of(cell))), parsed.InvocationConfiguration.Output);
+        Output.Print(value, type, CommandTree.FormatOf(parsed), columns, rows, parsed.InvocationConfiguration.Output);
 
     /// <summary>Prints problems, and then remarks, to standard error.</summary>
     public static void Say(ParseResult parsed, IEnumerable<string> notes, params IEnumerable<string> troubles)

@@ -2,6 +2,8 @@ using System.CommandLine;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Federation.Cli.Records;
+using Kernel;
 using Spectre.Console;
 
 namespace Federation.Cli;
@@ -31,6 +33,8 @@ internal static class Output
             return;
         }
 
+        // A tab or a line break in a cell would forge a column or a row.
+        rows = rows.Select(static row => Array.ConvertAll(row, static cell => TerminalText.Of(cell ?? "")));
         if (!IsTerminal(to))
         {
             // A program reads this output line by line, so separate columns by tabs and do not wrap.
@@ -81,7 +85,7 @@ internal static class Output
         PrintUtf8(System.Text.Encoding.UTF8.GetString(stream.GetBuffer(), 0, (int)stream.Length), to);
     }
 
-    /// <summary>Prints JSON or YAML. These are UTF-8, whatever the console's own encoding is.</summary>
+    /// <summary>Prints a document in UTF-8, whatever the console's own encoding is. A file or a pipe gets it unchanged.</summary>
     public static void PrintUtf8(string text, TextWriter to)
     {
         if (to != Console.Out)
@@ -91,7 +95,7 @@ internal static class Output
         }
 
         using var output = Console.OpenStandardOutput();
-        output.Write(System.Text.Encoding.UTF8.GetBytes(text));
+        output.Write(System.Text.Encoding.UTF8.GetBytes(IsTerminal(to) ? ControlCharacters.Escape(text) : text));
     }
 
     /// <summary>Whether the output is a terminal, where colours and aligned columns are useful.</summary>
@@ -106,7 +110,7 @@ internal static class Output
             return;
         }
 
-        AnsiConsole.MarkupLine($"[{colour}]{Markup.Escape(text)}[/]");
+        EscapingWriter.Verbatim(() => AnsiConsole.MarkupLine($"[{colour}]{Markup.Escape(ControlCharacters.Escape(text))}[/]"));
     }
 
     /// <summary>If a table has no rows, tells the user what that means.</summary>

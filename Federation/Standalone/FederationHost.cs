@@ -163,7 +163,8 @@ public sealed class FederationHost : IAsyncDisposable
             Directory = directory,
             Node = _options.Node,
             Tls = tls,
-            Operators = _options.OperatorsFile is null && _options.AdminToken is null ? null : new(_options.OperatorsFile, _options.AdminToken),
+            Operators = _options.OperatorsFile is null && _options.AdminToken is null ? null
+                : new(_options.OperatorsFile, _options.AdminToken, loggers.CreateLogger("control"), clock),
             Audit = audit,
 
             // `fed up` listens on loopback, so all its names are known. Other processes may have any name behind a proxy.

@@ -24,6 +24,9 @@ public sealed class FrameMemory(long limit, FrameMemory? whole = null)
     /// <summary>Bytes that are not in use.</summary>
     public long Left => Math.Max(0, Math.Min(limit - Interlocked.Read(ref _used), whole?.Left ?? long.MaxValue));
 
+    /// <summary>Bytes that are in use. They can exceed the limit.</summary>
+    public long Used => Interlocked.Read(ref _used);
+
     /// <summary>Whether this many bytes are within the limit.</summary>
     public bool CanEverTake(long bytes) => bytes <= limit;
 

@@ -10,7 +10,9 @@ namespace Protocol.Transport;
 /// </summary>
 public sealed partial class TlsClient
 {
-    private readonly WatchedFiles<Loaded> _files;
+    // Each is watched by itself, so that a mistake in the client's certificate does not keep a removed CA trusted.
+    private readonly WatchedFiles<SslStreamCertificateContext>? _own;
+    private readonly WatchedFiles<TrustedAuthorities> _authorities;
     private readonly (bool IsText, string? Authority, string? Certificate, string? Key) _source;
 
     /// <summary>Reads the files. Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
@@ -19,21 +21,24 @@ public sealed partial class TlsClient
     /// <param name="log">Logs an error if changed files cannot be used; null for no log.</param>
     public TlsClient(TlsCertificateFiles? own, string? authority, ILogger? log = null)
     {
-        string[] paths = [.. new[] { own?.Certificate, own?.Key, authority }.OfType<string>()];
         _source = (false, authority, own?.Certificate, own?.Key);
-        _files = new(paths, Read, renewed: null, problem =>
+        _own = own is null ? null : new([own.Certificate, own.Key], () => PemFiles.ReadCertificate(own), renewed: null, Report);
+        _authorities = new(authority is null ? [] : [authority], () => TrustedAuthorities.Read(authority), renewed: null, Report);
+
+        void Report(string problem)
         {
             if (log is not null)
             {
                 LogUnusable(log, problem);
             }
-        });
-
-        Loaded Read() => new(own is null ? null : PemFiles.ReadCertificate(own), TrustedAuthorities.Read(authority));
+        }
     }
 
-    private TlsClient(Loaded loaded, (bool, string?, string?, string?) source) =>
-        (_files, _source) = (new([], () => loaded, renewed: null, static _ => { }), source);
+    private TlsClient(SslStreamCertificateContext? own, TrustedAuthorities authorities, (bool, string?, string?, string?) source)
+    {
+        _own = own is null ? null : new([], () => own, renewed: null, static _ => { });
+        (_authorities, _source) = (new([], () => authorities, renewed: null, static _ => { }), source);
+    }
 
     /// <summary>Uses PEM texts instead of files. Throws <see cref="InvalidDataException"/> with the unusable text and the reason.</summary>
     /// <param name="authority">The CA certificates that must have signed the servers' certificates; null: the operating system's.</param>
@@ -44,7 +49,7 @@ public sealed partial class TlsClient
         var own = certificate is null && key is null ? null
             : PemFiles.Read("the client's certificate", _ => PemFiles.ParseCertificate(certificate ?? "", key ?? "", "its key"));
         var trusted = authority is null ? null : PemFiles.Read("the CA certificate", _ => PemFiles.ParseAuthority(authority));
-        return new(new Loaded(own, new(trusted, authority is null ? null : "the cluster's CA certificates")), (true, authority, certificate, key));
+        return new(own, new(trusted, authority is null ? null : "the cluster's CA certificates"), (true, authority, certificate, key));
     }
 
     public override bool Equals(object? obj) => obj is TlsClient other && _source == other._source;
@@ -57,7 +62,7 @@ public sealed partial class TlsClient
     /// </summary>
     public SslClientAuthenticationOptions CreateOptions(string host)
     {
-        var (own, authorities) = _files.Newest;
+        var (own, authorities) = (_own?.Newest, _authorities.Newest);
         return new()
         {
             TargetHost = host,
@@ -90,6 +95,4 @@ public sealed partial class TlsClient
 
     [LoggerMessage(3, LogLevel.Error, "TLS: the changed files are not used for connections to others: {Problem}")]
     private static partial void LogUnusable(ILogger logger, string problem);
-
-    private sealed record Loaded(SslStreamCertificateContext? Certificate, TrustedAuthorities Authorities);
 }

@@ -28,18 +28,30 @@ public sealed record TlsServerOptions
 
 /// <summary>
 /// A server's certificates. New connections use changed files after at most a second. If the changed files of a certificate are not usable, the server logs an
-/// error and keeps the old certificate. Thread-safe.
+/// error and keeps the old certificate. While the file of the clients' CA is not usable, no client certificate is accepted. Thread-safe.
 /// </summary>
 public sealed partial class TlsServer
 {
     private readonly WatchedFiles<Entry>[] _certificates;
+    private readonly WatchedFiles<TrustedAuthorities>? _clientCa;
+    private readonly bool _requiresClientCertificate;
 
     /// <summary>Reads the files. Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
-    public TlsServer(TlsServerOptions options) => _certificates = [.. options.Certificates.Select(files => new WatchedFiles<Entry>(
-        [.. new[] { files.Certificate, files.Key, options.ClientCa }.OfType<string>()],
-        () => new Entry(files, options),
-        renewed => LogReloaded(options.Logger, renewed.Certificate.Subject, renewed.Certificate.NotAfter),
-        problem => LogUnusable(options.Logger, problem)))];
+    public TlsServer(TlsServerOptions options)
+    {
+        _certificates = [.. options.Certificates.Select(files => new WatchedFiles<Entry>(
+            [files.Certificate, files.Key],
+            () => new Entry(files),
+            renewed => LogReloaded(options.Logger, renewed.Certificate.Subject, renewed.Certificate.NotAfter),
+            problem => LogUnusable(options.Logger, problem)))];
+        _requiresClientCertificate = options.RequiresClientCertificate;
+
+        // It is watched by itself, so that a mistake in the server's certificate does not keep a removed CA trusted.
+        if (options.ClientCa is { } file)
+        {
+            _clientCa = new([file], () => TrustedAuthorities.Read(file), renewed: null, problem => LogNoClientCa(options.Logger, problem));
+        }
+    }
 
     /// <summary>Chooses the options for a client. For servers outside this library, such as Kestrel.</summary>
     public ValueTask<SslServerAuthenticationOptions> SelectAsync(SslStream stream, SslClientHelloInfo hello, CancellationToken cancel) => Select(stream, hello, null, cancel);
@@ -53,7 +65,25 @@ public sealed partial class TlsServer
         var name = hello.ServerName;
         var wildcard = $"*{name[Math.Max(name.IndexOf('.', StringComparison.Ordinal), 0)..]}";
         var chosen = Array.Find(entries, entry => entry.Names.Contains(name)) ?? Array.Find(entries, entry => entry.Names.Contains(wildcard)) ?? entries[0];
-        return new(chosen.Options);
+        var options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = chosen.Context,
+            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            AllowRenegotiation = false,
+            ClientCertificateRequired = _clientCa is not null,
+        };
+        if (_clientCa is not null)
+        {
+            var authorities = _clientCa.Trusted ?? new([], "the file of the clients' CA, which cannot be used");
+            options.CertificateChainPolicy = authorities.CreatePolicy();
+            options.RemoteCertificateValidationCallback = (_, client, chain, errors) =>
+                (client is null && !_requiresClientCertificate) || authorities.CheckClient(client, chain, errors);
+
+            // A resumed session lacks the client's intermediate certificates, so it could not be checked. Clients do a full handshake.
+            options.AllowTlsResume = false;
+        }
+
+        return new(options);
     }
 
     [LoggerMessage(1, LogLevel.Information, "TLS: new certificate of {Subject}, valid until {Until}")]
@@ -62,32 +92,18 @@ public sealed partial class TlsServer
     [LoggerMessage(2, LogLevel.Error, "TLS: the changed files are not used: {Problem}")]
     private static partial void LogUnusable(ILogger logger, string problem);
 
+    [LoggerMessage(4, LogLevel.Error, "TLS: client certificates are refused until this is corrected: {Problem}")]
+    private static partial void LogNoClientCa(ILogger logger, string problem);
+
     private sealed class Entry
     {
         /// <summary>Throws <see cref="InvalidDataException"/> with the unusable file and the reason.</summary>
-        public Entry(TlsCertificateFiles files, TlsServerOptions options)
+        public Entry(TlsCertificateFiles files)
         {
-            var certificate = PemFiles.ReadCertificate(files);
-            Certificate = certificate.TargetCertificate;
+            Context = PemFiles.ReadCertificate(files);
+            Certificate = Context.TargetCertificate;
             Names = PemFiles.Read(files.Certificate, _ => Certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
                 .SelectMany(static names => names.EnumerateDnsNames()).ToHashSet(StringComparer.OrdinalIgnoreCase));
-            Options = new SslServerAuthenticationOptions
-            {
-                ServerCertificateContext = certificate,
-                EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-                AllowRenegotiation = false,
-                ClientCertificateRequired = options.ClientCa is not null,
-            };
-            if (options.ClientCa is { } authority)
-            {
-                var authorities = TrustedAuthorities.Read(authority);
-                Options.CertificateChainPolicy = authorities.CreatePolicy();
-                Options.RemoteCertificateValidationCallback = (_, client, chain, errors) =>
-                    (client is null && !options.RequiresClientCertificate) || authorities.CheckClient(client, chain, errors);
-
-                // A resumed session has the client's certificate without the intermediate ones, so it could not be checked. Clients fall back to a full handshake.
-                Options.AllowTlsResume = false;
-            }
         }
 
         public X509Certificate2 Certificate { get; }
@@ -95,6 +111,6 @@ public sealed partial class TlsServer
         /// <summary>Its host names, some with a wildcard for the first label, as `*.example`.</summary>
         public HashSet<string> Names { get; }
 
-        public SslServerAuthenticationOptions Options { get; }
+        public SslStreamCertificateContext Context { get; }
     }
 }

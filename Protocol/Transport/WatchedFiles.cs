@@ -16,6 +16,8 @@ public sealed class WatchedFiles<T>
     private readonly Lock _gate = new();
     private volatile T _newest;
     private long _checkedAt;
+    private long _usableAt;
+    private volatile string? _problem;
 
     // The files' state when they were read last, and when they were reported as unusable.
     private string _state;
@@ -31,7 +33,7 @@ public sealed class WatchedFiles<T>
     public WatchedFiles(IReadOnlyList<string> paths, Func<T> read, Action<T>? renewed, Action<string> refused, TimeProvider? time = null)
     {
         (_paths, _read, _renewed, _refused, _time) = (paths, read, renewed, refused, time ?? TimeProvider.System);
-        _checkedAt = _time.GetTimestamp();
+        _usableAt = _checkedAt = _time.GetTimestamp();
         _state = ReadState();
         _newest = read();
     }
@@ -50,6 +52,25 @@ public sealed class WatchedFiles<T>
         }
     }
 
+    /// <summary>
+    /// The same for files that grant access; null if they are not usable, after <see cref="Kernel.Limits.UnusableFileGraceMs"/>.
+    /// The change that has damaged them may also have revoked something.
+    /// </summary>
+    public T? Trusted =>
+        Problem is not null && _time.GetElapsedTime(Volatile.Read(ref _usableAt)).TotalMilliseconds > Kernel.Limits.UnusableFileGraceMs
+            ? null
+            : _newest;
+
+    /// <summary>Why the files are not usable now; null if they are.</summary>
+    public string? Problem
+    {
+        get
+        {
+            _ = Newest;
+            return _problem;
+        }
+    }
+
     private bool IsCheckDue => _time.GetElapsedTime(Volatile.Read(ref _checkedAt)) >= CheckInterval;
 
     private void Check()
@@ -65,18 +86,20 @@ public sealed class WatchedFiles<T>
             var state = ReadState();
             if (state == _state)
             {
+                (_usableAt, _problem, _refusedState) = (_checkedAt, null, null);
                 return;
             }
 
             try
             {
                 _newest = _read();
-                _state = state;
+                (_state, _usableAt, _problem, _refusedState) = (state, _checkedAt, null, null);
                 _renewed?.Invoke(_newest);
             }
             catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
             {
                 // A certificate and its key may be replaced one after the other. So try again until they match.
+                _problem = e.Message;
                 if (state != _refusedState)
                 {
                     _refusedState = state;

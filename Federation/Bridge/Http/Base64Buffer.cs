@@ -13,7 +13,7 @@ namespace Federation.Bridge.Http;
 /// <param name="capacity">The size of the request's body.</param>
 internal sealed class Base64Buffer(int capacity) : IDisposable
 {
-    private readonly byte[] _bytes = ArrayPool<byte>.Shared.Rent(capacity);
+    private readonly byte[] _bytes = RequestArrays.Rent(capacity);
     private int _length;
 
     /// <summary>The same as <see cref="JsonInput.Base64"/>. The bytes are valid until this is disposed.</summary>
@@ -30,5 +30,5 @@ internal sealed class Base64Buffer(int capacity) : IDisposable
         return new ReadOnlyMemory<byte>(_bytes, _length - length, length);
     }
 
-    public void Dispose() => ArrayPool<byte>.Shared.Return(_bytes);
+    public void Dispose() => RequestArrays.Return(_bytes);
 }

@@ -29,16 +29,19 @@ internal static class CloudEvents
     /// <summary>Adds a record for each event of a request. Returns false if the request is not one with events.</summary>
     /// <param name="type">The request's media type.</param>
     /// <param name="common">What the request says about its records, apart from their values.</param>
-    public static bool TryAdd(HttpRequest request, string type, ReadOnlyMemory<byte> body, OutgoingRecord common, RecordList records)
+    public static async ValueTask<bool> TryAddAsync(
+        HttpCall call, string type, ReadOnlyMemory<byte> body, OutgoingRecord common, RecordList records)
     {
+        var request = call.Context.Request;
         if (type == Batch)
         {
-            AddBatch(body, common, records);
+            using var document = await call.ParseAsync(body, recordDepth: 1).ConfigureAwait(false);
+            AddBatch(document, common, records);
         }
         else if (type == Structured)
         {
-            using var document = JsonInput.Parse(body);
-            records.Add(RecordOf(common, AttributesOf(document.RootElement), body, [Header(ContentType, request.ContentType!)]));
+            using var document = await call.ParseAsync(body, recordDepth: 0).ConfigureAwait(false);
+            records.Add(RecordOf(common, AttributesOf(document.Root), body, [Header(ContentType, request.ContentType!)]));
         }
         else if (type.StartsWith(AnyStructured, StringComparison.Ordinal))
         {
@@ -79,12 +82,11 @@ internal static class CloudEvents
         return Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : throw ProblemKind.Invalid.Error($"the header {Problem.Quote(name)} is not UTF-8 after percent-decoding");
     }
 
-    private static void AddBatch(ReadOnlyMemory<byte> body, OutgoingRecord common, RecordList records)
+    private static void AddBatch(JsonBody document, OutgoingRecord common, RecordList records)
     {
-        using var document = JsonInput.Parse(body);
-        var events = document.RootElement.ValueKind == JsonValueKind.Array ? document.RootElement : throw JsonInput.Expected("a batch of events", "an array", document.RootElement);
+        var events = document.Root.ValueKind == JsonValueKind.Array ? document.Root : throw JsonInput.Expected("a batch of events", "an array", document.Root);
         Write.CheckCount(Math.Max(1, events.GetArrayLength()));
-        foreach (var one in events.EnumerateArray())
+        foreach (var one in document.Records(events))
         {
             try
             {

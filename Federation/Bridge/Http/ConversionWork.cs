@@ -33,3 +33,9 @@ internal sealed class ConversionWork(BridgeOptions options)
         (Budget, _since) = (new(options.ConversionSteps), options.Clock.Monotonic);
     }
 }
+
+/// <summary>The right to convert records with schemas. Dispose it once.</summary>
+internal readonly struct ConversionTurn(SemaphoreSlim? turns) : IDisposable
+{
+    public void Dispose() => turns?.Release();
+}

@@ -5,23 +5,41 @@ using System.Text.Json;
 using Federation.Bridge.Reading;
 using Federation.Bridge.Sessions;
 using Kernel;
+using Kernel.Machines;
 using Microsoft.AspNetCore.Http;
 
 namespace Federation.Bridge.Http;
 
 /// <summary>
-/// Streams records as server-sent events. The id of each event is the cursor after it, so a client that connects again, to any region, misses nothing and gets nothing twice.
+/// Streams records as server-sent events. The id of an event is the cursor after it, so a client that connects again, to any region, misses
+/// nothing. A long cursor would be most of the stream, so only some events have one; after a broken connection, the others arrive again.
 /// One for each request.
 /// </summary>
 internal sealed class EventStream(HttpCall call, ReadQuery query)
 {
+    /// <summary>Every event has an id if the cursor has at most this many partitions.</summary>
+    private const int FewPartitions = 32;
+
+    /// <summary>Otherwise, this many bytes of records pay for one byte of an id.</summary>
+    private const int BytesPerIdByte = 8;
+
     /// <summary>Proxies close connections that are silent for much longer.</summary>
     private static readonly TimeSpan KeepAlive = TimeSpan.FromSeconds(15);
+
+    /// <summary>Records are followed by a cursor after at most this time.</summary>
+    private static readonly TimeSpan IdInterval = TimeSpan.FromSeconds(1);
 
     private readonly RecordJson _records = new(call, query.Format, query.ShowsDates);
     private readonly PipeWriter _body = call.Context.Response.BodyWriter;
     private Utf8JsonWriter? _json;
     private string? _lastId;
+    private Instant? _lastIdAt;
+    private long _bytesSinceId;
+
+    // The position after the last record, if its event had no id.
+    private Cursor? _unsent;
+
+    private bool IsIdOld => _lastIdAt is not { } at || call.Session.Clock.Monotonic - at >= IdInterval;
 
     public static bool IsWanted(HttpRequest request) => request.Headers.Accept.Any(static types => types?.Contains(MediaTypes.Events, StringComparison.OrdinalIgnoreCase) == true);
 
@@ -41,9 +59,10 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
 
     public async Task RunAsync(CancellationToken cancel)
     {
+        TopicReader? reader = null;
         try
         {
-            var reader = await TopicReader.OpenAsync(call.Session, query.Options, cancel).ConfigureAwait(false);
+            reader = await TopicReader.OpenAsync(call.Session, query.Options, cancel).ConfigureAwait(false);
             if (reader.Cursor.IsDone && call.Header("Last-Event-ID") is not null)
             {
                 // After this status, browsers do not connect again.
@@ -64,6 +83,11 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
         }
         catch (Exception e) when (e is ProblemException or OperationCanceledException && call.HasBegun && !call.Aborted.IsCancellationRequested)
         {
+            if (_unsent is { } position)
+            {
+                WriteCursor("position", reader!.TextOf(position));
+            }
+
             End(call, call.Services.ProblemOf(e));
         }
         finally
@@ -81,9 +105,19 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
         return json;
     }
 
-    private TimeSpan NextWait() => call.ExpiresMs - call.Session.Clock.WallMs is not { } leftMs ? KeepAlive
-        : leftMs > 0 ? TimeSpan.FromMilliseconds(Math.Min(leftMs, KeepAlive.TotalMilliseconds))
-        : throw ReadTickets.Expired();
+    private TimeSpan NextWait()
+    {
+        var leftMs = call.ExpiresMs - call.Session.Clock.WallMs ?? long.MaxValue;
+        var wait = _unsent is null ? KeepAlive : IdInterval;
+        return leftMs > 0 ? TimeSpan.FromMilliseconds(Math.Min(leftMs, wait.TotalMilliseconds)) : throw ReadTickets.Expired();
+    }
+
+    private bool NeedsId(Cursor cursor, bool endsPage)
+    {
+        // A stream is usually interrupted between two pages, so an id is worth more at the end of one.
+        var isPaidFor = _bytesSinceId >= _lastId!.Length * (endsPage ? BytesPerIdByte / 2 : BytesPerIdByte);
+        return query.HasAllIds || cursor.Positions.Count <= FewPartitions || isPaidFor || (endsPage && IsIdOld);
+    }
 
     private async Task SendAsync(TopicReader reader, Page page, CancellationToken cancel)
     {
@@ -104,17 +138,21 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
 
             cursor.Move(record.Partition, record.Offset + 1, record.Epoch);
             var isLast = ReferenceEquals(record, page.Records[^1]);
-            _records.Write(Begin(name: null, reader.TextOf(isLast ? reader.Cursor : cursor)), record);
+            var id = NeedsId(cursor, isLast) ? reader.TextOf(isLast ? reader.Cursor : cursor) : null;
+            await _records.WriteAsync(Begin(name: null, id), record).ConfigureAwait(false);
             EndEvent();
+            _bytesSinceId += _json!.BytesCommitted;
+            _unsent = id is null ? cursor : null;
+            _lastIdAt = id is null ? _lastIdAt : call.Session.Clock.Monotonic;
             if (_body.UnflushedBytes >= ReadRoute.PartBytes)
             {
-                await call.FlushAsync().ConfigureAwait(false);
+                await call.FlushAsync(page).ConfigureAwait(false);
             }
         }
 
         // The cursor also moves without records, past transaction markers and aborted records.
         var next = reader.TextOf(reader.Cursor);
-        if (reader.Cursor.IsDone || next != _lastId)
+        if (reader.Cursor.IsDone || (page.Records.Count == 0 && next != _lastId))
         {
             WriteCursor(reader.Cursor.IsDone ? "end" : "position", next);
         }
@@ -136,11 +174,16 @@ internal sealed class EventStream(HttpCall call, ReadQuery query)
     }
 
     /// <param name="name">Null for a record.</param>
-    private Utf8JsonWriter Begin(string? name, string id)
+    /// <param name="id">Null: the client keeps the last one.</param>
+    private Utf8JsonWriter Begin(string? name, string? id)
     {
         _json ??= Open(call);
-        _lastId = id;
-        Encoding.UTF8.GetBytes($"{(name is null ? "" : $"event: {name}\n")}id: {id}\ndata: ", _body);
+        if (id is not null)
+        {
+            (_lastId, _bytesSinceId, _unsent) = (id, 0, null);
+        }
+
+        Encoding.UTF8.GetBytes($"{(name is null ? "" : $"event: {name}\n")}{(id is null ? "" : $"id: {id}\n")}data: ", _body);
         _json.Reset();
         return _json;
     }

@@ -109,6 +109,27 @@ internal sealed class HttpCall(HttpContext context, BridgeServices services, str
         : words.Contains(text) ? text
         : throw ProblemKind.Invalid.Error($"{name} is {Problem.Quote(text)}; write {string.Join(" or ", words)}");
 
+    /// <inheritdoc cref="JsonBody.ParseAsync"/>
+    public ValueTask<JsonBody> ParseAsync(ReadOnlyMemory<byte> body, int recordDepth) =>
+        JsonBody.ParseAsync(body, recordDepth, Session.NewAllowance(), Session.Share.Memory.Headroom, Aborted);
+
+    /// <summary>Waits for one of the tenant's <see cref="TenantShare.ConversionTurns"/>, if the records have schemas.</summary>
+    public async ValueTask<ConversionTurn> TakeTurnAsync(bool hasSchemas)
+    {
+        var turns = hasSchemas ? Session.Share.ConversionTurns : null;
+        await (turns?.WaitAsync(Aborted) ?? Task.CompletedTask).ConfigureAwait(false);
+        return new(turns);
+    }
+
+    /// <summary>Sends what is written of a page. With a schema, that can be far more than the page has reserved.</summary>
+    public ValueTask FlushAsync(Reading.Page page)
+    {
+        var body = context.Response.BodyWriter;
+        return body.CanGetUnflushedBytes && page.Memory?.TryGrow(body.UnflushedBytes) == false
+            ? throw new ConnectionAbortedException(Allowance.NoMemory.Message)
+            : FlushAsync();
+    }
+
     /// <summary>Begins the answer. Flush the writer before <see cref="FlushAsync"/>, and dispose it.</summary>
     /// <param name="failure">The problem that gives the status; null for success.</param>
     public Utf8JsonWriter Begin(Problem? failure = null, string? mediaType = null)

@@ -60,6 +60,7 @@ internal sealed class HttpDoor(BridgeServices services)
             call.CheckQuery(route.Parameters);
             using var session = route.IsPublic ? null : await services.Sessions.EnterAsync(CallerOf(call, route)).ConfigureAwait(false);
             call.Session = session!;
+            using var open = session?.OpenCall(context.Request.ContentLength ?? (HttpMethods.IsGet(route.Method) ? 0 : long.MaxValue));
             await route.Serve(call).ConfigureAwait(false);
         }
         catch (Exception e) when (context.RequestAborted.IsCancellationRequested || e is ConnectionResetException or ConnectionAbortedException)

@@ -11,11 +11,13 @@ namespace Federation.Bridge.Http;
 /// <summary>Reads the JSON of requests. Pure. Members throw <see cref="ProblemException"/> with the name of what is wrong.</summary>
 internal static class JsonInput
 {
+    public const int MaxDepth = Limits.MaxConvertedDepth + EnvelopeDepth;
+
     /// <summary>The levels of a request around a key or a value.</summary>
     private const int EnvelopeDepth = 4;
 
-    /// <summary>The document uses the bytes until it is disposed.</summary>
-    public static JsonDocument Parse(ReadOnlyMemory<byte> bytes)
+    /// <summary>A body without its byte-order mark.</summary>
+    public static ReadOnlyMemory<byte> Utf8Of(ReadOnlyMemory<byte> bytes)
     {
         bytes = bytes.Span.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes;
         if (bytes.Span is [0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [0, _, ..] or [_, 0, ..] || !Utf8.IsValid(bytes.Span))
@@ -23,18 +25,25 @@ internal static class JsonInput
             throw ProblemKind.Invalid.Error("the body is not in UTF-8; it may be in UTF-16 or in a Windows code page, or compressed without Content-Encoding");
         }
 
+        return bytes;
+    }
+
+    /// <summary>The document uses the bytes until it is disposed. Requests use <see cref="JsonBody"/>, which counts its memory.</summary>
+    public static JsonDocument Parse(ReadOnlyMemory<byte> bytes)
+    {
+        bytes = Utf8Of(bytes);
         try
         {
-            return JsonDocument.Parse(bytes, new() { MaxDepth = Limits.MaxConvertedDepth + EnvelopeDepth });
+            return JsonDocument.Parse(bytes, new() { MaxDepth = MaxDepth });
         }
         catch (JsonException e)
         {
-            throw bytes.IsEmpty
-                ? ProblemKind.Invalid.Error("the body is empty", 42206)
-                : ProblemKind.Invalid.Error(
-                    $"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {JsonProblem.Reason(e)}");
+            throw bytes.IsEmpty ? ProblemKind.Invalid.Error("the body is empty", 42206) : Malformed(e);
         }
     }
+
+    public static ProblemException Malformed(JsonException e) => ProblemKind.Invalid.Error(
+        $"the JSON is malformed in line {e.LineNumber + 1} at byte {e.BytePositionInLine + 1}: {JsonProblem.Reason(e)}");
 
     /// <summary>The members of an object, with their names.</summary>
     public static IEnumerable<(string Name, JsonElement Value)> Members(JsonElement json, string what)

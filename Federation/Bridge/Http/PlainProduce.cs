@@ -37,8 +37,8 @@ internal static class PlainProduce
             throw ProblemKind.Invalid.Error("a tombstone has no body");
         }
 
-        using var list = new RecordList(call.Session.NewAllowance());
-        if (!CloudEvents.TryAdd(call.Context.Request, type, body.Bytes, common, list))
+        using var list = new RecordList(call.Session.NewAllowance(), body.Bytes.Length);
+        if (!await CloudEvents.TryAddAsync(call, type, body.Bytes, common, list).ConfigureAwait(false))
         {
             list.Add(isTombstone ? common : common with { Value = body.Bytes });
         }

@@ -13,6 +13,9 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
     private const string LastEventHeader = "Last-Event-ID";
     private const int MaxWaitSeconds = 50;
 
+    /// <summary>Whether each event of a stream has its cursor as its id, however long that is.</summary>
+    public bool HasAllIds { get; init; }
+
     public static IReadOnlyList<RouteParameter> Parameters { get; } =
     [
         new("from", "earliest (the default), latest, an offset, a time such as 2026-01-31T12:00:00Z, or a cursor"),
@@ -24,6 +27,7 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
         new("wait", $"Seconds to wait for a first record: 0 by default, at most {MaxWaitSeconds}"),
         new("until", "end: the cursor stops where the partitions end now"),
         new("isolation", "read_committed (the default) or read_uncommitted"),
+        new("ids", "all: each event of a stream has a cursor as its id. By default, only some have one if there are many partitions"),
         new(Ticket, "A ticket, instead of a credential"),
         new(LastEventHeader, "A cursor. It takes the place of from", IsHeader: true),
     ];
@@ -53,6 +57,7 @@ internal sealed record ReadQuery(ReadOptions Options, RecordFormat Format, long?
         return new(options, format, limit, TimeSpan.FromSeconds(call.Number("wait", 0, MaxWaitSeconds) ?? 0), isStream)
         {
             ShowsDates = call.Word("dates", "number", "iso") == "iso",
+            HasAllIds = call.Word("ids", "all") is not null,
         };
     }
 

@@ -34,12 +34,12 @@ internal static class ReadRoute
             var (sent, count) = (0L, 0);
             while (count < page.Records.Count && !call.Conversions.Budget.IsUsedUp)
             {
-                records.Write(json, page.Records[count++]);
+                await records.WriteAsync(json, page.Records[count++]).ConfigureAwait(false);
                 if (json.BytesCommitted + json.BytesPending - sent >= PartBytes)
                 {
                     json.Flush();
                     sent = json.BytesCommitted;
-                    await call.FlushAsync().ConfigureAwait(false);
+                    await call.FlushAsync(page).ConfigureAwait(false);
                 }
             }
 

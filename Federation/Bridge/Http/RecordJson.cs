@@ -1,9 +1,8 @@
-using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Federation.Bridge.Reading;
 using Federation.Bridge.Sessions;
-using Kernel;
 using Protocol.Wire.Records;
 using SchemaRegistry.Serdes;
 
@@ -20,7 +19,7 @@ internal enum RecordFormat
 /// <summary>Writes records as JSON on one line. A key or a value that does not have the format is shown in another member, so no record stops a reader. One owner.</summary>
 internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsDates)
 {
-    /// <summary>Parsing needs many times the memory of the JSON, so larger values are shown as text.</summary>
+    /// <summary>Larger values are shown as text.</summary>
     private const int MaxParsedBytes = 2 * 1024 * 1024;
 
     /// <summary>Each id is a request to the registry, and binary values can look like any id. Further ones in a page are not looked up.</summary>
@@ -30,7 +29,6 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
     private static readonly Names Value = new("value");
 
     private readonly Dictionary<SchemaId, (RecordSchema? Schema, string? Error)> _schemas = [];
-    private readonly ArrayBufferWriter<byte> _scratch = new();
 
     /// <summary>Finds the schemas of the records that are written next. Throws <see cref="ProblemException"/> if the registry cannot be asked now.</summary>
     public async ValueTask PrepareAsync(List<StoredRecord> records)
@@ -57,8 +55,9 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         }
     }
 
-    public void Write(Utf8JsonWriter json, StoredRecord record)
+    public async ValueTask WriteAsync(Utf8JsonWriter json, StoredRecord record)
     {
+        using var turn = await call.TakeTurnAsync(_schemas.Count > 0).ConfigureAwait(false);
         json.WriteStartObject();
         json.WriteNumber("partition"u8, record.Partition);
         json.WriteNumber("offset"u8, record.Offset);
@@ -69,7 +68,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         foreach (var header in record.Headers)
         {
             json.WriteStartObject();
-            json.WriteString(Key.Own, header.Key);
+            json.WriteText(Key.Own, Encoding.UTF8.GetBytes(header.Key));
             Write(json, Value, header.Value, format == RecordFormat.Binary ? format : RecordFormat.Text);
             json.WriteEndObject();
         }
@@ -89,7 +88,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         }
         else if (wanted == RecordFormat.Binary)
         {
-            json.WriteBase64String(names.Own, bytes);
+            json.WriteBase64(names.Own, bytes);
         }
         else if (data is not null && _schemas.TryGetValue(data.Schema, out var found))
         {
@@ -97,11 +96,11 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         }
         else if (!Utf8.IsValid(bytes))
         {
-            json.WriteBase64String(names.Base64, bytes);
+            json.WriteBase64(names.Base64, bytes);
         }
-        else if (wanted == RecordFormat.Text || bytes.Length > MaxParsedBytes || !TryEmbed(json, names, bytes))
+        else if (wanted == RecordFormat.Text || bytes.Length > MaxParsedBytes || !json.TryWriteJson(names.Own, bytes))
         {
-            json.WriteString(wanted == RecordFormat.Text ? names.Own : names.Text, bytes);
+            json.WriteText(wanted == RecordFormat.Text ? names.Own : names.Text, bytes);
         }
     }
 
@@ -110,7 +109,7 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
         try
         {
             var style = showsDates ? AvroJson.PlainWithDates : AvroJson.Plain;
-            if (schema is not null && TryEmbed(json, names, schema.Decode(data, style, call.Conversions.Budget)))
+            if (schema is not null && json.TryWriteJson(names.Own, schema.Decode(data, style, call.Conversions.Budget)))
             {
                 json.WriteNumber(names.SchemaId, schema.Id);
                 return;
@@ -121,28 +120,8 @@ internal sealed class RecordJson(HttpCall call, RecordFormat format, bool showsD
             error = $"it does not match schema {schema!.Id}: {e.Message}";
         }
 
-        json.WriteBase64String(names.Base64, bytes);
+        json.WriteBase64(names.Base64, bytes);
         json.WriteString(names.Error, error ?? "it cannot be shown as JSON");
-    }
-
-    /// <summary>Serializes a record's JSON again, because it may have line breaks and control characters. Numbers keep their digits.</summary>
-    private bool TryEmbed(Utf8JsonWriter json, Names names, byte[] bytes)
-    {
-        try
-        {
-            using var document = JsonDocument.Parse(bytes, new() { MaxDepth = 2 * Limits.MaxConvertedDepth });
-            _scratch.ResetWrittenCount();
-            using var compact = new Utf8JsonWriter(_scratch, Answers.Style);
-            document.WriteTo(compact);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException or ArgumentException)
-        {
-            return false;
-        }
-
-        json.WritePropertyName(names.Own);
-        json.WriteRawValue(_scratch.WrittenSpan, skipInputValidation: true);
-        return true;
     }
 
     /// <summary>The members that can have a key or a value.</summary>

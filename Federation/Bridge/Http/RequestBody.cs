@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Compression;
 using Federation.Bridge.Sessions;
@@ -130,7 +129,7 @@ internal sealed class RequestBody(Allowance memory) : IDisposable
         {
             var size = (int)Math.Clamp(Math.Max(bytes, 2L * _buffer.Length), FirstBytes, Limits.MaxBridgeBodyBytes);
             await memory.ResizeAsync((long)size * Allowance.CopiesOfRequest, cancel).ConfigureAwait(false);
-            var larger = ArrayPool<byte>.Shared.Rent(size);
+            var larger = RequestArrays.Rent(size);
             Bytes.CopyTo(larger);
             Replace(larger);
         }
@@ -140,7 +139,7 @@ internal sealed class RequestBody(Allowance memory) : IDisposable
     {
         if (_buffer.Length > 0)
         {
-            ArrayPool<byte>.Shared.Return(_buffer);
+            RequestArrays.Return(_buffer);
         }
 
         _buffer = buffer;

@@ -39,17 +39,18 @@ internal static class V2Produce
         }
 
         using var body = await RequestBody.ReadAsync(call).ConfigureAwait(false);
-        using var document = JsonInput.Parse(body.Bytes);
-        var (records, key, value) = ReadEnvelope(document.RootElement);
+        using var document = await call.ParseAsync(body.Bytes, recordDepth: 2).ConfigureAwait(false);
+        var (records, key, value) = ReadEnvelope(document.Root);
         var keySchema = await key.FindAsync(call, format).ConfigureAwait(false);
         var valueSchema = await value.FindAsync(call, format).ConfigureAwait(false);
-        using var list = new RecordList(call.Session.NewAllowance());
+        using var list = new RecordList(call.Session.NewAllowance(), body.Bytes.Length);
         using var binary = format.IsBinary ? new Base64Buffer(body.Bytes.Length) : null;
         var partition = call.Partition;
         Func<JsonElement, string, ReadOnlyMemory<byte>?> convert = binary is not null ? binary.Decode
             : (json, name) => OutgoingRecord.BytesOf(format.Convert(json, name, name == "key" ? keySchema : valueSchema, call.Conversions.Budget));
-        foreach (var record in records.EnumerateArray())
+        foreach (var record in document.Records(records))
         {
+            using var turn = await call.TakeTurnAsync(format.Schemas is not null).ConfigureAwait(false);
             try
             {
                 call.Conversions.Check();
@@ -61,6 +62,8 @@ internal static class V2Produce
             }
         }
 
+        // Other requests can use its memory while this one waits for the brokers.
+        document.Dispose();
         var write = await call.Session.Writers.WriteAsync(call.Topic, list.Records, call.IdempotencyKey, call.Aborted).ConfigureAwait(false);
 
         // Clients repeat a request after an error. That would store the other records again and again, while a refused one stays refused.

@@ -15,9 +15,9 @@ internal static class V3Batches
     {
         var records = await V3Records.OpenAsync(call).ConfigureAwait(false);
         using var body = await RequestBody.ReadAsync(call).ConfigureAwait(false);
-        using var document = JsonInput.Parse(body.Bytes);
-        using var list = new RecordList(call.Session.NewAllowance());
-        var entries = EntriesOf(document.RootElement);
+        using var document = await call.ParseAsync(body.Bytes, recordDepth: 2).ConfigureAwait(false);
+        using var list = new RecordList(call.Session.NewAllowance(), body.Bytes.Length);
+        var entries = EntriesOf(document);
         var writer = await records.WriterAsync(highestPartition: 0).ConfigureAwait(false);
         var (notes, reports, hasRefreshed) = (new List<V3Note>(), new List<(V3Note Note, WriteResult Result)>(), false);
         foreach (var (id, entry) in entries)
@@ -41,6 +41,7 @@ internal static class V3Batches
             {
                 // A problem that may pass fails the whole request instead. Otherwise a repeated request with a key would have other records.
                 reports.Add((new(id), new(-1, -1, -1, e.Problem)));
+                list.CountRefused(e.Problem);
                 continue;
             }
 
@@ -48,6 +49,7 @@ internal static class V3Batches
             notes.Add(read.Note);
         }
 
+        document.Dispose();
         Problem? failure = null;
         if (notes.Count > 0)
         {
@@ -78,10 +80,10 @@ internal static class V3Batches
         await call.EndAsync().ConfigureAwait(false);
     }
 
-    private static List<(string Id, JsonElement Entry)> EntriesOf(JsonElement body)
+    private static IEnumerable<(string Id, JsonElement Entry)> EntriesOf(JsonBody body)
     {
         var list = default(JsonElement);
-        foreach (var (name, member) in JsonInput.Members(body, "the body"))
+        foreach (var (name, member) in JsonInput.Members(body.Root, "the body"))
         {
             list = name != "entries" ? throw JsonInput.Unknown(name, "only entries", StatusCodes.Status400BadRequest)
                 : list.ValueKind == JsonValueKind.Undefined ? member
@@ -94,8 +96,8 @@ internal static class V3Batches
         }
 
         Write.CheckCount(list.GetArrayLength());
-        var (entries, ids) = (new List<(string, JsonElement)>(), new HashSet<string>(StringComparer.Ordinal));
-        foreach (var entry in list.EnumerateArray())
+        var (entries, ids) = (new List<string>(), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var entry in body.Records(list))
         {
             var place = $"entries[{entries.Count}]";
             var id = JsonInput.Text(JsonInput.Members(entry, place).LastOrDefault(static member => member.Name == "id").Value, $"{place}.id");
@@ -104,9 +106,9 @@ internal static class V3Batches
                 throw ProblemKind.Invalid.Error($"{place} needs an id that no other entry has: 1 to {MaxIdChars} letters, digits, '-' and '_'", InvalidBatch);
             }
 
-            entries.Add((id, entry));
+            entries.Add(id);
         }
 
-        return entries;
+        return entries.Zip(body.Records(list));
     }
 }

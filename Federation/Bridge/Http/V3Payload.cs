@@ -48,6 +48,7 @@ internal sealed record V3Payload(string Part)
         try
         {
             var (schema, subject, version) = await payload.FindSchemaAsync(call).ConfigureAwait(false);
+            using var turn = await call.TakeTurnAsync(hasSchemas: true).ConfigureAwait(false);
             var notation = payload.Notation is null ? null : new PlainNotation("send it to the REST API without a notation");
             var bytes = JsonInput.IsMissing(payload.Data) ? null
                 : JsonInput.Serialize(payload.DataFor(schema), $"{part}.data", schema, call.Conversions.Budget, notation);

@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace Federation.Bridge.Http;
 
 /// <summary>One record of the API v3, or many that follow each other. Each gets its report, in their order, while the request is still open. One for each request.</summary>
-internal sealed class V3Stream(HttpCall call, V3Records records)
+internal sealed class V3Stream(HttpCall call, V3Records records, Sessions.Allowance reportMemory)
 {
     /// <summary>Reports wait until there are this many bytes, or until no further one is ready. So the status can show a failure of the first ones.</summary>
     private const int MaxUnsentBytes = 1024 * 1024;
@@ -37,7 +37,9 @@ internal sealed class V3Stream(HttpCall call, V3Records records)
             }
         }
 
-        await new V3Stream(call, records).RunAsync(whole is null ? call.Context.Request.BodyReader : PipeReader.Create(new ReadOnlySequence<byte>(whole.Bytes))).ConfigureAwait(false);
+        using var reportMemory = call.Session.NewAllowance();
+        await new V3Stream(call, records, reportMemory)
+            .RunAsync(whole is null ? call.Context.Request.BodyReader : PipeReader.Create(new ReadOnlySequence<byte>(whole.Bytes))).ConfigureAwait(false);
     }
 
     private async Task RunAsync(PipeReader body)
@@ -116,8 +118,8 @@ internal sealed class V3Stream(HttpCall call, V3Records records)
             (OutgoingRecord Record, V3Note Note) read;
             try
             {
-                using var document = JsonInput.Parse(record.Bytes);
-                read = await records.ReadAsync(document.RootElement).ConfigureAwait(false);
+                using var document = await call.ParseAsync(record.Bytes, recordDepth: 0).ConfigureAwait(false);
+                read = await records.ReadAsync(document.Root).ConfigureAwait(false);
             }
             catch (ProblemException e)
             {
@@ -144,8 +146,10 @@ internal sealed class V3Stream(HttpCall call, V3Records records)
 
         _reports.Write("\r\n"u8);
 
+        var isFull = _reports.WrittenCount >= MaxUnsentBytes || !reportMemory.TryGrow(2L * _reports.Capacity);
+
         // A client that has named the length of its body does not wait for reports before it sends the rest.
-        return _reports.WrittenCount >= MaxUnsentBytes || (call.Context.Request.ContentLength is null && !_writes.HasOutcome) ? SendAsync() : default;
+        return isFull || (call.Context.Request.ContentLength is null && !_writes.HasOutcome) ? SendAsync() : default;
     }
 
     private ValueTask SendAsync()

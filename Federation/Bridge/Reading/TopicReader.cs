@@ -26,7 +26,13 @@ internal sealed record Page(Cursor Start, List<StoredRecord> Records, Allowance?
         return cursor;
     }
 
-    public void Dispose() => Memory?.Dispose();
+    public void Dispose()
+    {
+        // A stream may refer to its last page while it waits for the next one.
+        Records.Clear();
+        Records.Capacity = 0;
+        Memory?.Dispose();
+    }
 }
 
 /// <summary>Reads a topic page by page, without a group. It has a connection only during a call. One owner. Members throw <see cref="ProblemException"/>.</summary>
@@ -139,6 +145,25 @@ internal sealed class TopicReader
             return null;
         }
 
+        var before = Cursor;
+        var (memory, mayWait) = await _session.ReserveFetchAsync(connection, _options.MaxBytes, cancel).ConfigureAwait(false);
+        Page? page;
+        using (memory)
+        {
+            page = await FetchAsync(connection, positions, maxRecords, mayWait ? wait : TimeSpan.Zero, cancel).ConfigureAwait(false);
+        }
+
+        if (!mayWait && Cursor == before)
+        {
+            await Task.Delay(wait < PartitionPause ? wait : PartitionPause, _session.Clock.Provider, cancel).ConfigureAwait(false);
+        }
+
+        return page;
+    }
+
+    private async Task<Page?> FetchAsync(
+        GatewayConnection connection, List<Position> positions, int maxRecords, TimeSpan wait, CancellationToken cancel)
+    {
         using var reply = await SendAsync(connection, positions, wait, _options.MaxBytes, cancel).ConfigureAwait(false);
         var answer = reply.Message;
         if (answer is { ThrottleTimeMs: > 0, Responses: [] })
@@ -194,11 +219,16 @@ internal sealed class TopicReader
 
         // A page that waits for memory would hold what it is waiting for. So it is dropped, and fetched again.
         var memory = _session.NewAllowance();
-        var page = memory.TryResize(copier.SizeBytes) ? new Page(Cursor, copier.Records, memory) : throw new ProblemException(Allowance.NoMemory);
+        memory.Grow(copier.SizeBytes + AnswerBytes(copier));
+        var page = new Page(Cursor, copier.Records, memory);
         next.PutLast(copier.Records[0].Partition);
         Cursor = next;
         return page;
     }
+
+    /// <summary>gRPC sends a page as one message. HTTP sends record by record, but a byte can take six in JSON.</summary>
+    private long AnswerBytes(RecordCopier copier) =>
+        _session.Caller.Protocol == Caller.Grpc ? 2 * copier.SizeBytes : 6L * copier.Records.Max(static record => record.SizeBytes);
 
     private ValueTask<FrameReply<FetchResponse>> SendAsync(GatewayConnection connection, List<Position> positions, TimeSpan wait, int maxBytes, CancellationToken cancel)
     {

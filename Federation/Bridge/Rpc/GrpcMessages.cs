@@ -16,7 +16,16 @@ internal static class GrpcMessages
 
     public static string? KeyOf(ProduceRequest request) => request.IdempotencyKey.Length > 0 ? request.IdempotencyKey : null;
 
-    public static OutgoingRecord[] RecordsOf(ProduceRequest request) =>
+    /// <summary>Removes the records from a request. The library keeps a call's last request for as long as the call is open.</summary>
+    public static OutgoingRecord[] TakeRecords(ProduceRequest request)
+    {
+        var records = RecordsOf(request);
+        request.Records.Clear();
+        request.Records.Capacity = 0;
+        return records;
+    }
+
+    private static OutgoingRecord[] RecordsOf(ProduceRequest request) =>
     [
         .. request.Records.Select(static record => new OutgoingRecord(
             record.HasKey ? record.Key.Memory : default(ReadOnlyMemory<byte>?),

@@ -16,6 +16,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Contracts.Records;
+using Protocol.Transport;
 
 namespace Federation.Bridge.Rpc;
 
@@ -65,6 +66,7 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
                 listener.Encrypt?.Invoke(listen);
             });
         });
+        builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = Limits.MaxHttpReadAheadBytes);
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(new LargeBlocks());
         var app = builder.Build();
         app.Use((context, next) => context.Request.Path.StartsWithSegments(ServicePath) ? AdmitAsync(context, next, services) : next(context));
@@ -92,24 +94,22 @@ internal sealed class GrpcServer(WebApplication app) : IAsyncDisposable
     /// <summary>Signs the caller in before any message is read, and counts its messages against its tenant's memory while they arrive.</summary>
     private static async Task AdmitAsync(HttpContext context, RequestDelegate next, BridgeServices services)
     {
-        Session session;
+        var (connection, header) = (context.Connection, context.Request.Headers[ForwardedFor.Header]);
+        connection.RemoteIpAddress = ForwardedFor.ClientOf(connection.RemoteIpAddress, header, services.Options.Grpc!.ProxyNetworks);
         try
         {
-            session = await services.Sessions.EnterAsync(services.Entrance.CallerOf(context, Caller.Grpc)).ConfigureAwait(false);
+            using var session = await services.Sessions.EnterAsync(services.Entrance.CallerOf(context, Caller.Grpc)).ConfigureAwait(false);
+            using var open = session.OpenCall(bodyBytes: 0);
+            using var body = new CountedBody(context.Request.BodyReader, session);
+            context.Features.Set(session);
+            context.Features.Set(body);
+            context.Features.Set<IRequestBodyPipeFeature>(body);
+            await next(context).ConfigureAwait(false);
         }
         catch (ProblemException e)
         {
             services.Metrics.Answered(Caller.Grpc, e.Problem);
             GrpcErrors.Refuse(context.Response, e.Problem);
-            return;
-        }
-
-        using (session)
-        {
-            using var body = new CountedBody(context.Request.BodyReader, session.NewAllowance());
-            context.Features.Set(session);
-            context.Features.Set<IRequestBodyPipeFeature>(body);
-            await next(context).ConfigureAwait(false);
         }
     }
 

@@ -18,6 +18,9 @@ internal static class MessageLimits
     /// <summary>The fields of a record, besides its headers.</summary>
     private const int RecordFields = 4;
 
+    private static readonly Problem LargeEnvelope = ProblemKind.TooLarge.Because(
+        $"a message may have {Limits.MaxBridgeEnvelopeBytes} bytes besides its records or acknowledgements");
+
     /// <summary>Reflection finds the service here.</summary>
     public static ServiceDescriptor Descriptor => RecordService.Descriptor;
 
@@ -28,7 +31,7 @@ internal static class MessageLimits
     public static Problem? Check(byte[] message, int length)
     {
         using var input = new CodedInputStream(message, 0, length);
-        var (outer, inner) = (0, 0);
+        var (outer, inner, envelopeBytes) = (0, 0, 0L);
         while (input.ReadTag() is > 0 and var tag)
         {
             if (++outer > Limits.MaxBridgeRecords + OtherFields)
@@ -39,7 +42,9 @@ internal static class MessageLimits
             // This field has the records or the acknowledgements, which are messages.
             if (tag != WireFormat.MakeTag(ProduceRequest.RecordsFieldNumber, WireFormat.WireType.LengthDelimited))
             {
+                var start = input.Position;
                 input.SkipLastField();
+                envelopeBytes += input.Position - start;
                 continue;
             }
 
@@ -52,7 +57,7 @@ internal static class MessageLimits
             }
         }
 
-        return null;
+        return envelopeBytes > Limits.MaxBridgeEnvelopeBytes ? LargeEnvelope : null;
     }
 
     private static Method<TRequest, TResponse> Limited<TRequest, TResponse>(Method<TRequest, TResponse> method)
@@ -62,7 +67,12 @@ internal static class MessageLimits
 
         TRequest Parse(DeserializationContext context)
         {
-            var bytes = ArrayPool<byte>.Shared.Rent(context.PayloadLength);
+            if (typeof(TRequest) == typeof(ReadRequest) && context.PayloadLength > Limits.MaxBridgeEnvelopeBytes)
+            {
+                throw GrpcErrors.Of(LargeEnvelope);
+            }
+
+            var bytes = RequestArrays.Rent(context.PayloadLength);
             try
             {
                 context.PayloadAsReadOnlySequence().CopyTo(bytes);
@@ -76,7 +86,7 @@ internal static class MessageLimits
             }
             finally
             {
-                ArrayPool<byte>.Shared.Return(bytes);
+                RequestArrays.Return(bytes);
             }
         }
     }

@@ -21,16 +21,17 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
         ProduceResponse? response = null;
         await ServeAsync(context, async session =>
         {
-            var records = GrpcMessages.RecordsOf(request);
-            using var memory = session.NewAllowance();
+            var records = GrpcMessages.TakeRecords(request);
+            var (memory, objectBytes) = (session.NewAllowance(), records.Sum(static record => record.ObjectBytes));
+
+            // The library sends the answer after this method has returned.
+            context.GetHttpContext().Response.RegisterForDispose(memory);
+            BodyOf(context).ReleaseMessage();
 
             // A call that waited would keep its records in memory without counting them.
-            if (!memory.TryResize(records.Sum(static record => record.SizeBytes) * Allowance.CopiesOfRequest))
-            {
-                throw new ProblemException(Allowance.NoMemory);
-            }
-
+            memory.Grow((records.Sum(static record => record.SizeBytes) * Allowance.CopiesOfRequest) + objectBytes);
             var write = await session.Writers.WriteAsync(request.Topic, records, GrpcMessages.KeyOf(request), context.CancellationToken).ConfigureAwait(false);
+            memory.Count(objectBytes);
             response = write.Failure() is { } failure ? throw new ProblemException(failure) : GrpcMessages.ResponseOf(write, null);
         }).ConfigureAwait(false);
         return response!;
@@ -47,7 +48,9 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
                 while (await requestStream.MoveNext(cancel).ConfigureAwait(false))
                 {
                     var request = requestStream.Current;
-                    await writes.AddAsync(request.Topic, GrpcMessages.RecordsOf(request), GrpcMessages.KeyOf(request), note: false, cancel).ConfigureAwait(false);
+                    BodyOf(context).ReleaseMessage();
+                    await writes.AddAsync(request.Topic, GrpcMessages.TakeRecords(request),
+                        GrpcMessages.KeyOf(request), note: false, cancel).ConfigureAwait(false);
                 }
             }
 
@@ -57,6 +60,7 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
     public override Task Read(ReadRequest request, IServerStreamWriter<ReadResponse> responseStream, ServerCallContext context) => ServeAsync(context, async session =>
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, services.Stopping);
+        BodyOf(context).ReleaseMessage();
         var reader = await TopicReader.OpenAsync(session, GrpcMessages.OptionsOf(request), ended.Token).ConfigureAwait(false);
         await SendAsync(responseStream, new() { Cursor = reader.TextOf(reader.Cursor) }, context).ConfigureAwait(false);
         for (var left = request.Limit > 0 ? request.Limit : long.MaxValue; left > 0 && !reader.Cursor.IsDone;)
@@ -65,6 +69,7 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
             left -= page.Records.Count;
             var response = new ReadResponse { Records = { page.Records.Select(static record => GrpcMessages.RecordOf(record, deliveryCount: 0)) }, Cursor = reader.TextOf(reader.Cursor) };
             await SendAsync(responseStream, response, context).ConfigureAwait(false);
+            response.Records.Clear();
         }
     });
 
@@ -74,7 +79,7 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, services.Stopping);
             var options = GrpcMessages.OptionsOf(await requestStream.MoveNext(ended.Token).ConfigureAwait(false) ? requestStream.Current.Subscription : null);
             var acks = Channel.CreateBounded<Ack>(new BoundedChannelOptions(Limits.MaxBridgeRecords) { SingleReader = true, SingleWriter = true });
-            var receiving = ReceiveAsync(requestStream, acks.Writer, ended.Token);
+            var receiving = ReceiveAsync(requestStream, BodyOf(context), acks.Writer, ended.Token);
             try
             {
                 await new ShareConsumer(session, options, acks.Reader, update => SendAsync(responseStream, GrpcMessages.ResponseOf(update), context)).RunAsync(ended.Token).ConfigureAwait(false);
@@ -88,8 +93,11 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
             await receiving.ConfigureAwait(false);
         });
 
+    private static CountedBody BodyOf(ServerCallContext context) => context.GetHttpContext().Features.GetRequiredFeature<CountedBody>();
+
     /// <summary>Passes on the acknowledgements of the present request and of all further ones.</summary>
-    private static async Task ReceiveAsync(IAsyncStreamReader<ConsumeRequest> requests, ChannelWriter<Ack> acks, CancellationToken cancel)
+    private static async Task ReceiveAsync(
+        IAsyncStreamReader<ConsumeRequest> requests, CountedBody body, ChannelWriter<Ack> acks, CancellationToken cancel)
     {
         try
         {
@@ -100,6 +108,8 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
                     await acks.WriteAsync(GrpcMessages.AckOf(acknowledgement), cancel).ConfigureAwait(false);
                 }
 
+                requests.Current.Acknowledgements.Clear();
+                body.ReleaseMessage();
                 if (!await requests.MoveNext(cancel).ConfigureAwait(false))
                 {
                     return;

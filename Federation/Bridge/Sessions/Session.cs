@@ -10,6 +10,9 @@ namespace Federation.Bridge.Sessions;
 /// </summary>
 internal sealed class Session : IDisposable
 {
+    /// <summary>About what an open request takes in the server, with its connection and its buffers.</summary>
+    public const int BytesPerCall = 64 * 1024;
+
     private const int Ended = -1;
 
     /// <summary>A request waits at most this long for the end of a pause that a quota has caused. Otherwise it is refused.</summary>
@@ -70,6 +73,38 @@ internal sealed class Session : IDisposable
 
     /// <summary>Memory for a request. Dispose it when the request ends.</summary>
     public Allowance NewAllowance() => new(_share.Memory, Clock);
+
+    /// <summary>Counts a request until the result is disposed. Throws <see cref="ProblemException"/> if the tenant has too many.</summary>
+    /// <param name="bodyBytes">The size of its body, a part of which the server receives while the request waits.</param>
+    public Allowance OpenCall(long bodyBytes)
+    {
+        var memory = new Allowance(_share.Calls, Clock);
+        return memory.TryResize(BytesPerCall + Math.Min(bodyBytes, Kernel.Limits.MaxHttpReadAheadBytes)) ? memory
+            : throw ProblemKind.Unavailable.Error($"tenant {Tenant} has too many open requests and streams at this gateway");
+    }
+
+    /// <summary>Reserves memory for the answer to a fetch. Throws <see cref="ProblemException"/>.</summary>
+    /// <returns>The memory, and whether the fetch may wait for records. If not, the reader pauses after an empty answer.</returns>
+    public async ValueTask<(Allowance Memory, bool MayWait)> ReserveFetchAsync(
+        GatewayConnection connection, int maxBytes, CancellationToken cancel)
+    {
+        // A reader above its quota must not hold memory during the pause.
+        if (connection.ThrottledFor is { Ticks: > 0 } pause)
+        {
+            await Task.Delay(pause, Clock.Provider, cancel).ConfigureAwait(false);
+        }
+
+        // Brokers return a whole batch, however little is asked for.
+        var (poll, bytes) = (new Allowance(_share.Polls, Clock), Math.Max(maxBytes, Reading.ReadOptions.DefaultMaxBytes));
+        if (poll.TryResize(bytes))
+        {
+            return (poll, true);
+        }
+
+        var memory = NewAllowance();
+        await memory.ResizeAsync(2L * bytes, cancel).ConfigureAwait(false);
+        return (memory, false);
+    }
 
     /// <summary>The time for which a request that cannot be served is repeated.</summary>
     public Attempts NewAttempts() => new(Clock, Services.Options.RetryTime);

@@ -22,19 +22,25 @@ internal sealed class SessionPool : IDisposable
     private readonly ConcurrentDictionary<string, TenantShare> _shares = new(StringComparer.Ordinal);
     private readonly SemaphoreSlim[] _signIns = [.. Enumerable.Range(0, AddressGroups).Select(static _ => new SemaphoreSlim(SignInsAtOnce))];
     private readonly FrameMemory _memory;
+    private readonly FrameMemory _calls;
+    private readonly FrameMemory _polls;
     private readonly ITimer _sweep;
 
     public SessionPool(BridgeServices services)
     {
         _services = services;
         _memory = new(2 * services.Options.TenantBytes);
+        (_calls, _polls) = (new(2 * CallBytes), new(services.Options.TenantBytes));
         _sweep = services.Options.Clock.Provider.CreateTimer(_ => Sweep(IdleTime), null, SweepInterval, SweepInterval);
     }
 
     public int Count => _sessions.Count;
 
     /// <summary>The memory that requests have reserved.</summary>
-    public long UsedBytes => (2 * _services.Options.TenantBytes) - _memory.Left;
+    public long UsedBytes => _memory.Used;
+
+    /// <summary>However large the process is, one tenant's open requests leave a quarter of the connections to the others.</summary>
+    private long CallBytes => Math.Min(_services.Options.TenantBytes, Session.BytesPerCall * (Limits.MaxFrontDoorConnections * 3L / 4));
 
     /// <summary>The caller's session, for one request. Throws <see cref="ProblemException"/> if the caller cannot sign in.</summary>
     public async ValueTask<Session> EnterAsync(Caller caller)
@@ -78,7 +84,8 @@ internal sealed class SessionPool : IDisposable
 
         var first = await ConnectAsync(caller).ConfigureAwait(false);
         var tenant = first.Status.Tenant!;
-        var share = _shares.GetOrAdd(tenant, _ => new(tenant, new(_services.Options.TenantBytes, _memory)));
+        var bytes = _services.Options.TenantBytes;
+        var share = _shares.GetOrAdd(tenant, _ => new(tenant, new(bytes, _memory), new(CallBytes, _calls), new(bytes / 2, _polls)));
 
         // One tenant cannot take all sessions.
         if (share.Sessions >= Limits.MaxBridgeSessions / 2 || (share.Sessions > 0 && _sessions.Count >= Limits.MaxBridgeSessions))

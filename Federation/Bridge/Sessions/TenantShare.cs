@@ -1,11 +1,10 @@
 using System.Collections.Concurrent;
-using Protocol.Transport;
 using SchemaRegistry.Serdes;
 
 namespace Federation.Bridge.Sessions;
 
 /// <summary>What the sessions of one tenant share. If it is used up, only this tenant's requests wait. Thread-safe.</summary>
-internal sealed class TenantShare(string tenant, FrameMemory memory)
+internal sealed class TenantShare(string tenant, MemoryBudget memory, MemoryBudget calls, MemoryBudget polls)
 {
     /// <summary>An identity provider can name any number of principals.</summary>
     private const int MaxCatalogs = 64;
@@ -14,7 +13,16 @@ internal sealed class TenantShare(string tenant, FrameMemory memory)
     private int _sessions;
 
     /// <summary>The memory for requests and answers.</summary>
-    public FrameMemory Memory => memory;
+    public MemoryBudget Memory => memory;
+
+    /// <summary>The memory that the servers need for open requests and streams, whatever these do.</summary>
+    public MemoryBudget Calls => calls;
+
+    /// <summary>The memory for the answers to fetches that wait for records. One write can end all of them at once.</summary>
+    public MemoryBudget Polls => polls;
+
+    /// <summary>Taken while a record is converted with a schema. The size of the result is not known before.</summary>
+    public SemaphoreSlim ConversionTurns { get; } = new((int)Math.Max(1, memory.Headroom / (2 * Kernel.Limits.MaxConvertedBytes)));
 
     /// <summary>Taken while a record batch is decompressed that needs much memory.</summary>
     public SemaphoreSlim LargeBatchTurn { get; } = new(1, 1);

@@ -30,6 +30,9 @@ internal sealed class ShareConsumer(Session session, ShareOptions options, Chann
     /// <summary>The most memory for the records of one fetch, after decompression.</summary>
     private const int MaxCopiedBytes = 2 * Limits.MaxBridgeRecordBytes;
 
+    /// <summary>A record is in memory as it was copied, and in its message.</summary>
+    private const int CopiesOfRecord = 2;
+
     /// <summary>Acknowledgements wait behind a fetch, so it is short.</summary>
     private static readonly TimeSpan FetchWait = TimeSpan.FromMilliseconds(100);
 
@@ -111,13 +114,15 @@ internal sealed class ShareConsumer(Session session, ShareOptions options, Chann
 
         await CheckTopicAsync(connection, cancel).ConfigureAwait(false);
         await _member.BeatAsync(connection, cancel).ConfigureAwait(false);
-        var hasWaited = _held.Room > 0 && _member.Partitions.Count > 0 && memory.HasRoom && await FetchAsync(connection, cancel).ConfigureAwait(false);
-        memory.Count(_held.WaitingBytes);
+        var hasWaited = _held.Room > 0 && _member.Partitions.Count > 0 && memory.HasRoom
+            && await FetchAsync(connection, memory, cancel).ConfigureAwait(false);
+        memory.Count(CopiesOfRecord * _held.WaitingBytes);
         while (_held.Take() is { Count: > 0 } records)
         {
             session.Services.Metrics.Read(records.Count);
             await send(new(records, _lockTime, [])).ConfigureAwait(false);
-            memory.Count(_held.WaitingBytes);
+            records.Clear();
+            memory.Count(CopiesOfRecord * _held.WaitingBytes);
             hasWaited = true;
         }
 
@@ -156,11 +161,19 @@ internal sealed class ShareConsumer(Session session, ShareOptions options, Chann
         }
     }
 
-    /// <summary>Returns false if a partition has answered with an error, which it does at once.</summary>
-    private async Task<bool> FetchAsync(GatewayConnection connection, CancellationToken cancel)
+    /// <summary>Returns whether the fetch has waited for records. A partition with an error answers at once.</summary>
+    private async Task<bool> FetchAsync(GatewayConnection connection, Allowance memory, CancellationToken cancel)
     {
         var (count, bytes) = (Math.Min(_held.Room, _fetchRecords), (int)Math.Min(_held.RoomBytes, MaxFetchBytes));
-        using var reply = await InSessionAsync(share => share.FetchAsync(connection, count, bytes, FetchWait, cancel)).ConfigureAwait(false);
+        var (reserved, mayWait) = await session.ReserveFetchAsync(connection, bytes, cancel).ConfigureAwait(false);
+        using var answerMemory = reserved;
+        var wait = mayWait ? FetchWait : TimeSpan.Zero;
+        using var reply = await InSessionAsync(share => share.FetchAsync(connection, count, bytes, wait, cancel)).ConfigureAwait(false);
+        if (reply.Message.Responses.Exists(static topic => topic.Partitions.Exists(static data => data.Records.LengthBytes > 0)))
+        {
+            await memory.GrowAsync(MaxCopiedBytes, cancel).ConfigureAwait(false);
+        }
+
         var acquired = new AcquiredRecords(new RecordCopier(session.Share, int.MaxValue, MaxCopiedBytes));
         var hasAllAnswered = true;
         foreach (var data in reply.Message.Responses.SelectMany(static topic => topic.Partitions))
@@ -189,7 +202,7 @@ internal sealed class ShareConsumer(Session session, ShareOptions options, Chann
             await send(new([], _lockTime, [])).ConfigureAwait(false);
         }
 
-        return hasAllAnswered;
+        return hasAllAnswered && mayWait;
     }
 
     private async Task AcknowledgeAsync(GatewayConnection connection, CancellationToken cancel)

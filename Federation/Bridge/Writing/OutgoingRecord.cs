@@ -29,6 +29,9 @@ internal readonly record struct OutgoingRecord(ReadOnlyMemory<byte>? Key, ReadOn
         }
     }
 
+    /// <summary>About the memory of its objects, its result and its part of the answer, without its bytes.</summary>
+    public long ObjectBytes => 512 + (128L * Headers.Length);
+
     /// <summary>Keeps null. The language's own conversion would make it empty.</summary>
     public static ReadOnlyMemory<byte>? BytesOf(byte[]? bytes) => bytes is null ? default(ReadOnlyMemory<byte>?) : new ReadOnlyMemory<byte>(bytes);
 }

@@ -16,6 +16,7 @@ internal sealed class Write(IReadOnlyList<OutgoingRecord> records, long timestam
     private readonly TaskCompletionSource<Write> _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _open = records.Count;
 
+    /// <summary>Empty when <see cref="Completion"/> has completed, because their memory is no longer counted then.</summary>
     public IReadOnlyList<OutgoingRecord> Records => records;
 
     public long TimestampMs => timestampMs;
@@ -115,6 +116,7 @@ internal sealed class Write(IReadOnlyList<OutgoingRecord> records, long timestam
         Stored += result.Problem is null ? 1 : 0;
         if (--_open == 0)
         {
+            records = [];
             _completed.SetResult(this);
         }
     }

@@ -17,7 +17,7 @@ internal sealed class WriteStream<TNote>(Session session, bool creates, bool isP
 
     // Completed writes whose outcomes are not read yet still have their records.
     private readonly Channel<Entry> _entries = Channel.CreateBounded<Entry>(new BoundedChannelOptions(MaxUnread) { SingleReader = true, SingleWriter = true });
-    private readonly Queue<(Task Done, long Bytes)> _inFlight = new();
+    private readonly Queue<(Entry Entry, long Bytes)> _inFlight = new();
     private long _bytesInFlight;
     private bool _wasKeyed;
 
@@ -26,26 +26,36 @@ internal sealed class WriteStream<TNote>(Session session, bool creates, bool isP
 
     public async ValueTask AddAsync(string topic, IReadOnlyList<OutgoingRecord> records, string? idempotencyKey, TNote note, CancellationToken cancel)
     {
-        var bytes = records.Sum(static record => record.SizeBytes);
-
-        // A request with a key has batches of its own, which could overtake others.
-        var isAlone = _wasKeyed || idempotencyKey is not null;
-        _wasKeyed = idempotencyKey is not null;
-        while (_inFlight.TryPeek(out var oldest) && (isAlone || oldest.Done.IsCompleted || _bytesInFlight + bytes > Limits.MaxBridgeBodyBytes))
+        var (bytes, objectBytes) = (records.Sum(static record => record.SizeBytes), records.Sum(static record => record.ObjectBytes));
+        var memory = session.NewAllowance();
+        if (!memory.TryGrow(bytes + objectBytes))
         {
-            await oldest.Done.WaitAsync(cancel).ConfigureAwait(false);
-            _bytesInFlight -= _inFlight.Dequeue().Bytes;
+            // Records that are not counted must not wait, not even for room for their refusal.
+            if (_entries.Writer.TryWrite(new(note, null, Allowance.NoMemory, null)))
+            {
+                return;
+            }
+
+            throw new ProblemException(Allowance.NoMemory);
         }
 
-        // Once the records are in line, their outcome must be too.
-        await _entries.Writer.WaitToWriteAsync(cancel).ConfigureAwait(false);
-        var memory = session.NewAllowance();
+        try
+        {
+            await WaitForTurnAsync(bytes, idempotencyKey is not null, cancel).ConfigureAwait(false);
+        }
+        catch
+        {
+            memory.Dispose();
+            throw;
+        }
+
         Entry entry;
         try
         {
-            await memory.ResizeAsync(bytes * Allowance.CopiesOfRequest, cancel).ConfigureAwait(false);
-            entry = new(note, await session.Writers.BeginAsync(topic, records, idempotencyKey, creates, isPatient, cancel).ConfigureAwait(false), null, memory);
-            _inFlight.Enqueue((entry.Write!.Completion, bytes));
+            await memory.GrowAsync((bytes * Allowance.CopiesOfRequest) + objectBytes, cancel).ConfigureAwait(false);
+            var write = await session.Writers.BeginAsync(topic, records, idempotencyKey, creates, isPatient, cancel).ConfigureAwait(false);
+            entry = new(note, write, null, memory);
+            _inFlight.Enqueue((entry, bytes));
             _bytesInFlight += bytes;
         }
         catch (Exception e)
@@ -93,16 +103,48 @@ internal sealed class WriteStream<TNote>(Session session, bool creates, bool isP
         }
     }
 
+    private async ValueTask WaitForTurnAsync(long bytes, bool isKeyed, CancellationToken cancel)
+    {
+        // A request with a key has batches of its own, which could overtake others.
+        var isAlone = _wasKeyed || isKeyed;
+        _wasKeyed = isKeyed;
+        while (_inFlight.TryPeek(out var oldest)
+            && (isAlone || oldest.Entry.Done.IsCompleted || _bytesInFlight + bytes > Limits.MaxBridgeBodyBytes))
+        {
+            await oldest.Entry.Done.WaitAsync(cancel).ConfigureAwait(false);
+            _bytesInFlight -= _inFlight.Dequeue().Bytes;
+        }
+
+        // Once the records are in line, their outcome must be too.
+        await _entries.Writer.WaitToWriteAsync(cancel).ConfigureAwait(false);
+    }
+
     private async Task ReadAllAsync(Func<TNote, Write?, Problem?, ValueTask> answer)
     {
         await foreach (var entry in _entries.Reader.ReadAllAsync(CancellationToken.None).ConfigureAwait(false))
         {
-            using (entry.Memory)
+            using (entry)
             {
                 await answer(entry.Note, entry.Write is { } write ? await write.Completion.ConfigureAwait(false) : null, entry.Problem).ConfigureAwait(false);
             }
         }
     }
 
-    private sealed record Entry(TNote Note, Write? Write, Problem? Problem, Allowance? Memory);
+    /// <summary>An idle stream still refers to its last entries, so an entry drops its records together with their memory.</summary>
+    private sealed class Entry(TNote note, Write? write, Problem? problem, Allowance? memory) : IDisposable
+    {
+        public TNote Note => note;
+
+        public Write? Write { get; private set; } = write;
+
+        public Problem? Problem => problem;
+
+        public Task Done => Write?.Completion ?? Task.CompletedTask;
+
+        public void Dispose()
+        {
+            Write = null;
+            memory?.Dispose();
+        }
+    }
 }

@@ -25,7 +25,7 @@ internal sealed class ProgressBar : IDisposable
         {
             if (_shown > 0)
             {
-                _terminal.Write($"\r{new string(' ', _shown)}\r");
+                EscapingWriter.Verbatim(() => _terminal.Write($"\r{new string(' ', _shown)}\r"));
             }
 
             _isDisposed = true;
@@ -42,7 +42,7 @@ internal sealed class ProgressBar : IDisposable
         {
             if (!_isDisposed)
             {
-                _terminal.Write($"\r{line.PadRight(_shown)}");
+                EscapingWriter.Verbatim(() => _terminal.Write($"\r{TerminalText.Of(line).PadRight(_shown)}"));
                 _shown = Math.Max(_shown, line.Length);
             }
         }

@@ -34,7 +34,7 @@ internal static class TerminalText
                 '\n' => "\\n",
                 '\r' => "\\r",
                 '\t' => "\\t",
-                < 0x20 or (>= 0x7F and <= 0x9F) or 0x061C or 0x200E or 0x200F or (>= 0x2028 and <= 0x202E) or (>= 0x2066 and <= 0x2069) => $"\\u{rune.Value:X4}",
+                var code when Kernel.ControlCharacters.Contains(code) => $"\\u{rune.Value:X4}",
                 _ => rune.ToString(),
             });
         }

@@ -124,7 +124,7 @@ internal static class SchemaCommands
         var text = json.TryGetProperty("schema", out var schema) ? schema.GetString() ?? "" : "";
         if (isRaw)
         {
-            session.Out.WriteLine(text);
+            Output.PrintUtf8(text + session.Out.NewLine, session.Out);
             return;
         }
 

@@ -24,7 +24,8 @@ internal static class TenantUse
             lines.AddRange(clients.Unknown.Select(static region => $"Not known: the clients in {region}, which does not answer"));
         }
 
-        return lines;
+        // A line break in a name would forge a line.
+        return lines.ConvertAll(static line => Records.TerminalText.Of(line));
     }
 
     /// <param name="since">Earlier uses are left out.</param>
@@ -45,10 +46,11 @@ internal static class TenantUse
 
     /// <summary>The principal with its last days.</summary>
     public static string Describe(PrincipalUseResource use) =>
-        $"{use.Principal} on {use.LastUsed:O} (last read {Describe(use.LastRead)}, last write {Describe(use.LastWrite)})";
+        $"{Records.TerminalText.Of(use.Principal)} on {use.LastUsed:O} "
+        + $"(last read {Describe(use.LastRead)}, last write {Describe(use.LastWrite)})";
 
     /// <summary>The consumer group with its last day.</summary>
-    public static string Describe(GroupUseResource use) => $"{use.Group} on {use.LastCommit:O}";
+    public static string Describe(GroupUseResource use) => $"{Records.TerminalText.Of(use.Group)} on {use.LastCommit:O}";
 
     private static string Describe(DateOnly? day) => day is { } known ? $"{known:O}" : "unknown";
 

@@ -84,6 +84,9 @@ internal static class GroupChanges
         var (tenant, topic, region) = (visit.Need("tenant"), visit.Need("topic"), visit["region"]);
         var words = Choice.Split(form.Required("letters", "Dead letters", "Each as PARTITION:OFFSET, separated by spaces.", "0:0 0:1"));
         var to = form.Text("to", "Topic to write to", "Empty: the topic that each dead letter comes from.");
+        var reason = visit.User is { Records: "with-reason" }
+            ? form.Text("reason", "Reason", "Needed if you name a topic. The tenant sees it in its audit log.")
+            : null;
         DeadLetterPosition[] positions = [.. words.Select(PositionOf).OfType<DeadLetterPosition>()];
         if (positions.Length < words.Length)
         {
@@ -93,14 +96,17 @@ internal static class GroupChanges
         var back = Address.Of($"/console/dead-letter-topic?tenant={tenant}&topic={topic}&region={region}");
         return new($"Replay from {topic}", "This writes dead letters to a topic again. All groups of that topic read them, and they stay in the dead-letter topic.", "Replay", back)
         {
-            Command = new FedCommand("dlq replay", [topic, .. words]).With("--tenant", tenant).With("--to", to).With("--region", region),
+            Command = new FedCommand("dlq replay", [topic, .. words]).With("--tenant", tenant).With("--to", to).With("--region", region)
+                .With("--reason", reason),
             Preview = () => SendAsync(isDryRun: true),
             Run = () => SendAsync(isDryRun: false),
         };
 
         async Task<Outcome> SendAsync(bool isDryRun)
         {
-            var result = (await visit.Api.PostAsync<ReplayResult>($"/v1/dead-letters/{topic}/replay?tenant={tenant}&region={region}", new ReplayBody(positions, to, isDryRun))).Value;
+            var result = (await visit.Api.PostAsync<ReplayResult>(
+                $"/v1/dead-letters/{topic}/replay?tenant={tenant}&region={region}&reason={reason}",
+                new ReplayBody(positions, to, isDryRun))).Value;
             return OutcomeOf($"{(isDryRun ? "this would replay" : "Replayed")} {Show.Count(result.Records.Length, "dead letter")}", [], result.Failure is { } why ? [why] : []) with
             {
                 Table = [["Dead letter", "Topic", "Partition", "New offset"], .. result.Records.Select(static at => new[] { $"{at.DeadLetter}", at.Topic, $"{at.Partition}", $"{at.Offset}" })],

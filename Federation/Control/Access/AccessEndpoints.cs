@@ -1,4 +1,3 @@
-using Federation.Control.Groups;
 using Federation.Control.Http;
 using Federation.Core.Tenancy.Authentication;
 using Microsoft.AspNetCore.Builder;
@@ -10,8 +9,6 @@ namespace Federation.Control.Access;
 /// <summary>`/v1/whoami`: the caller's rights. `/v1/tenants/{tenant}/passes`: an operator's access to a tenant's records and schemas.</summary>
 internal static class AccessEndpoints
 {
-    private const int MaxReasonChars = 200;
-
     /// <summary>A pass cannot be revoked, so an operator who is removed keeps it for at most this long.</summary>
     private static readonly TimeSpan PassLifetime = TimeSpan.FromMinutes(15);
 
@@ -21,14 +18,9 @@ internal static class AccessEndpoints
             .Produces<OperatorResource>().For(Scope.Filtered);
         app.MapPost("/v1/tenants/{tenant}/passes", (Caller caller, string tenant, RecordPassBody? body) =>
         {
-            var reason = string.IsNullOrWhiteSpace(body?.Reason) ? null : body.Reason.Trim();
-            caller.Reason = reason is { Length: > MaxReasonChars } ? throw RefusedException.Invalid($"a reason has at most {MaxReasonChars} characters") : reason;
+            caller.Reason = body?.Reason;
             var account = options.Control.Tenants.Ledger.Image.Tenants.Tenants[options.Control.GroupRegions.TenantOf(tenant)];
-            if (reason is null && NeedsReason(caller))
-            {
-                throw RefusedException.Invalid($"an operator of the whole federation needs a `reason` to use the records of tenant {tenant}. Its operators see it in the audit log");
-            }
-
+            new SelfService(options.Control, caller, tenant).CheckContents();
             var expires = DateTimeOffset.FromUnixTimeMilliseconds(options.Clock.WallMs) + PassLifetime;
             var pass = new RecordPass(tenant, account.Incarnation, caller.Principal, caller.Operator.Role == OperatorRole.Admin, expires.ToUnixTimeMilliseconds());
             return Results.Json(
@@ -37,12 +29,10 @@ internal static class AccessEndpoints
         }).Produces<RecordPassResource>(StatusCodes.Status201Created).For(Scope.Tenant, onlyReads: true);
     }
 
-    private static bool NeedsReason(Caller caller) => caller is { SeesAll: true, IsSignedIn: true };
-
     private static OperatorResource Describe(Caller caller)
     {
         var (who, isAdmin) = (caller.Operator, caller.Operator.Role == OperatorRole.Admin);
-        var records = NeedsReason(caller) ? (isAdmin ? "with-reason" : "none") : isAdmin ? "write" : "read";
+        var records = caller.NeedsReason ? (isAdmin ? "with-reason" : "none") : isAdmin ? "write" : "read";
         return new(who.Name, isAdmin ? "admin" : "viewer", who.Tenants?.ToArray(), caller.IsSignedIn, records, caller.Principal);
     }
 }

@@ -8,6 +8,8 @@ namespace Federation.Control.Access;
 /// <param name="isSignedIn">False if the request needs no token.</param>
 internal sealed class Caller(Operator who, bool isSignedIn)
 {
+    private const int MaxReasonChars = 200;
+
     private readonly SortedSet<string> _concerned = new(StringComparer.Ordinal);
 
     public Operator Operator => who;
@@ -24,7 +26,26 @@ internal sealed class Caller(Operator who, bool isSignedIn)
     public ILookup<string, string> Changes { get; private set; } = Array.Empty<string>().ToLookup(static tenant => tenant);
 
     /// <summary>Why the operator sends the request, for the audit log; null if no reason was given.</summary>
-    public string? Reason { get; set; }
+    public string? Reason
+    {
+        get;
+        set
+        {
+            var reason = string.IsNullOrWhiteSpace(value) ? null : value.Trim();
+            field = reason is { Length: > MaxReasonChars }
+                ? throw RefusedException.Invalid($"a reason has at most {MaxReasonChars} characters")
+                : reason;
+        }
+    }
+
+    /// <summary>Whether the operator uses a tenant's records only with a <see cref="Reason"/>.</summary>
+    public bool NeedsReason => SeesAll && isSignedIn;
+
+    /// <summary>The client's address as the HTTP front end reports it; empty if it is unknown.</summary>
+    public string Host { get; init; } = "";
+
+    /// <summary>Checks each tenant that <see cref="Choose"/> finds. Throws <see cref="RefusedException"/>.</summary>
+    public Action<string>? CheckChosen { get; set; }
 
     /// <summary>The operator as the ACLs of tenants name it, without "User:". No credential can have a principal with a colon.</summary>
     public string Principal => $"operator:{who.Name}";
@@ -60,6 +81,11 @@ internal sealed class Caller(Operator who, bool isSignedIn)
         };
         Check(tenant);
         Note(tenant);
+        if (tenant is not null)
+        {
+            CheckChosen?.Invoke(tenant);
+        }
+
         return tenant;
     }
 

@@ -40,7 +40,14 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
             return;
         }
 
-        var (caller, isRead) = (new Caller(found, isSignedIn: options.Operators is not null), Reads.Methods.Contains(context.Request.Method));
+        var host = context.Request.Headers["X-Forwarded-For"].ToString();
+        var caller = new Caller(found, isSignedIn: options.Operators is not null) { Host = host };
+        var isRead = Reads.Methods.Contains(context.Request.Method);
+        if (!isRead && found.Role == OperatorRole.Admin && route is { OnlyReads: false, InAnyState: false })
+        {
+            caller.CheckChosen = tenant => new SelfService(options.Control, caller, tenant).CheckChange(TopicOf(context.Request));
+        }
+
         context.Features.Set(caller);
         try
         {
@@ -52,9 +59,13 @@ internal sealed class OperatorCheck(RegionHttpOptions options)
             throw;
         }
 
-        var isAudited = !isRead || (route.Scope == Scope.Records && caller is { SeesAll: true, IsSignedIn: true });
+        var isAudited = !isRead || (route.Scope == Scope.Records && caller.NeedsReason);
         await (isAudited ? _audit.RunAsync(context, caller, next) : next(context)).ConfigureAwait(false);
     }
+
+    /// <summary>The topic in the path of a request; null if there is none.</summary>
+    private static string? TopicOf(HttpRequest request) =>
+        request.RouteValues.GetValueOrDefault(request.Path.StartsWithSegments("/v1/topics") ? "name" : "topic") as string;
 
     /// <summary>Without a route, the router answers 404 or 405. Only outside the API does that need no token, however the path is written.</summary>
     private static RouteScope ScopeOf(HttpContext context) => context.GetEndpoint() is RouteEndpoint route

@@ -28,12 +28,17 @@ internal enum Scope
 
 /// <summary>The metadata with which a route declares its scope.</summary>
 /// <param name="OnlyReads">It changes nothing although its method is POST, so the viewers of a tenant may use it.</param>
-internal sealed record RouteScope(Scope Scope, bool OnlyReads = false);
+/// <param name="InAnyState">A tenant's operators may use it while the tenant is suspended or read-only, unlike other changes.</param>
+internal sealed record RouteScope(Scope Scope, bool OnlyReads = false, bool InAnyState = false);
 
 /// <summary>Declares the scopes of routes.</summary>
 internal static class RouteScopes
 {
     /// <inheritdoc cref="RouteScope"/>
-    public static T For<T>(this T route, Scope scope, bool onlyReads = false)
-        where T : IEndpointConventionBuilder => route.WithMetadata(new RouteScope(scope, onlyReads));
+    public static T For<T>(this T route, Scope scope, bool onlyReads = false, bool inAnyState = false)
+        where T : IEndpointConventionBuilder
+    {
+        route.Add(Audit.AuditedCommand.Capture);
+        return route.WithMetadata(new RouteScope(scope, onlyReads, inAnyState));
+    }
 }

@@ -9,7 +9,8 @@ namespace Federation.Control.Access;
 
 /// <summary>
 /// Holds an operator of a tenant to the rules that gateways apply to the tenant's clients: its regions, its policies and its quotas. Operators of the whole federation
-/// make these rules, so they pass. Methods throw <see cref="RefusedException"/>. Create one for each request.
+/// make these rules, so they pass, except where records are concerned.
+/// Methods throw <see cref="RefusedException"/>. Create one for each request.
 /// </summary>
 internal sealed class SelfService(ControlNode control, Caller caller, string tenant)
 {
@@ -26,7 +27,7 @@ internal sealed class SelfService(ControlNode control, Caller caller, string ten
     {
         if (!caller.SeesAll)
         {
-            Refuse(WhySchemaLog(topic) ?? Account.WhyReadOnly() ?? (Account.State == TenantState.Suspended ? $"tenant {tenant} is suspended" : null)
+            Refuse(WhySchemaLog(topic) ?? Account.WhyReadOnly() ?? WhySuspended()
                 ?? regions.OfType<string>().Where(_image.Regions.ContainsKey).Select(region => Account.WhyRefused(new(region))).FirstOrDefault(static why => why is not null));
         }
     }
@@ -70,14 +71,45 @@ internal sealed class SelfService(ControlNode control, Caller caller, string ten
         }
     }
 
-    /// <summary>Checks that the tenant's ACLs let the operator read a topic. Dead letters can be read from any topic, and no gateway sees that.</summary>
+    /// <summary>Checks that the operator may get the contents of the tenant's records at all.</summary>
+    public void CheckContents()
+    {
+        Refuse(WhySuspended());
+        if (caller is { NeedsReason: true, Operator.Role: not Http.OperatorRole.Admin })
+        {
+            Refuse($"{caller.Operator.Name} is a viewer; a tenant's records require the role admin");
+        }
+
+        if (caller is { NeedsReason: true, Reason: null })
+        {
+            throw RefusedException.Invalid(
+                $"an operator of the whole federation needs a `reason` to use the records of tenant {tenant} "
+                + "(for dead letters: --reason, or ?reason=). Its operators see it in the audit log");
+        }
+    }
+
+    /// <summary>Checks that the operator may read a topic. Dead letters can be read from any topic, and no gateway sees that.</summary>
     public void CheckRead(string topic)
     {
         if (!caller.SeesAll)
         {
-            var isAllowed = Account.Acls.Allows(Acl.UserPrefix + caller.Principal, "", AclOperation.Read, AclResource.Topic, topic, WholeOf(topic));
-            Refuse(WhySchemaLog(topic) ?? (isAllowed ? null : $"the ACLs of tenant {tenant} do not let {caller.Principal} read topic {topic}; `fed acl add` changes that"));
+            Refuse(WhySuspended() ?? WhyDenied(AclOperation.Read, "read", topic));
         }
+    }
+
+    /// <summary>Checks that the operator may write records to a topic. No operator writes for a tenant that accepts no writes.</summary>
+    public void CheckWrite(string topic) =>
+        Refuse(WhySuspended() ?? Account.WhyReadOnly() ?? (caller.SeesAll ? null : WhyDenied(AclOperation.Write, "write to", topic)));
+
+    private string? WhySuspended() => Account.State == TenantState.Suspended ? $"tenant {tenant} is suspended" : null;
+
+    private string? WhyDenied(AclOperation operation, string verb, string topic)
+    {
+        // A client of the control API's own port can claim any address. So an ACL for a host can only deny.
+        var isAllowed = new[] { "", caller.Host }.All(
+            host => Account.Acls.Allows(Acl.UserPrefix + caller.Principal, host, operation, AclResource.Topic, topic, WholeOf(topic)));
+        var denial = $"the ACLs of tenant {tenant} do not let {caller.Principal} {verb} topic {topic}; `fed acl add` changes that";
+        return WhySchemaLog(topic) ?? (isAllowed ? null : denial);
     }
 
     private static string? WhySchemaLog(string? topic) =>

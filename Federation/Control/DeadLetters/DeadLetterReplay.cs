@@ -12,7 +12,7 @@ namespace Federation.Control.DeadLetters;
 /// failure. Create one for each request.
 /// </summary>
 /// <param name="letters">The dead-letter topic.</param>
-internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, FoundTopic letters)
+internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, FoundTopic letters, Access.SelfService rules)
 {
     private readonly DeadLetterTopics _reader = new(regions);
     private readonly Dictionary<string, FoundTopic> _topics = new(StringComparer.Ordinal);
@@ -30,6 +30,7 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
         {
             var origin = DeadLetterOrigin.Read(letter.Headers);
             var name = body.To ?? origin?.Topic ?? throw RefusedException.Invalid($"the headers of {letters.Name}:{position} do not say where it comes from; name a topic with --to");
+            rules.CheckWrite(name);
             var topic = await FindAsync(name, cancel).ConfigureAwait(false);
             var record = await OriginalAsync(position, letter, origin, cancel).ConfigureAwait(false);
 
@@ -80,6 +81,7 @@ internal sealed class DeadLetterReplay(GroupRegions regions, string tenant, Foun
         {
             try
             {
+                rules.CheckRead(topic);
                 record = (await _reader.ReadAsync(await FindAsync(topic, cancel).ConfigureAwait(false), [new(partition, offset)], cancel).ConfigureAwait(false))[0];
             }
             catch (RefusedException e)

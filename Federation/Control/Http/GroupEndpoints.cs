@@ -16,8 +16,9 @@ namespace Federation.Control.Http;
 /// <summary>`/v1/groups`: consumer groups with their positions and their lag in every region, and the commands that change them.</summary>
 internal static class GroupEndpoints
 {
-    public static void Map(WebApplication app, GroupAdmin groups, GroupRegions regions, Clock clock)
+    public static void Map(WebApplication app, ControlNode control, Clock clock)
     {
+        var (groups, regions) = (control.Groups, control.GroupRegions);
         GroupLimits LimitsOf(string tenant, string name)
         {
             var (records, seconds) = GroupRules.LimitsOf(regions.Image, QualifiedName.Of(tenant, name));
@@ -67,8 +68,16 @@ internal static class GroupEndpoints
             var reset = await GroupResets.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, cancel).ConfigureAwait(false);
             return Results.Json(reset, GroupJson.Default.GroupReset, statusCode: StatusOf(reset.Troubles));
         }).ProducesChange<GroupReset>().For(Scope.Tenant);
-        app.MapPost("/v1/groups/{name}/park", async (HttpContext http, string? tenant, ParkBody body, CancellationToken cancel) =>
+        app.MapPost("/v1/groups/{name}/park", async (
+            Caller caller, HttpContext http, string? tenant, ParkBody body, CancellationToken cancel) =>
         {
+            if (body.Topic is { } topic)
+            {
+                var rules = new SelfService(control, caller, regions.TenantOf(tenant));
+                rules.CheckRead(topic);
+                rules.CheckWrite(body.DeadLetterTopic ?? Protocol.Wire.Records.DeadLetter.TopicPrefix + topic);
+            }
+
             var parked = await GroupParking.RunAsync(regions, regions.TenantOf(tenant), NameOf(http), body, clock, cancel).ConfigureAwait(false);
             return Results.Json(parked, GroupJson.Default.ParkResult, statusCode: StatusOf(parked.Troubles));
         }).ProducesChange<ParkResult>().For(Scope.Tenant);

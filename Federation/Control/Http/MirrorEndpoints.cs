@@ -33,7 +33,7 @@ internal static class MirrorEndpoints
             body = body.Ranges is null ? body with { Tenant = caller.Choose(body.Tenant) } : body;
             var (error, message, result) = await options.Control.Verification.RunAsync(body, cancel).ConfigureAwait(false);
             return result is null ? Problems.Result(error, message) : Results.Json(result, VerifyJson.Default.VerifyResult);
-        }).Produces<VerifyResult>().For(Scope.Filtered);
+        }).Produces<VerifyResult>().For(Scope.Filtered, inAnyState: true);
         app.MapMethods("/v1/regions", Reads.Methods, async (CancellationToken cancel) =>
             Results.Json(new RegionList(await options.Control.RegionsAsync(cancel).ConfigureAwait(false)), ControlJson.Default.RegionList)).Produces<RegionList>().For(Scope.Filtered);
         app.MapMethods("/v1/nodes", Reads.Methods, () => Results.Json(new NodeList(options.Control.Nodes), ControlJson.Default.NodeList)).Produces<NodeList>().For(Scope.Federation);

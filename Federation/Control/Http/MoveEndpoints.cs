@@ -43,9 +43,9 @@ internal static class MoveEndpoints
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
             CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
-        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, caller, tenant, fork, discard: false, cancel))
+        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(control, caller, tenant, fork, discard: false, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
-        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(forks, caller, tenant, fork, discard: true, cancel))
+        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(control, caller, tenant, fork, discard: true, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
     }
 
@@ -58,7 +58,9 @@ internal static class MoveEndpoints
             return body;
         }
 
-        new SelfService(control, caller, tenant!).CheckChange(topic: null, body.To);
+        var rules = new SelfService(control, caller, tenant!);
+        rules.CheckChange(topic: null, body.To);
+        Array.ForEach(body.Topics ?? [], topic => rules.CheckChange(topic));
         return body.Failover || body.AcceptLoss ? throw RefusedException.Forbidden("a failover gives up a region; ask an operator of the whole federation")
             : body is { From: not null, Topics: null or [], Bundle: null }
                 ? throw RefusedException.Forbidden("only an operator of the whole federation drains a region; `fed topic move` and `fed bundle move` move your own homes")
@@ -67,15 +69,18 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
-    private static async Task<IResult> SettleAsync(ForkDecisions forks, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
+    private static async Task<IResult> SettleAsync(ControlNode control, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
     {
         // `fed moves` prints the forks of all tenants, so their names work without the tenant.
-        var owners = forks.List(tenant).Where(known => known.Fork == fork && caller.Sees(known.Tenant)).Select(static known => known.Tenant).Distinct().ToList();
+        var forks = control.Forks;
+        var found = forks.List(tenant).Where(known => known.Fork == fork && caller.Sees(known.Tenant)).ToList();
+        var owners = found.Select(static known => known.Tenant).Distinct().ToList();
         if (owners.Count > 1)
         {
             return Problems.Result(StatusCodes.Status400BadRequest, $"the tenants {string.Join(", ", owners)} each have a fork {fork}; choose one with --tenant");
         }
 
+        found.ForEach(known => new SelfService(control, caller, known.Tenant).CheckChange(known.Topic));
         var (error, message, result) = await forks.SettleAsync(caller.Choose(owners.FirstOrDefault() ?? tenant) ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
         return error != Core.Homes.FederationError.None ? Problems.Result(error, message)
             : Results.Json(

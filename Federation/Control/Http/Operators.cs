@@ -1,7 +1,12 @@
 using System.Collections.Frozen;
 using System.Security.Cryptography;
 using System.Text;
+using Hosting;
+using Kernel;
 using Kernel.Ids;
+using Kernel.Machines;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Protocol.Transport;
 
 namespace Federation.Control.Http;
@@ -26,27 +31,53 @@ public sealed record Operator(string Name, OperatorRole Role)
 /// <summary>
 /// The operators and the hashes of their tokens and certificates. The file has one line per operator: name, role, and the SHA-256 of the token or of the certificate in
 /// hexadecimal, as `fed operator` writes it. For an operator of tenants, their names follow, separated by commas. A changed file takes effect with the next request.
+/// A line with a mistake then admits no operator, and the other lines count. A file that stays unreadable admits none.
 /// A plain hash is enough, because tokens are random and cannot be guessed. Thread-safe.
 /// </summary>
-public sealed class Operators
+public sealed partial class Operators
 {
     private const int MaxFileBytes = 1024 * 1024;
+    private const int MaxNamedLines = 20;
     private readonly string? _path;
     private readonly string? _adminHash;
     private readonly Lock _gate = new();
-    private (string State, FrozenDictionary<string, Operator> ByHash) _loaded;
+    private readonly ILogger _log;
+    private readonly Clock _clock;
+    private Content _content = Content.Empty;
 
+    // The file's state when it was read; null while it cannot be read.
+    private string? _state;
+    private Instant _readableAt;
+
+    /// <summary>Throws <see cref="InvalidDataException"/> if the file cannot be read, or has a mistake.</summary>
     /// <param name="path">The file; null for none.</param>
     /// <param name="adminToken">The token of an operator named admin, from the environment; null for none.</param>
     public Operators(string? path, string? adminToken)
+        : this(path, adminToken, NullLogger.Instance, Clock.System)
     {
-        // HTTP drops spaces around a token.
-        (_path, _adminHash) = (path, adminToken is null ? null : HashOf(adminToken.Trim()));
-        _loaded = path is null ? ("", FrozenDictionary<string, Operator>.Empty) : (FileState.Of(path), Read(path));
     }
 
-    /// <summary>Whether some operator manages only named tenants.</summary>
-    public bool HasTenantOperators => Newest().Values.Any(static known => known.Tenants is not null);
+    /// <summary>The same with a log for the mistakes of a changed file.</summary>
+    public Operators(string? path, string? adminToken, ILogger log, Clock clock)
+    {
+        // HTTP drops spaces around a token.
+        (_path, _adminHash, _log, _clock) = (path, adminToken is null ? null : HashOf(adminToken.Trim()), log, clock);
+        if (path is not null)
+        {
+            (_state, _content, _readableAt) = (FileState.Of(path), Read(path), clock.Monotonic);
+        }
+
+        if (_content.Problem is { } mistake)
+        {
+            throw new InvalidDataException(mistake);
+        }
+    }
+
+    /// <summary>Whether some operator manages only named tenants, or would without a mistake in the file.</summary>
+    public bool HasTenantOperators => Newest().NamesTenants;
+
+    /// <summary>What is wrong with the file; null if all of it is in use.</summary>
+    public string? Problem => Newest().Problem;
 
     /// <summary>A token's hash, as the file has it.</summary>
     public static string HashOf(string token) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)));
@@ -55,7 +86,7 @@ public sealed class Operators
     public Operator? Find(string token)
     {
         var hash = HashOf(token);
-        return hash == _adminHash ? new("admin", OperatorRole.Admin) : Newest().GetValueOrDefault(hash);
+        return hash == _adminHash ? new("admin", OperatorRole.Admin) : Newest().ByHash.GetValueOrDefault(hash);
     }
 
     /// <summary>
@@ -63,30 +94,39 @@ public sealed class Operators
     /// and a certificate's bytes are not.
     /// </summary>
     /// <param name="fingerprint">The certificate's SHA-256, in lower-case hexadecimal.</param>
-    public Operator? FindCertificate(string fingerprint) => Newest().GetValueOrDefault(fingerprint);
+    public Operator? FindCertificate(string fingerprint) => Newest().ByHash.GetValueOrDefault(fingerprint);
 
-    private FrozenDictionary<string, Operator> Newest()
+    private Content Newest()
     {
         lock (_gate)
         {
-            if (_path is not null && FileState.Of(_path) is var state && state != _loaded.State)
+            var before = _content;
+            try
             {
-                try
+                if (_path is not null && FileState.Of(_path) is var state && state != _state)
                 {
-                    _loaded = (state, Read(_path));
+                    (_content, _state) = (Read(_path), state);
                 }
-                catch (InvalidDataException)
-                {
-                    // The file may be partly written. Until it is valid, the operators that were read last remain in use.
-                }
+
+                _readableAt = _clock.Monotonic;
+            }
+            catch (InvalidDataException e)
+            {
+                var mayBeReplaced = (_clock.Monotonic - _readableAt).TotalMilliseconds <= Limits.UnusableFileGraceMs;
+                (_content, _state) = (new((mayBeReplaced ? before : Content.Empty).ByHash, before.NamesTenants, e.Message), null);
             }
 
-            return _loaded.ByHash;
+            if (_content.Problem is { } problem && problem != before.Problem)
+            {
+                LogProblem(_log, problem);
+            }
+
+            return _content;
         }
     }
 
-    /// <summary>Throws <see cref="InvalidDataException"/> naming the line that is wrong.</summary>
-    private static FrozenDictionary<string, Operator> Read(string path)
+    /// <summary>Throws <see cref="InvalidDataException"/> if the file cannot be read.</summary>
+    private static Content Read(string path)
     {
         try
         {
@@ -96,7 +136,7 @@ public sealed class Operators
             }
 
             var operators = new Dictionary<string, Operator>(StringComparer.Ordinal);
-            var number = 0;
+            var (number, namesTenants, wrongLines, wrongWords) = (0, false, new List<int>(), new List<string>());
             foreach (var line in File.ReadLines(path))
             {
                 number++;
@@ -107,9 +147,12 @@ public sealed class Operators
                 }
 
                 var tenants = parts.Length > 3 ? string.Join(',', parts[3..]).Split(',', StringSplitOptions.RemoveEmptyEntries) : null;
+                namesTenants |= tenants is not null;
                 if (parts is not [_, "viewer" or "admin", { Length: 64 }, ..] || tenants is [] || tenants?.All(TenantId.IsLegal) == false)
                 {
-                    throw new InvalidDataException($"{path}:{number}: expected `name viewer|admin hash`, and optionally `tenant,tenant`, as `fed operator` writes it");
+                    wrongLines.Add(number);
+                    wrongWords.AddRange(parts);
+                    continue;
                 }
 
                 operators[parts[2].ToLowerInvariant()] = new(parts[0], parts[1] == "admin" ? OperatorRole.Admin : OperatorRole.Viewer)
@@ -118,11 +161,23 @@ public sealed class Operators
                 };
             }
 
-            return operators.ToFrozenDictionary(StringComparer.Ordinal);
+            // A wrong line may be meant to take rights from a token that another line has too.
+            wrongWords.ForEach(word => operators.Remove(word.ToLowerInvariant()));
+            var problem = $"{path}:{string.Join(',', wrongLines.Take(MaxNamedLines))}: "
+                + "expected `name viewer|admin hash`, and optionally `tenant,tenant`, as `fed operator` writes it";
+            return new(operators.ToFrozenDictionary(StringComparer.Ordinal), namesTenants, wrongLines.Count > 0 ? problem : null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new InvalidDataException($"{path} cannot be read: {e.Message}", e);
         }
+    }
+
+    [LoggerMessage(Level = LogLevel.Error, Message = "{Problem}. The operators concerned are refused until that is corrected")]
+    private static partial void LogProblem(ILogger logger, string problem);
+
+    private sealed record Content(FrozenDictionary<string, Operator> ByHash, bool NamesTenants, string? Problem)
+    {
+        public static readonly Content Empty = new(FrozenDictionary<string, Operator>.Empty, NamesTenants: false, Problem: null);
     }
 }

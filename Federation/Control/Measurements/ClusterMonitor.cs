@@ -146,6 +146,9 @@ internal sealed class ClusterMonitor : IAsyncDisposable
             var beganMs = _clock.WallMs;
             var cluster = await _sampler.SampleAsync(cancel).ConfigureAwait(false);
             var facts = new DoctorFacts(_region.Region, _ledger.Image, cluster) { Disks = _disks.Observe(cluster) };
+            var limited = cluster.Topics.Keys.Where(name => facts.IsHomeOf(name) && PolicyChecks.MaxRetentionOf(name, facts.Image) > 0);
+            var retentions = await _sampler.RetentionsAsync(limited, cancel).ConfigureAwait(false);
+            facts = facts with { Retentions = retentions ?? _sampled.Retentions };
             if (_skew.Observe(cluster, name => facts.IsHomeOf(name) && Doctor.IsApplications(name, facts.Image)))
             {
                 await SampleKeysAsync(cluster, cancel).ConfigureAwait(false);

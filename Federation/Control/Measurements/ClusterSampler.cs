@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Core.Consumers;
+using Federation.Core.Health;
 using Federation.Core.Measurements;
 using Hosting;
 using Kernel.Ids;
@@ -48,6 +49,25 @@ internal sealed class ClusterSampler(Func<ClusterClient> open, Clock clock) : IA
             var range = new GroupCall.ReadRecords(partition, Math.Max(log.Start, log.End - SampledRecords), log.End, SampledRecords, WithUncommitted: true);
             var page = await _logs!.ReadAsync(range, SampledBytes, cancel).ConfigureAwait(false);
             return KeySample.Of([.. page.Records.Select(static record => (record.Offset, record.Key))]);
+        }
+        catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The retention of some topics of the last sample; null if it cannot be read.</summary>
+    public async Task<List<TopicRetention>?> RetentionsAsync(IEnumerable<string> topics, CancellationToken cancel)
+    {
+        try
+        {
+            var found = new List<TopicRetention>();
+            foreach (var (name, (keptMs, _, isCompacted)) in await _logs!.CleanupAsync(topics, cancel).ConfigureAwait(false))
+            {
+                found.Add(new(name, keptMs, isCompacted));
+            }
+
+            return found;
         }
         catch (Exception e) when (BrokerFailure.Is(e) && !cancel.IsCancellationRequested)
         {

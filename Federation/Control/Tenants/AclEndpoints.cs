@@ -30,10 +30,10 @@ internal static class AclEndpoints
         // An ACL that allows takes access away too: a resource without ACLs is open to all principals.
         app.MapPost("/v1/tenants/{tenant}/acls", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: true, cancel))
             .Produces<AclList>()
-            .AddEndpointFilter(access).For(Scope.Tenant);
+            .AddEndpointFilter(access).For(Scope.Tenant, inAnyState: true);
         app.MapPost("/v1/tenants/{tenant}/acls/remove", (string tenant, AclBody body, CancellationToken cancel) => ChangeAsync(ledger, tenant, body, isAdded: false, cancel))
             .Produces<AclList>()
-            .AddEndpointFilter(access).For(Scope.Tenant);
+            .AddEndpointFilter(access).For(Scope.Tenant, inAnyState: true);
     }
 
     private static async Task<IResult> ChangeAsync(IControlLedger ledger, string tenant, AclBody body, bool isAdded, CancellationToken cancel)

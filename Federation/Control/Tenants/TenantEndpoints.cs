@@ -46,13 +46,13 @@ internal static class TenantEndpoints
         app.MapPost("/v1/tenants/{tenant}/credentials", async (string tenant, CreateCredentialBody body, CancellationToken cancel) => body.Name is null
             ? Problems.Result(StatusCodes.Status400BadRequest, "a credential needs a name")
             : Answer(await tenants.CreateCredentialAsync(tenant, body.Name, body.Principal, cancel).ConfigureAwait(false), StatusCodes.Status201Created))
-            .Produces<IssuedCredential>(StatusCodes.Status201Created).For(Scope.Tenant);
+            .Produces<IssuedCredential>(StatusCodes.Status201Created).For(Scope.Tenant, inAnyState: true);
         app.MapPost("/v1/tenants/{tenant}/credentials/{name}/rotate", async (string tenant, string name, RotateCredentialBody body, CancellationToken cancel) =>
             Answer(await tenants.RotateCredentialAsync(tenant, name, body.OverlapSeconds, cancel).ConfigureAwait(false)))
-            .Produces<IssuedCredential>().AddEndpointFilter(control.Access).For(Scope.Tenant);
+            .Produces<IssuedCredential>().AddEndpointFilter(control.Access).For(Scope.Tenant, inAnyState: true);
         app.MapDelete("/v1/tenants/{tenant}/credentials/{name}", async (string tenant, string name, CancellationToken cancel) =>
             Answer(await tenants.ExecuteAsync(new FederationCommand.RevokeCredential(tenant, name), cancel).ConfigureAwait(false)))
-            .Produces<TenantResource>().AddEndpointFilter(control.Access).For(Scope.Tenant);
+            .Produces<TenantResource>().AddEndpointFilter(control.Access).For(Scope.Tenant, inAnyState: true);
 
         app.MapMethods("/v1/export", Reads.Methods, async (string? tenant, CancellationToken cancel) =>
         {

@@ -16,6 +16,9 @@ public sealed record DoctorFacts(RegionId Region, FederationImage Image, Cluster
 
     public IReadOnlyList<GroupLag> Groups { get; init; } = [];
 
+    /// <summary>The settings of the topics that have the policy max-retention.</summary>
+    internal IReadOnlyList<TopicRetention> Retentions { get; init; } = [];
+
     /// <summary>Whether clients write to the topic on this region's cluster: it is the home, or the topic is not federated.</summary>
     public bool IsHomeOf(string clusterName) => Image.Topics.GetValueOrDefault(clusterName) is not { } topic || topic.Home == Region;
 }
@@ -34,6 +37,7 @@ public static class Doctor
             .. facts.Producers.Where(producer => IsShown(producer.Topic)).SelectMany(ProducerChecks.Of),
             .. facts.Hot.Where(hot => IsShown(hot.Partition.Topic)).Select(ProducerChecks.Of),
             .. groups.SelectMany(group => ConsumerChecks.Of(group, facts)),
+            .. facts.Retentions.Where(topic => IsShown(topic.Name)).Select(topic => PolicyChecks.Of(topic, facts.Image)).OfType<Finding>(),
             .. RedundancyChecks.Of([.. facts.Cluster.Topics.Values.Where(topic => IsShown(topic.Name) && facts.IsHomeOf(topic.Name))], facts, audience),
 
             // The health checks have the crash loops of all tenants, but only a summary of them.

@@ -16,6 +16,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind CertificateExpired = CertificateExpiring with { Code = "certificate-expired", Severity = Severity.Critical };
     public static readonly FindingKind FeatureLevelHeld = new(
         "feature-level-held", Severity.Notice, "To finish the upgrade, remove `feature-level: hold` from all processes, and restart them.");
+    public static readonly FindingKind AccessFileInvalid = new(
+        "access-file-invalid", Severity.Warning, "Correct the file. The process reads it again by itself, but would not start with it.");
     public static readonly FindingKind OlderRegionProblem = new(
         "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 
@@ -157,6 +159,8 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind TopicOneReplica = new("topic-one-replica", Severity.Warning, "Add replicas with `fed topic reassign`.");
     public static readonly FindingKind ClusterOneBroker = new(
         "cluster-one-broker", Severity.Notice, "For production, add two brokers, and run `fed cluster balance --replicas 3 --min-insync-replicas 2` with this region's --url.");
+    public static readonly FindingKind RetentionAbovePolicy = new(
+        "retention-above-policy", Severity.Warning, "Lower retention.ms, and set cleanup.policy=compact,delete for a compacted topic.");
     public static readonly FindingKind TopicWithoutMirror = new("topic-without-mirror", Severity.Notice, "Add a mirror with `fed topic alter --mirror`.");
     public static readonly FindingKind BrokerManyPartitions = new("broker-many-partitions", Severity.Warning, "Run `fed cluster balance` with this region's --url.");
     public static readonly FindingKind LeadersUnbalanced = BrokerManyPartitions with { Code = "leaders-unbalanced", Severity = Severity.Notice };

@@ -11,6 +11,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport;
 using Yarp.ReverseProxy;
 using Yarp.ReverseProxy.Configuration;
 using Yarp.ReverseProxy.Health;
@@ -89,6 +90,7 @@ public sealed partial class FrontDoor : IAsyncDisposable
                 });
             }
         });
+        builder.WebHost.UseSockets(static sockets => sockets.MaxReadBufferSize = Limits.MaxHttpReadAheadBytes);
         if (options.Buffers is { } buffers)
         {
             builder.Services.AddSingleton(buffers);
@@ -100,6 +102,13 @@ public sealed partial class FrontDoor : IAsyncDisposable
             app.Use(new HealthProbes(whyNotReady).HandleAsync);
         }
 
+        app.Use((context, next) =>
+        {
+            var (connection, header) = (context.Connection, context.Request.Headers[ForwardedFor.Header]);
+            var trusted = context.Request.IsHttps ? options.HttpsProxyNetworks : options.ProxyNetworks;
+            connection.RemoteIpAddress = ForwardedFor.ClientOf(connection.RemoteIpAddress, header, trusted);
+            return next(context);
+        });
         app.Use(new Reception(options.Region, metrics, options.TrustedHosts).HandleAsync);
         if (options.Quotas is { } quotas)
         {

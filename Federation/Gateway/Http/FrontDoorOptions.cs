@@ -19,6 +19,12 @@ public sealed record FrontDoorOptions
     /// <summary>Where to listen; port 0 takes a free one.</summary>
     public required IPEndPoint Bind { get; init; }
 
+    /// <summary>The networks of the load balancers whose X-Forwarded-For the listener without TLS trusts.</summary>
+    public IReadOnlyList<IPNetwork> ProxyNetworks { get; init; } = [];
+
+    /// <summary>The networks of the load balancers whose X-Forwarded-For the listener with TLS trusts.</summary>
+    public IReadOnlyList<IPNetwork> HttpsProxyNetworks { get; init; } = [];
+
     /// <summary>A second address, for clients that use TLS, and the function that sets up TLS there; null: there is none.</summary>
     public (IPEndPoint Bind, Action<ListenOptions> Encrypt)? Https { get; init; }
 

@@ -4,9 +4,11 @@ using Protocol.Transport;
 
 namespace Federation.Gateway.Tokens;
 
-/// <summary>The keys in a file. If the file becomes invalid, the previous keys stay in use. Thread-safe.</summary>
+/// <summary>The keys in a file. While the file is not usable, there are none. Thread-safe.</summary>
 internal sealed class FileTokenKeys : ITokenKeys
 {
+    private static readonly SigningKeys NoKeys = SigningKeys.Parse("""{"keys":[]}"""u8.ToArray());
+
     private readonly WatchedFiles<SigningKeys> _keys;
 
     /// <summary>Reads the file. Throws <see cref="GatewayStartException"/> when it cannot be used.</summary>
@@ -18,7 +20,7 @@ internal sealed class FileTokenKeys : ITokenKeys
                 [file],
                 () => Read(file, log),
                 renewed: null,
-                reason => log.LogError("{File} cannot be used; the previous keys stay in use: {Reason}", file, reason));
+                reason => log.LogError("{File} cannot be used, so tokens are refused until it is corrected: {Reason}", file, reason));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException)
         {
@@ -27,7 +29,7 @@ internal sealed class FileTokenKeys : ITokenKeys
     }
 
     /// <inheritdoc />
-    public SigningKeys Current() => _keys.Newest;
+    public SigningKeys Current() => _keys.Trusted ?? NoKeys;
 
     private static SigningKeys Read(string file, ILogger log)
     {

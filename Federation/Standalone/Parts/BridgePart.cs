@@ -29,6 +29,7 @@ internal sealed class BridgePart : IRegionPart
                 Encrypt = grpc.Secure(logger),
                 TakesCertificates = TrustsTenants(grpc),
                 IdleTimeout = role.IdleTimeout,
+                ProxyNetworks = grpc.ProxyNetworks,
             },
             Origins = role.Origins,
             Urls = [role.Listener.Url.AbsoluteUri, (role.Https ?? role.Listener).Url.AbsoluteUri],

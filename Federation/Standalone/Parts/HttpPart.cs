@@ -40,6 +40,8 @@ internal sealed class HttpPart : IRegionPart
             Bind = role.Listener.Bind,
             Https = https,
             IdleTimeout = role.IdleTimeout,
+            ProxyNetworks = role.Listener.ProxyNetworks,
+            HttpsProxyNetworks = role.Https?.ProxyNetworks ?? [],
             Regions = context.Federation.Directory,
             LocalControl = context.Options.Control?.Api.LocalUrl,
             LocalRegistry = context.Options.Registry?.Listener.LocalUrl,

@@ -94,6 +94,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(new LeasePart(context));
             }
 
+            host.Add(new AccessFilesPart(context));
             if (CertificatePart.FilesOf(options, context.Federation.Tls?.Files) is { Count: > 0 } certificates)
             {
                 host.Add(new CertificatePart(certificates, context.Clock));

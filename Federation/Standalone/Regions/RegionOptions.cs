@@ -58,6 +58,9 @@ public sealed record ListenerOptions(string Name, IPEndPoint Bind, DnsEndPoint A
     /// <summary>How a gateway's listener accepts the PROXY protocol; null: it does not.</summary>
     public ProxyProtocol? Proxy { get; init; }
 
+    /// <summary>The networks of the load balancers whose X-Forwarded-For a listener for HTTP or gRPC trusts.</summary>
+    public IReadOnlyList<IPNetwork> ProxyNetworks { get; init; } = [];
+
     /// <summary>The advertised address as host:port, with brackets around an IPv6 address.</summary>
     public string Address => TextOf(Advertised);
 

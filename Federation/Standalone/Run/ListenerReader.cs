@@ -84,7 +84,7 @@ internal sealed class ListenerReader
             role.Mistake("origins", $"'{origin}' is not an origin; write a scheme, a host and an optional port, as https://shop.example");
         }
 
-        return new(Read(section.Section("http"), "http", 8080, Open), IfNamed("https", 8443, SecureForHttp))
+        return new(Read(section.Section("http"), "http", 8080, Forwarded(Open)), IfNamed("https", 8443, SecureForHttp))
         {
             Grpc = IfNamed("grpc", 8084, SecureForGrpc),
             IdleTimeout = role.Seconds("idle-timeout") is { Ticks: > 0 } idle ? idle : null,
@@ -93,7 +93,10 @@ internal sealed class ListenerReader
         };
 
         ListenerOptions? IfNamed(string name, int port, Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
-            section.Section(name) is var listener && (section.Names.Contains(name) || listener.Text("bind") is not null) ? Read(listener, name, port, secure) : null;
+            section.Section(name) is var listener && (section.Names.Contains(name) || listener.Text("bind") is not null) ? Read(listener, name, port, Forwarded(secure)) : null;
+
+        static Func<ConfigNode, ListenerOptions, ListenerOptions> Forwarded(Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
+            (node, listener) => secure(node, listener) with { ProxyNetworks = [.. ProxyReader.ReadNetworks(node)] };
     }
 
     /// <summary>Adds a mistake for each listener of the roles that uses the port of another one.</summary>

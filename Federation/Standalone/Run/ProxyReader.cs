@@ -24,8 +24,15 @@ internal static class ProxyReader
             listener.Mistake(Networks, "is empty; name the networks of the load balancers, or remove the line to accept the protocol from all addresses");
         }
 
+        var networks = ReadNetworks(listener);
+        return isOn ? new() { Networks = networks } : null;
+    }
+
+    /// <summary>The networks that a listener names. A listener for HTTP or gRPC trusts X-Forwarded-For only from them.</summary>
+    public static List<IPNetwork> ReadNetworks(ConfigNode listener)
+    {
         var networks = new List<IPNetwork>();
-        foreach (var text in texts ?? [])
+        foreach (var text in listener.List(Networks) ?? [])
         {
             if (Parse(text) is { } network)
             {
@@ -37,7 +44,7 @@ internal static class ProxyReader
             }
         }
 
-        return isOn ? new() { Networks = networks } : null;
+        return networks;
     }
 
     /// <summary>Adds a mistake for each of the settings that a listener without the protocol has.</summary>

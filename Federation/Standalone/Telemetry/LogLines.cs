@@ -65,7 +65,7 @@ internal sealed class LogLines(LogFormat format, Clock clock) : ConsoleFormatter
         if (format == LogFormat.Text)
         {
             var rest = $"{(logEntry.Exception is { } cause ? $" {cause}" : "")}{(span is null ? "" : $" trace={span.TraceId}")}";
-            textWriter.WriteLine($"{time} {level} {source}: {message}{rest}".ReplaceLineEndings(" "));
+            textWriter.WriteLine(Kernel.ControlCharacters.Escape($"{time} {level} {source}: {message}{rest}".ReplaceLineEndings(" ")));
             return;
         }
 

@@ -35,27 +35,36 @@ public sealed class FileTenantDirectory : ITenantDirectory
     /// <summary>Reads a file's content. Throws <see cref="InvalidDataException"/> saying what is wrong.</summary>
     public static FileTenantDirectory Parse(ReadOnlyMemory<byte> content)
     {
+        var mistakes = new List<string>();
+        var directory = Parse(content, mistakes);
+        return mistakes is [var first, ..] ? throw new InvalidDataException(first) : directory;
+    }
+
+    /// <summary>A directory with the same tenants, which admits no request.</summary>
+    internal FileTenantDirectory Closed() => new FileTenantDirectory().KeepNamesOf(this);
+
+    /// <summary>Adds the missing tenants of an earlier directory, without credentials. A mistake must not remove a tenant.</summary>
+    internal FileTenantDirectory KeepNamesOf(FileTenantDirectory earlier)
+    {
+        foreach (var entry in earlier._byName.Values.Where(entry => !_byName.ContainsKey(entry.Name)))
+        {
+            var closed = _byName[entry.Name] = entry.Closed();
+            entry.Hosts.ToList().ForEach(host => _byHost.TryAdd(host, closed));
+        }
+
+        return this;
+    }
+
+    /// <summary>Leaves out the entries that have mistakes. Throws <see cref="InvalidDataException"/> if the whole is unusable.</summary>
+    internal static FileTenantDirectory Parse(ReadOnlyMemory<byte> content, List<string> mistakes)
+    {
         var directory = new FileTenantDirectory();
         try
         {
             // Some editors on Windows start a file with a UTF-8 byte order mark.
             using var json = JsonDocument.Parse(content.Span.StartsWith("\uFEFF"u8) ? content[3..] : content);
-            foreach (var tenant in new TenantsFileNode(json.RootElement, "").RequiredList("tenants"))
-            {
-                var entry = TenantEntry.Read(tenant);
-                if (!directory._byName.TryAdd(entry.Name, entry))
-                {
-                    throw new InvalidDataException($"tenant {entry.Name} is there twice");
-                }
-
-                foreach (var host in entry.Hosts)
-                {
-                    if (!directory._byHost.TryAdd(host, entry))
-                    {
-                        throw new InvalidDataException($"host {host} belongs to two tenants");
-                    }
-                }
-            }
+            var tenants = new TenantsFileNode(json.RootElement, "").RequiredList("tenants");
+            TenantsFileNode.ReadEach(tenants, mistakes, tenant => directory.Add(TenantEntry.Read(tenant, mistakes)));
         }
         catch (JsonException bad)
         {
@@ -94,6 +103,24 @@ public sealed class FileTenantDirectory : ITenantDirectory
         }
 
         return TenantAnswer.Unauthorized;
+    }
+
+    /// <summary>A name or a host that two entries claim admits no request.</summary>
+    private void Add(TenantEntry entry)
+    {
+        if (!_byName.TryAdd(entry.Name, entry))
+        {
+            var closed = _byName[entry.Name] = _byName[entry.Name].Closed();
+            closed.Hosts.ToList().ForEach(host => _byHost[host] = closed);
+            throw new InvalidDataException($"tenant {entry.Name} is there twice");
+        }
+
+        var disputed = entry.Hosts.Where(host => !_byHost.TryAdd(host, entry)).ToList();
+        disputed.ForEach(host => _byHost[host] = _byHost[host].Closed());
+        if (disputed is [var first, ..])
+        {
+            throw new InvalidDataException($"host {first} belongs to two tenants");
+        }
     }
 
     private static TenantAnswer Enter(TenantEntry tenant, string? authorization)

@@ -27,7 +27,8 @@ internal sealed class TenantEntry
     public ITenantRights? Anonymous { get; }
 
     /// <summary>Throws <see cref="InvalidDataException"/> saying which place of the file is wrong.</summary>
-    public static TenantEntry Read(TenantsFileNode tenant)
+    /// <param name="mistakes">Gets the mistakes of users and tokens, which are left out.</param>
+    public static TenantEntry Read(TenantsFileNode tenant, List<string> mistakes)
     {
         var name = tenant.RequiredText("name");
         if (!TenantId.IsLegal(name))
@@ -38,12 +39,8 @@ internal sealed class TenantEntry
 
         var anonymous = tenant.List("anonymous").Count > 0 ? GrantedRights.Read(tenant, "anonymous") : null;
         var entry = new TenantEntry(name, tenant.Texts("hosts") ?? [], anonymous);
-        foreach (var user in tenant.List("users"))
-        {
-            entry.AddUser(user);
-        }
-
-        foreach (var token in tenant.List("tokens"))
+        TenantsFileNode.ReadEach(tenant.List("users"), mistakes, entry.AddUser);
+        TenantsFileNode.ReadEach(tenant.List("tokens"), mistakes, token =>
         {
             var hash = token.RequiredText("sha256");
             if (hash.Length != 2 * SHA256.HashSizeInBytes || !hash.All(char.IsAsciiHexDigit))
@@ -52,10 +49,13 @@ internal sealed class TenantEntry
             }
 
             entry._tokens[hash.ToUpperInvariant()] = GrantedRights.Read(token, "permissions");
-        }
+        });
 
         return entry;
     }
+
+    /// <summary>The same tenant without any credentials or rights.</summary>
+    public TenantEntry Closed() => new(Name, Hosts, anonymous: null);
 
     /// <summary>The rights that go with an Authorization header; null when it is none of this tenant's.</summary>
     public ITenantRights? RightsOf(string authorization)

@@ -9,6 +9,22 @@ namespace SchemaRegistry.Service.Tenants;
 /// <param name="Path">As <c>tenants[0].users[1].name</c>; empty for the whole file.</param>
 internal readonly record struct TenantsFileNode(JsonElement Json, string Path)
 {
+    /// <summary>Reads each item. An item with a mistake does not keep the others from being read.</summary>
+    public static void ReadEach(IEnumerable<TenantsFileNode> items, List<string> mistakes, Action<TenantsFileNode> read)
+    {
+        foreach (var item in items)
+        {
+            try
+            {
+                read(item);
+            }
+            catch (InvalidDataException mistake)
+            {
+                mistakes.Add(mistake.Message);
+            }
+        }
+    }
+
     /// <summary>The values of a list that is a member of this; empty when there is no such member.</summary>
     public IReadOnlyList<TenantsFileNode> List(string name)
     {

@@ -5,8 +5,8 @@ using Protocol.Transport;
 namespace SchemaRegistry.Service.Tenants;
 
 /// <summary>
-/// A tenants' file that is read again when it changed, so that a token that is taken out stops to count within <see cref="Interval"/>. A file that
-/// became unreadable leaves what it said before, and an error in the log. Thread-safe; requests never wait for the file.
+/// A tenants' file that is read again when it changed, so that a token that is taken out stops to count within <see cref="Interval"/>.
+/// Entries with mistakes admit no request. Nor does a file that stays unusable as a whole. Thread-safe; requests never wait for the file.
 /// </summary>
 public sealed partial class WatchedTenantDirectory : ITenantDirectory, IDisposable
 {
@@ -22,6 +22,7 @@ public sealed partial class WatchedTenantDirectory : ITenantDirectory, IDisposab
     // The file's state when it was read last, and the problem that was logged since then.
     private string _seen;
     private string? _problem;
+    private TimeSpan _unusableFor;
 
     private WatchedTenantDirectory(string path, Clock clock, ILogger logger)
     {
@@ -38,6 +39,9 @@ public sealed partial class WatchedTenantDirectory : ITenantDirectory, IDisposab
     /// <inheritdoc />
     public IReadOnlyCollection<string> Names => _current.Names;
 
+    /// <summary>What is wrong with the file; null if all of it is in use.</summary>
+    public string? Problem { get; private set; }
+
     /// <summary>Reads the file. Throws <see cref="InvalidDataException"/> saying what is wrong, or <see cref="IOException"/>.</summary>
     public static WatchedTenantDirectory Open(string path, Clock clock, ILogger logger) => new(path, clock, logger);
 
@@ -53,18 +57,28 @@ public sealed partial class WatchedTenantDirectory : ITenantDirectory, IDisposab
             var now = FileState.Of(_path);
             try
             {
-                if (now != _seen)
+                if (now != _seen || _problem is not null)
                 {
-                    _current = FileTenantDirectory.Load(_path);
+                    var mistakes = new List<string>();
+                    var read = FileTenantDirectory.Parse(File.ReadAllBytes(_path), mistakes);
+                    _current = mistakes.Count == 0 ? read : read.KeepNamesOf(_current);
+                    Problem = mistakes is [var first, ..] ? $"{_path} has {mistakes.Count} mistake(s); the first: {first}" : null;
+                    mistakes.ForEach(mistake => LogMistake(_logger, _path, mistake));
                     _seen = now;
                     LogRead(_logger, _path, _current.Names.Count);
                     Changed?.Invoke();
                 }
 
-                _problem = null;
+                (_problem, _unusableFor) = (null, TimeSpan.Zero);
             }
             catch (Exception failure) when (failure is IOException or InvalidDataException or UnauthorizedAccessException)
             {
+                (Problem, _unusableFor) = ($"{_path} cannot be read: {failure.Message}", _unusableFor + Interval);
+                if (_unusableFor.TotalMilliseconds >= Kernel.Limits.UnusableFileGraceMs)
+                {
+                    _current = _current.Closed();
+                }
+
                 // Missing permissions can be corrected without a change of the file's state. So try again each time, but log each problem once.
                 var problem = $"{now} {failure.Message}";
                 if (problem != _problem)
@@ -79,6 +93,9 @@ public sealed partial class WatchedTenantDirectory : ITenantDirectory, IDisposab
     [LoggerMessage(1, LogLevel.Information, "{File} was read again: {Tenants} tenants")]
     private static partial void LogRead(ILogger logger, string file, int tenants);
 
-    [LoggerMessage(2, LogLevel.Error, "{File} cannot be read, so what it said before still holds: {Reason}")]
+    [LoggerMessage(2, LogLevel.Error, "{File} cannot be read, so its credentials are refused until it is corrected: {Reason}")]
     private static partial void LogBad(ILogger logger, string file, string reason);
+
+    [LoggerMessage(3, LogLevel.Error, "{File} has an entry that admits no request until it is corrected: {Mistake}")]
+    private static partial void LogMistake(ILogger logger, string file, string mistake);
 }

@@ -98,7 +98,6 @@ public sealed class AccessRulesTests
         var file = Path.GetTempFileName();
         File.WriteAllText(file, $"alice admin {Operators.HashOf("alice")} acme\n");
         await using var api = await ControlApi.StartAsync(operators: new(file, "root"));
-        File.Delete(file);
         api.Regions["eu"] = new FakeRegion("eu") { Trouble = "the disk is full of globex.orders" };
         api.Ledger.Execute(new FederationCommand.CreateTenant("globex", [], null));
         foreach (var tenant in (string[])["acme", "globex"])
@@ -114,6 +113,8 @@ public sealed class AccessRulesTests
             Assert.Contains("globex", (await root.GetAsync(path)).Text, StringComparison.Ordinal);
             Assert.DoesNotContain("globex", (await alice.GetAsync(path)).Ok().ToJsonString(), StringComparison.Ordinal);
         }
+
+        File.Delete(file);
     }
 
     [Fact]

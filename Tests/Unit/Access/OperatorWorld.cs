@@ -29,12 +29,14 @@ public sealed class OperatorWorld : IAsyncLifetime
 
     internal IEnumerable<RouteEndpoint> Routes => _host!.Regions[0].Find<ControlPart>()!.Routes!.Endpoints.Cast<RouteEndpoint>();
 
+    internal string OperatorsFile => Path.Combine(_folder, "operators");
+
     /// <summary>A port of `fed up` for eu, as this federation has it.</summary>
     public int Port(int usual) => usual + _offset;
 
     public async ValueTask InitializeAsync()
     {
-        var file = Path.Combine(_folder, "operators");
+        var file = OperatorsFile;
         File.WriteAllLines(file, People.Select(static line => line.Split(' ')).Select(static parts => $"{parts[0]} {parts[1]} {Operators.HashOf(parts[0])} {parts.ElementAtOrDefault(2)}"));
         var regions = Up.UpRegions.Of(new Up.UpOptions
         {

@@ -49,7 +49,7 @@ public sealed class RecordAccessTests(OperatorWorld world)
         var first = new { partition = 0, offset = 0 };
         (await world.As("auditor").GetAsync("/v1/dead-letters/dlq.hidden?tenant=globex")).Ok();
         Assert.Equal(403, (await world.As("auditor").JsonAsync("POST", "/v1/dead-letters/dlq.hidden/read?tenant=globex", first)).Status);
-        await world.As("root").ControlAsync("/v1/dead-letters/dlq.hidden/read?tenant=globex", first);
+        await world.As("root").ControlAsync("/v1/dead-letters/dlq.hidden/read?tenant=globex&reason=test", first);
         var log = await world.As("gina").GetAsync("/v1/audit?search=dead-letters/dlq.hidden");
         Assert.Equal(("root auditor auditor", "200 403 200"), (log.Each("entries", "operator"), log.Each("entries", "status")));
 

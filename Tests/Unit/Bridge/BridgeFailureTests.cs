@@ -30,7 +30,8 @@ public sealed class BridgeFailureTests(BridgeWorld world)
 
         await Wait.UntilAsync(() =>
         {
-            Assert.InRange(own.UsedBytes, 0, 2 * ReadOptions.DefaultMaxBytes);
+            // Each stream has one page, and the answer that is made of it.
+            Assert.InRange(own.UsedBytes, 0, 7 * ReadOptions.DefaultMaxBytes);
             using var metrics = new StringWriter();
             own.Node.WriteMetrics(metrics);
             return metrics.ToString().Split("federation_bridge_requests_total{").Length == 3;

@@ -167,6 +167,23 @@ public sealed class HttpReadTests(BridgeWorld world)
     }
 
     [Fact]
+    public async Task With_many_partitions_ids_are_a_small_part_of_a_stream_and_lose_no_record()
+    {
+        var (topic, value) = (await world.TopicAsync(200), new string('x', 100));
+        var records = Enumerable.Range(0, 1000).Select(n => $$"""{"partition":{{n % 10}},"value":"{{value}}"}""");
+        (await Eu.V2Async(topic, "json", $$"""{"records":[{{string.Join(',', records)}}]}""")).Ok();
+        var path = $"topics/{topic}/records?until=end";
+        Assert.InRange((await Eu.GetAsync(path, Events)).Text.Length / 1000, 100, 250);
+
+        var events = await EventsAsync(Eu, path, null).ToListAsync();
+        var last = events.FindLastIndex(500, static one => one.EventId is not null);
+        var rest = await EventsAsync(Eu, path, events[last].EventId).Where(static one => one.EventType == "message").ToListAsync();
+        Assert.InRange(last, 400, 500);
+        Assert.Equal(events[(last + 1)..^1].Select(static one => one.Data).Order(), rest.Select(static one => one.Data).Order());
+        Assert.All(await EventsAsync(Eu, $"{path}&ids=all", null).ToListAsync(), static one => Assert.NotNull(one.EventId));
+    }
+
+    [Fact]
     public async Task A_ticket_reads_one_topic_in_all_regions_until_it_expires_or_its_credential_is_revoked()
     {
         var tenant = await world.TenantAsync();

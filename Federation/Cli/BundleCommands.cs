@@ -99,8 +99,8 @@ internal static class BundleCommands
     {
         var to = new Option<string?>("--to") { Description = "The new home region (default: the region with the most complete mirrors)", CustomParser = RegionNames.Read };
         var cancelMove = new Option<bool>("--cancel") { Description = "Cancel a move before the new home takes over; the old home then accepts writes again" };
-        var acceptWait = MoveCommands.AcceptWait();
-        return new Command("move", "Moves the home of all topics of a bundle to another region without losing a record") { Name, to, cancelMove, acceptWait, Tenant }
+        return new Command("move", "Moves the home of all topics of a bundle to another region without losing a record")
+            { Name, to, cancelMove, Tenant }.WithMoveOptions()
             .Does(async (client, parsed, format, cancel) =>
             {
                 if (parsed.GetValue(cancelMove))
@@ -108,8 +108,8 @@ internal static class BundleCommands
                     return Print(await client.DeleteAsync(PathOf(parsed, "/move"), BundleJson.Default.BundleResource, cancel).ConfigureAwait(false), format);
                 }
 
-                var body = new MoveBody { Bundle = parsed.GetValue(Name), To = parsed.GetValue(to), Tenant = parsed.GetValue(Tenant), AcceptWait = parsed.GetValue(acceptWait) ? true : null };
-                return await MoveCommands.MoveAsync(client, body, format, cancel).ConfigureAwait(false);
+                var body = new MoveBody { Bundle = parsed.GetValue(Name), To = parsed.GetValue(to), Tenant = parsed.GetValue(Tenant) };
+                return await MoveCommands.MoveAsync(client, body.With(parsed), format, cancel).ConfigureAwait(false);
             });
     }
 

@@ -18,15 +18,15 @@ internal static class MoveCommands
         var names = new Argument<string[]>("name") { Description = "Topics; '*' matches any characters", Arity = ArgumentArity.OneOrMore };
         var tenant = new Option<string?>("--tenant") { Description = "The tenant that owns the topics (default: demo)" };
         var cancelMove = new Option<bool>("--cancel") { Description = "Cancel a move before the new home takes over; the old home then accepts writes again" };
-        var acceptWait = AcceptWait();
-        return new Command("move", "Moves the home of topics to another region without losing a record") { names, To, tenant, cancelMove, acceptWait }
+        return new Command("move", "Moves the home of topics to another region without losing a record")
+            { names, To, tenant, cancelMove }.WithMoveOptions()
             .Does(async (client, parsed, format, cancel) =>
             {
                 var topics = parsed.GetValue(names)!;
                 if (!parsed.GetValue(cancelMove))
                 {
-                    var body = new MoveBody { Topics = topics, To = parsed.GetValue(To), Tenant = parsed.GetValue(tenant), AcceptWait = parsed.GetValue(acceptWait) ? true : null };
-                    return await MoveAsync(client, body, format, cancel).ConfigureAwait(false);
+                    var body = new MoveBody { Topics = topics, To = parsed.GetValue(To), Tenant = parsed.GetValue(tenant) };
+                    return await MoveAsync(client, body.With(parsed), format, cancel).ConfigureAwait(false);
                 }
 
                 var code = ExitCode.Ok;
@@ -62,11 +62,11 @@ internal static class MoveCommands
     public static Command BuildDrain()
     {
         var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
-        var acceptWait = AcceptWait();
-        return new Command("drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay") { region, To, acceptWait }
+        return new Command("drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
+            { region, To }.WithMoveOptions()
             .Does((client, parsed, format, cancel) => MoveAsync(
                 client,
-                new MoveBody { From = parsed.GetValue(region), To = parsed.GetValue(To), AcceptWait = parsed.GetValue(acceptWait) ? true : null },
+                new MoveBody { From = parsed.GetValue(region), To = parsed.GetValue(To) }.With(parsed),
                 format,
                 cancel));
     }
@@ -90,11 +90,6 @@ internal static class MoveCommands
                 format,
                 cancel));
     }
-
-    internal static Option<bool> AcceptWait() => new("--accept-wait")
-    {
-        Description = "Move even if the new home lacks many records or is unreachable; producers wait until it has them all",
-    };
 
     internal static async Task<int> MoveAsync(ControlClient client, MoveBody body, string format, CancellationToken cancel)
     {

@@ -24,7 +24,11 @@ public abstract record TransactionCommand
     /// <summary>AddPartitionsToTxn and AddOffsetsToTxn. The host has checked that the partitions exist.</summary>
     /// <param name="IsImplicit">The partitions' leader adds them for a producer of transaction version 2.</param>
     public sealed record Add(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions, bool IsImplicit = false)
-        : TransactionCommand(TransactionalId);
+        : TransactionCommand(TransactionalId)
+    {
+        /// <summary>Shows the last failovers of the topics. Null: they exist only in this cluster.</summary>
+        public ClusterImage? Cluster { get; init; }
+    }
 
     /// <summary>The leader of partitions asks whether they belong to the ongoing transaction (KIP-890).</summary>
     public sealed record Verify(string TransactionalId, ProducerSession Producer, IReadOnlyList<TopicPartition> Partitions)
@@ -36,6 +40,9 @@ public abstract record TransactionCommand
     {
         /// <summary>Shows the homes of the transaction's topics, and their rpo.max. Null: they exist only in this cluster.</summary>
         public ClusterImage? Cluster { get; init; }
+
+        /// <summary>Whether a topic may have failed over although <see cref="Cluster"/> does not show that yet.</summary>
+        public Func<TopicImage, bool>? IsHomeUncertain { get; init; }
     }
 
     /// <summary>DescribeTransactions.</summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
@@ -91,20 +92,32 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
     private Decision DecideCommit(TransactionCommand commit, TransactionMetadata present, ClusterImage cluster, Now now)
     {
         var decision = Decide(commit, present, now);
-        var (hasMoved, isSynchronous) = (false, false);
+        var isHomeUncertain = ((TransactionCommand.EndTransaction)commit).IsHomeUncertain;
+        var (hasMoved, mayHaveMoved, isSynchronous) = (false, false, false);
         foreach (var partition in present.Partitions)
         {
             if (cluster.Find(partition.Topic) is { } topic)
             {
-                hasMoved |= topic.HasAnotherHome;
+                // The home may have failed over and moved back since the transaction wrote to the topic.
+                var hasFailedOver = present.LastFailovers.TryGetValue(topic.Name, out var before) && before != topic.LastFailover;
+                hasMoved |= topic.HasAnotherHome || hasFailedOver;
+                mayHaveMoved |= isHomeUncertain?.Invoke(topic) == true;
                 isSynchronous |= Rpo.Of(topic.Configs)?.Max == TimeSpan.Zero;
             }
         }
 
-        return hasMoved && present.State == TransactionState.Ongoing && decision.Records.Count > 0
-            ? Store(commit, Fence(present, isReplaced: true, now.WallMs), new TransactionReply.Plain(ErrorCode.ProducerFenced))
-            : hasMoved || isSynchronous ? AfterMarkers(decision, present)
-            : decision;
+        var isDecidedNow = present.State == TransactionState.Ongoing && decision.Records.Count > 0;
+        if (isDecidedNow && hasMoved)
+        {
+            return Store(commit, Fence(present, isReplaced: true, now.WallMs), new TransactionReply.Plain(ErrorCode.ProducerFenced));
+        }
+
+        if (isDecidedNow && mayHaveMoved)
+        {
+            return new([], Later);
+        }
+
+        return hasMoved || isSynchronous ? AfterMarkers(decision, present) : decision;
     }
 
     /// <summary>Holds back the success of a commit. The request is decided again when the markers are written.</summary>
@@ -210,10 +223,24 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
         var next = new TransactionMetadata(present.Producer, present.TimeoutMs, TransactionState.Ongoing, nowMs)
         {
             Partitions = partitions,
+            LastFailovers = WithLastFailovers(present.LastFailovers, add),
             HomeSince = present.HomeSince,
             StartedMs = isOngoing ? present.StartedMs : nowMs,
         };
         return Store(add, next, Done);
+    }
+
+    private static ImmutableDictionary<string, long> WithLastFailovers(ImmutableDictionary<string, long> known, TransactionCommand.Add add)
+    {
+        foreach (var (name, _) in add.Partitions)
+        {
+            if (!known.ContainsKey(name) && add.Cluster?.Find(name) is { IsInternal: false } topic)
+            {
+                known = known.Add(name, topic.LastFailover);
+            }
+        }
+
+        return known;
     }
 
     private Decision Verify(TransactionCommand.Verify verify, TransactionMetadata present)
@@ -300,6 +327,7 @@ public sealed class TransactionLedger(TransactionSettings settings) : ILedger<Tr
     {
         State = prepared.State == TransactionState.PrepareCommit ? TransactionState.CompleteCommit : TransactionState.CompleteAbort,
         Partitions = TransactionMetadata.NoPartitions,
+        LastFailovers = ImmutableDictionary<string, long>.Empty,
         UpdatedMs = nowMs,
     };
 

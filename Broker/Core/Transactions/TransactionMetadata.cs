@@ -27,6 +27,12 @@ public sealed record TransactionMetadata(ProducerSession Producer, int TimeoutMs
     /// <summary>The partitions of an ongoing or prepared transaction, sorted by topic.</summary>
     public ImmutableSortedSet<TopicPartition> Partitions { get; init; } = NoPartitions;
 
+    /// <summary>
+    /// The <see cref="Metadata.TopicImage.LastFailover"/> of each topic when it joined the transaction. A later failover has aborted the
+    /// transaction in that topic. Transactions that an older version has stored lack these entries.
+    /// </summary>
+    internal ImmutableDictionary<string, long> LastFailovers { get; init; } = ImmutableDictionary<string, long>.Empty;
+
     /// <summary>When the latest transaction started, in milliseconds since the Unix epoch; -1 if there was none.</summary>
     public long StartedMs { get; init; } = -1;
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Broker.Core.Coordinators;
 using Kernel.Ids;
 using Protocol.Wire.Codec;
@@ -36,7 +37,8 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
         {
             if (topics.Count == 0 || topics[^1].Topic != partition.Topic)
             {
-                topics.Add(new() { Topic = partition.Topic });
+                var lastFailover = metadata.LastFailovers.TryGetValue(partition.Topic, out var epoch) ? epoch : -1;
+                topics.Add(new() { Topic = partition.Topic, LastFailover = lastFailover });
             }
 
             topics[^1].PartitionIds.Add(partition.Partition);
@@ -94,6 +96,9 @@ public sealed class TransactionRecordCodec : ICoordinatorCodec<TransactionRecord
         {
             Partitions = TransactionMetadata.NoPartitions.Union(
                 (message.TransactionPartitions ?? []).SelectMany(static topic => topic.PartitionIds.Select(index => new TopicPartition(topic.Topic, index)))),
+            LastFailovers = ImmutableDictionary<string, long>.Empty.SetItems((message.TransactionPartitions ?? [])
+                .Where(static topic => topic.LastFailover >= 0)
+                .Select(static topic => KeyValuePair.Create(topic.Topic, topic.LastFailover))),
             StartedMs = message.TransactionStartTimestampMs,
             PreviousProducerId = message.PreviousProducerId,
             TransactionVersion = message.ClientTransactionVersion,

@@ -16,7 +16,7 @@ namespace Broker.Node.Apis;
 internal sealed class AlterHomeApi(MetadataStore metadata, PartitionTable partitions, GroupCoordinator? groups = null, Func<ReadOnlyMemory<byte>>? secret = null)
     : Api<AlterHomeRequest, AlterHomeResponse>
 {
-    /// <summary>How long a planned move waits for open transactions before control has them aborted. All producers of the topic wait meanwhile.</summary>
+    /// <summary>How long one request waits for open transactions. All producers of the topic wait meanwhile.</summary>
     private static readonly TimeSpan TransactionWait = TimeSpan.FromSeconds(1);
 
     protected override async ValueTask<AlterHomeResponse?> HandleAsync(RequestContext context, AlterHomeRequest request)

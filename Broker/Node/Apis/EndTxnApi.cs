@@ -19,6 +19,7 @@ internal sealed class EndTxnApi(TransactionCoordinator coordinator) : Api<EndTxn
         var end = new TransactionCommand.EndTransaction(request.TransactionalId, producer, request.Committed, context.Version >= FirstBumpingVersion)
         {
             Cluster = coordinator.Metadata,
+            IsHomeUncertain = coordinator.IsHomeUncertain,
         };
         var reply = await coordinator.ExecuteAsync(end).ConfigureAwait(false);
         var next = reply is TransactionReply.Granted granted && end.BumpsEpoch ? granted.Producer : ProducerSession.None;

@@ -13,6 +13,9 @@ namespace Broker.Node.Apis;
 /// <param name="secret">Returns the federation's secret, which the sender has to know too. If this is null or the secret is empty, every request is accepted.</param>
 public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemory<byte>>? secret = null) : Api<MirrorAppendRequest, MirrorAppendResponse>
 {
+    // Below the timeout of control, so that it gets the reason.
+    private static readonly TimeSpan ForkTimeout = TimeSpan.FromSeconds(8);
+
     protected override ValueTask<MirrorAppendResponse?> HandleAsync(RequestContext context, MirrorAppendRequest request)
     {
         // Without partitions, the request only asks whether this is a broker of Federation: see MirrorSupport.
@@ -68,11 +71,14 @@ public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemo
             }
 
             Interlocked.Increment(ref _commitsLeft);
-            var present = 0;
-            var outcome = request.IsFromFork
-                ? partition.AppendFork(asked.Records.Memory, request.FencingEpoch, this, at, out present)
-                : partition.AppendMirrored(asked.Records.Memory, request.FencingEpoch, asked.SourceLogStartOffset, this, at, asked.CompleteFrom);
-            result.PresentRecords = present;
+            if (request.IsFromFork)
+            {
+                _ = AddForkAsync(at, partition, asked.Records.Memory, request.FencingEpoch);
+                return;
+            }
+
+            var outcome = partition.AppendMirrored(
+                asked.Records.Memory, request.FencingEpoch, asked.SourceLogStartOffset, this, at, asked.CompleteFrom);
             if (outcome.Error != ErrorCode.None)
             {
                 Interlocked.Decrement(ref _commitsLeft);
@@ -93,6 +99,23 @@ public sealed class MirrorAppendApi(PartitionTable partitions, Func<ReadOnlyMemo
             if (Interlocked.Decrement(ref _commitsLeft) == 0)
             {
                 _completion.SetResult(Answer());
+            }
+        }
+
+        /// <summary>The operator deletes the fork next, so its records have to be as safe as those of a producer.</summary>
+        private async Task AddForkAsync(int at, Partition partition, ReadOnlyMemory<byte> records, long fencingEpoch)
+        {
+            var (present, outcome) = (0, AppendOutcome.Refused(ErrorCode.UnknownServerError));
+            try
+            {
+                outcome = await partition.Rpo
+                    .AppendAsync(waiter => partition.AppendFork(records, fencingEpoch, waiter, tag: 0, out present), ForkTimeout)
+                    .ConfigureAwait(false);
+            }
+            finally
+            {
+                (_results[at].PresentRecords, _results[at].ErrorMessage) = (present, outcome.ErrorMessage);
+                OnCommitted(at, outcome.Error);
             }
         }
 

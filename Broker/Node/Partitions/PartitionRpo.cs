@@ -30,6 +30,39 @@ internal sealed class PartitionRpo(Partition partition) : PartitionPart(partitio
         return Interlocked.CompareExchange(ref _otherRegions, made, null) ?? made;
     }
 
+    /// <summary>
+    /// For writers other than Produce: appends records, and completes when a producer would get its acknowledgement (rule N10). The
+    /// records are appended before this returns. After REQUEST_TIMED_OUT, they may still reach other regions.
+    /// </summary>
+    /// <param name="append">Appends the records, and has the waiter called when they are committed.</param>
+    public async Task<AppendOutcome> AppendAsync(Func<ICommitWaiter, AppendOutcome> append, TimeSpan timeout)
+    {
+        var (regions, committed, copied) = (OtherRegionsOrNull(), new CommitCompletion(), new CommitCompletion());
+        if (regions?.WhyRefused() is { } why)
+        {
+            return AppendOutcome.Refused(ErrorCode.NotEnoughReplicas, why);
+        }
+
+        var outcome = append(committed);
+        if (outcome.Error != ErrorCode.None)
+        {
+            return outcome;
+        }
+
+        regions?.Await(Partition.LogEndOffset, copied, tag: 0);
+        try
+        {
+            var both = Task.WhenAll(committed.Task, regions is null ? committed.Task : copied.Task);
+            var errors = await both.WaitAsync(timeout, Services.Options.Clock.Provider).ConfigureAwait(false);
+            return outcome with { Error = Array.Find(errors, static error => error != ErrorCode.None) };
+        }
+        catch (TimeoutException)
+        {
+            // Until the mirrors have caught up, further attempts are refused, and so append no duplicates.
+            return AppendOutcome.Refused(ErrorCode.RequestTimedOut, committed.Task.IsCompleted ? regions?.GiveUp() : null);
+        }
+    }
+
     /// <summary>Another region has every record below an offset. Returns false if this broker does not lead the partition.</summary>
     public bool NoteCopy(string region, long end)
     {

@@ -78,9 +78,9 @@ internal sealed class DeadLetterWriter(BrokerOptions options, MetadataStore meta
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(2 * TimeoutMs), options.Clock.Provider);
         if (partitions.Find(topic.Id, index) is { IsLeader: true } local)
         {
-            var commit = new CommitCompletion();
-            var outcome = local.Append(batch, ProduceVersion, commit);
-            return (outcome.Error != ErrorCode.None ? outcome.Error : await commit.Task.WaitAsync(limit.Token).ConfigureAwait(false), outcome.ErrorMessage);
+            var timeout = TimeSpan.FromMilliseconds(TimeoutMs);
+            var outcome = await local.Rpo.AppendAsync(waiter => local.Append(batch, ProduceVersion, waiter), timeout).ConfigureAwait(false);
+            return (outcome.Error, outcome.ErrorMessage);
         }
 
         var request = new ProduceRequest { Acks = -1, TimeoutMs = TimeoutMs, TopicData = [new() { Name = topic.Name, PartitionData = [new() { Index = index, Records = new(batch) }] }] };

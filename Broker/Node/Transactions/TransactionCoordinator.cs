@@ -40,6 +40,8 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     {
         (_metadata, _producerIds, _clock, _logger) = (metadata, producerIds, options.Clock, options.Logger);
         _recorder = recorder;
+        IsHomeUncertain = topic => topic.Mirror is null
+            && (options.HoldsWrites?.Invoke(topic.Id) == true || (topic.NeedsLease && !partitions.Lease.Covers(topic.Id)));
         _sender = new MarkerSender(options, metadata, markers, _metrics);
         _runtime = new CoordinatorRuntime<TransactionShard>(
             TopicNames.TransactionState, () => TransactionTopic.Wanted(metadata), CreateShard, partitions, metadata, wheel, _clock, _logger);
@@ -53,6 +55,9 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
 
     /// <summary>The metadata as of now.</summary>
     public ClusterImage Metadata => _metadata.Image;
+
+    /// <summary>Whether a topic may have failed over: this broker has just started, or its lease has ended.</summary>
+    public Func<TopicImage, bool> IsHomeUncertain { get; }
 
     /// <summary>Starts to load the transactions. Call this once the partitions and the metadata are loaded.</summary>
     public void Start() => _runtime.Start();
@@ -104,6 +109,7 @@ internal sealed partial class TransactionCoordinator : IAsyncDisposable
     public async ValueTask<ErrorCode[]> AddAsync(TransactionCommand.Add add, bool isVerifyOnly)
     {
         var (image, partitions) = (Metadata, add.Partitions);
+        add = add with { Cluster = image };
         if (!isVerifyOnly && !partitions.All(Exists))
         {
             return [.. partitions.Select(partition => Exists(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition)];

@@ -119,7 +119,7 @@ internal static class TenantMoveCommands
         return code;
     }
 
-    private static Option<long?> Time(string name, string description) => new(name) { Description = description, CustomParser = ReadMs };
+    internal static Option<long?> Time(string name, string description) => new(name) { Description = description, CustomParser = ReadMs };
 
     private static long? ReadMs(ArgumentResult argument)
     {

@@ -1,8 +1,10 @@
 using System.Security.Cryptography;
 using Federation.Control.Groups;
+using Federation.Control.Regions;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
+using Federation.Core.TenantMoves;
 using Hosting;
 using Kernel;
 using Kernel.Ids;
@@ -29,12 +31,20 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
     // Two commands for the same record must not both find that it has no dead letter.
     private readonly SemaphoreSlim _one = new(1, 1);
 
+    /// <summary>The cluster that it writes to.</summary>
+    public required (RegionId Region, string Cluster) Place { get; init; }
+
+    /// <summary>Has the fence with which moves wait for writes in flight.</summary>
+    public IRegionLink? Link { get; init; }
+
     /// <summary>Appends records in their order, with the present time.</summary>
     /// <param name="done">Gets the offsets of those that are stored, also if later ones fail.</param>
     public async Task AppendAsync(ClusterClient calls, TopicPartition partition, IReadOnlyList<LogRecord> records, List<StoredRecord> done, CancellationToken cancel)
     {
         var (tenant, topic) = QualifiedName.Parse(partition.Topic);
         CheckTenant(tenant, topic);
+        using var pass = Link?.Fence?.Enter(tenant) ?? default;
+        CheckNotMoving(tenant, topic);
         var (error, message, offset) = await SendAsync(calls, partition, [.. records.Select(record => record with { TimestampMs = clock.WallMs })], cancel).ConfigureAwait(false);
         var isTooLarge = error is ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge;
         if (error == ErrorCode.None)
@@ -136,6 +146,19 @@ internal sealed class RecordAppender(IFederationView ledger, Func<IReadOnlyDicti
             }
 
             await Task.Delay(RetryAfter, clock.Provider, cancel).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Apache Kafka, and the old cluster of a tenant, accept records that the move would leave behind.</summary>
+    private void CheckNotMoving(string tenant, string name)
+    {
+        var (image, (region, cluster)) = (ledger.Image, Place);
+        var isTenantMoving = image.MoveOf(region, tenant)?.IsHeld() == true || image.PlacementOf(region, tenant) != cluster;
+        var isHomeMoving = image.Topics.GetValueOrDefault(QualifiedName.Of(tenant, name)) is { } topic
+            && (topic.IsFencedByGateways() || topic.Home != region);
+        if (isTenantMoving || isHomeMoving)
+        {
+            throw RefusedException.Unavailable($"topic {name} is moving to another region or cluster; try again afterwards");
         }
     }
 

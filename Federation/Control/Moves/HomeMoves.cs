@@ -28,7 +28,8 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         var all = ledger.Image.Topics.Values.Where(t => tenant is null || t.Tenant.Name == tenant).ToList();
         var topics = all.FindAll(static t => t.Move is not null || (t.LastMove is { } last && (last.IsFailover || last.TookMs >= MoveRequest.WaitLimit.TotalMilliseconds)));
         var replicas = ReadDraining(topics);
-        return [.. topics.Select(t => Describe(t, replicas, t.Move is null ? t.LastMove!.From.Name : null)), .. all.SelectMany(DescribeEarlier)];
+        var latest = topics.Select(t => Describe(t, replicas, t.Move is null ? t.LastMove!.From.Name : null));
+        return [.. latest, .. all.SelectMany(DescribeEarlier), .. all.SelectMany(DescribeRefused)];
     }
 
     /// <summary>Starts the moves in the body and waits for them. Returns an error and no moves if the request as a whole is invalid.</summary>
@@ -52,7 +53,10 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
             chosen = Matching(body).FindAll(topic => !Stays(body, topic));
         }
 
-        var request = new MoveRequest(chosen, body.To) { IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true };
+        var request = new MoveRequest(chosen, body.To)
+        {
+            IsFailover = body.Failover, AcceptsLoss = body.AcceptLoss, AcceptsWait = body.AcceptWait is true, Transactions = WaitOf(body),
+        };
         await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
         var replicas = ReadDraining(chosen.Select(topic => ledger.Image.Topics.GetValueOrDefault(topic.ClusterName)).OfType<FederatedTopic>());
         return (FederationError.None, null, [.. request.Outcomes.Select(move => Result(move, replicas))]);
@@ -66,10 +70,29 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
     public ValueTask<FederationReply> CancelAsync(string tenant, string name, CancellationToken cancel) =>
         ledger.ExecuteAsync(new FederationCommand.CancelMove(tenant, name), cancel);
 
+    private static TransactionWait? WaitOf(MoveBody body)
+    {
+        var wait = body is { AbortTransactions: true } or { Failover: true, AcceptLoss: true } ? TransactionWait.Aborting : null;
+        return body.MaxPauseMs is { } ms ? new(ms, Aborts: wait is not null) : wait;
+    }
+
+    /// <summary>The topic's last move, if the old home has cancelled it after the request was answered.</summary>
+    private static IEnumerable<MoveResource> DescribeRefused(FederatedTopic topic)
+    {
+        if (topic is { Move: null, RefusedMove: var (to, reason, pauseMs) } && pauseMs > TransactionWait.Default.MaxPauseMs)
+        {
+            yield return new()
+            {
+                Tenant = topic.Tenant.Name, Topic = topic.Name, From = topic.Home.Name, To = to.Name, State = "refused", Reason = reason,
+            };
+        }
+    }
+
     private static string? WhyRefused(MoveBody body) =>
         body is { Failover: true, From: null } ? "a failover needs `from`: the region that is lost"
         : body is { Bundle: not null, Topics.Length: > 0 } ? "name either topics or a bundle"
         : body is { Topics: null or [], Bundle: null, From: null, Tenant: null } ? "name the topics, their tenant, or the region to move them out of"
+        : body.MaxPauseMs is < 0 or > TransactionWait.LongestPauseMs ? "--max-pause is a time from 0 to 15 minutes"
         : body.From is not null && body.From == body.To ? $"{body.To} is both the old and the new home"
         : null;
 
@@ -169,7 +192,7 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
                 { Phase: MovePhase.Draining } => "draining",
                 _ => "promoting",
             },
-            Reason = Progress(topic, replicas),
+            Reason = move.AwaitedTransaction is { } id ? $"waits for open transactions, first that of {id}" : Progress(topic, replicas),
             Cause = move.Cause,
             AtRisk = move.AtRisk?.Ranges.Select(static range => new AtRiskResource(range.Partition, range.From, range.To)).ToArray(),
             SilentMs = move.AtRisk?.SilentMs,

@@ -55,15 +55,8 @@ public sealed class KafkaHomeCluster : IHomeCluster
     public async Task<HomeAnswer> AlterHomeAsync(Guid topicId, HomeTask task, IReadOnlyList<OffsetRange> cuts, CancellationToken cancel)
     {
         var call = new RegionCall.AlterHome(topicId, task, cuts);
-        var (brokers, open) = (new ClusterBrokers(), new List<long>());
         var answer = await _batches.CallAsync(call, cancel).ConfigureAwait(false)
-            ?? await RunAsync<AlterAnswer>((_, result) => HomeChanges.AlterOne(brokers, call, open, result), cancel).ConfigureAwait(false);
-        if (open.Count > 0)
-        {
-            // The brokers have waited for these transactions. The next attempt finds out whether they have ended.
-            await _connector.UseAsync(calls => TransactionAborts.BeginAsync(calls, brokers.Addresses, open, cancel)).ConfigureAwait(false);
-        }
-
+            ?? await RunAsync<AlterAnswer>((_, result) => HomeChanges.AlterOne(call, result), cancel).ConfigureAwait(false);
         return new(answer.Error, answer.Message, answer.Ends) { Skipped = answer.Skipped };
     }
 
@@ -130,7 +123,7 @@ public sealed class KafkaHomeCluster : IHomeCluster
     public Task<ReconciledRange> ReconcileAsync(
         FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel) =>
         ClusterProcedures.RunAsync<ReconciledRange>(
-            (machine, result) => new ForkMerge(machine, topic, range).Run(result),
+            (machine, result) => new ForkMerge(machine, topic, range) { SkipsTransactions = fork.IsBeyondCut }.Run(result),
             async (call, end) => call is ForkMerge.ReadFork read
                 ? await keeper.ReadForkAsync(fork.ClusterNameOf(topic.Tenant), range.Partition, read.Offset, end).ConfigureAwait(false)
                 : await SendAsync(call, end).ConfigureAwait(false),

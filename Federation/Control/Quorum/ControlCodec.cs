@@ -35,7 +35,10 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
     /// <summary>The first feature level at which a region can have several clusters.</summary>
     public const int SeveralClusters = 15;
 
-    public int Level => SeveralClusters;
+    /// <summary>The first feature level at which planned moves record the transactions for which they wait.</summary>
+    public const int Guarantees = 16;
+
+    public int Level => Guarantees;
 
     public int LevelOf(FederationRecord record) => record switch
     {
@@ -46,6 +49,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
         FederationRecord.BundleSet => Bundles,
+        FederationRecord.TransactionAwaited => Guarantees,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
         FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,

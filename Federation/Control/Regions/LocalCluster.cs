@@ -23,7 +23,8 @@ internal sealed class LocalCluster : IAsyncDisposable
         (_member, Admin, Probe) = (member, admin, new(member, admin.Clock));
         Ping = new(admin.Cluster, admin.Clock);
         Groups = new(admin.Cluster, member.View, admin.Clock);
-        GroupSteps = new(Groups.Open, versions, new RecordAppender(ledger, link.Stored, admin.Clock), admin.Clock);
+        var appender = new RecordAppender(ledger, link.Stored, admin.Clock) { Place = (member.Region, member.Name), Link = link };
+        GroupSteps = new(Groups.Open, versions, appender, admin.Clock);
         Replicas = new(member.Region, ledger.For(member), admin.Homes, admin.Clock);
     }
 

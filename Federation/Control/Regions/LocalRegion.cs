@@ -34,6 +34,9 @@ public interface IRegionLink
     /// <summary>See <see cref="Federation.Clusters.WriteFence.SettledVersion"/>; null if this process forwards no writes.</summary>
     long? SettledVersion => null;
 
+    /// <summary>The fence that the writes of this process have to pass; null if there is none.</summary>
+    Federation.Clusters.WriteFence? Fence => null;
+
     /// <summary>The region's mirrors of other regions' topics.</summary>
     IReadOnlyList<PartitionMirrorStatus> Mirrors();
 

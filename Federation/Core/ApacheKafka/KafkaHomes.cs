@@ -148,7 +148,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
 
         if (topic.KafkaBug != KafkaBug.TransactionsNotEnded)
         {
-            yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName));
+            yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName, mayAbort: !isPlanned));
         }
     }
 

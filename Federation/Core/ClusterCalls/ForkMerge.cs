@@ -31,6 +31,9 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Off
 
     private delegate IEnumerable<RegionCall> BatchSteps(List<Batch> batches);
 
+    /// <summary>Leaves out all transactions, because they may be incomplete. See <see cref="TopicFork.IsBeyondCut"/>.</summary>
+    public bool SkipsTransactions { get; init; }
+
     public IEnumerable<RegionCall> Run(Action<ReconciledRange> result)
     {
         yield return All.One(_log.ReadAbortedAcross(range.Partition, range.From, begun => _begun = begun));
@@ -103,7 +106,7 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Off
     private bool IsBegunBeforeFork(Batch batch) =>
         batch.Offset < range.From && batch.Offset >= _begun.GetValueOrDefault(batch.TransactionOf, long.MaxValue);
 
-    private bool IsWanted(Batch batch) => _wanted.ContainsKey(batch.Offset);
+    private bool IsWanted(Batch batch) => _wanted.ContainsKey(batch.Offset) && !(SkipsTransactions && batch.TransactionOf >= 0);
 
     private IEnumerable<RegionCall> MergeOnKafka(Action<ReconciledRange> result)
     {

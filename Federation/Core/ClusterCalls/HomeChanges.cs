@@ -50,9 +50,9 @@ internal static class HomeChanges
     }
 
     /// <summary>Changes one topic. The brokers wait until its records are committed.</summary>
-    /// <param name="open">Gets the producers whose open transactions hold up the change.</param>
-    public static IEnumerable<RegionCall> AlterOne(ClusterBrokers brokers, AlterHome call, List<long> open, Action<AlterAnswer> result)
+    public static IEnumerable<RegionCall> AlterOne(AlterHome call, Action<AlterAnswer> result)
     {
+        var brokers = new ClusterBrokers();
         var request = new AlterHomeRequest
         {
             TopicId = call.TopicId,
@@ -75,7 +75,6 @@ internal static class HomeChanges
                 $"a broker ended the connection at AlterHome version {version}, which only Federation's own broker of this version serves");
         }
 
-        open.AddRange(answers!.SelectMany(static answer => answer.OpenProducerIds).Distinct());
         var results = answers!.ConvertAll(static answer =>
             new TopicResult { ErrorCode = answer.ErrorCode, ErrorMessage = answer.ErrorMessage, Partitions = answer.Partitions });
         yield return All.One(Join(results, brokers.PartitionsOf(call.TopicId), result));

@@ -178,8 +178,25 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         }
     }
 
+    /// <summary>The lost home may never return, so this region may have the only copy of these acknowledged records.</summary>
+    private IEnumerable<RegionCall> KeepAsFork(FederatedTopic topic, List<OffsetRange> ranges)
+    {
+        // An interrupted attempt may have found another cut, because other mirrors answered. The fork keeps the records of both.
+        var (region, epoch) = (machine.Region, topic.FencingEpoch);
+        var earlier = topic.Forks.Where(fork => fork.Region == region && fork.FencingEpoch == epoch).SelectMany(static fork => fork.Ranges);
+        var kept = ranges.ConvertAll(range => earlier.FirstOrDefault(known => known.Partition == range.Partition) is { } known
+            ? new OffsetRange(range.Partition, Math.Min(range.From, known.From), Math.Max(range.To, known.To))
+            : range);
+        return ForkKeeping.Keep(topic, new(region, epoch, TopicFork.NameOf(topic, region, epoch), kept));
+    }
+
     private IEnumerable<RegionCall> Remove(MemberState member, List<OffsetRange> ranges)
     {
+        if (!member.Topic.IsCommitLog)
+        {
+            yield return All.One(KeepAsFork(member.Topic, ranges));
+        }
+
         var remove = new AlterHome(member.Topic.HomeId!.Value, FencedTask(member), ranges);
         yield return remove;
 

@@ -72,6 +72,7 @@ public static class TopicChecks
         topic.IsSchemaLog ? ForkRules.HowToRestoreSchemas(topic, fork)
             : bundle is not null ? $"If the application of bundle {bundle.Name} has computed these records from other topics of the bundle, it computes them again: "
                 + $"delete the fork with `fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}`. Only if they are its input: {HowToRestore(topic, fork)}"
+                + (fork.IsBeyondCut ? " The fork's transactions may be incomplete, so they are not appended: read them in the fork." : "")
             : HowToRestore(topic, fork))
         with { Partitions = fork.Waiting().Count };
 

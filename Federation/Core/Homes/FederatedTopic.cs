@@ -64,7 +64,7 @@ public sealed record FederatedTopic(
     public bool HasEqualBytes(RegionId region) => !IsRebuilt && (region == Home || !IsOnKafka(region));
 
     /// <summary>Whether gateways must refuse writes, because the home is changing and its brokers accept them in any case.</summary>
-    public bool IsFencedByGateways() => Move is { IsCancelled: false } && IsOnKafka(Home);
+    public bool IsFencedByGateways() => Move is { IsCancelled: false, AwaitedTransaction: null } && IsOnKafka(Home);
 
     /// <summary>Who decides that the home is lost.</summary>
     public FailoverMode Failover { get; init; }
@@ -77,6 +77,9 @@ public sealed record FederatedTopic(
 
     /// <summary>The current move of the home; null if there is none.</summary>
     public TopicMove? Move { get; init; }
+
+    /// <summary>The last move if the old home has cancelled it; otherwise null.</summary>
+    public RefusedMove? RefusedMove { get; init; }
 
     /// <summary>The last finished move; null if the home has never moved.</summary>
     public FinishedMove? LastMove { get; init; }

@@ -9,10 +9,18 @@ public abstract partial record FederationCommand
     public abstract record OfMove(string Tenant, string Name) : FederationCommand;
 
     /// <summary>Moves a topic's home to a region that replicates it, without losing a record. The reconcilers of both regions carry it out. Repeating it changes nothing.</summary>
-    public sealed record MoveTopic(string Tenant, string Name, string To) : OfMove(Tenant, Name);
+    public sealed record MoveTopic(string Tenant, string Name, string To) : OfMove(Tenant, Name)
+    {
+        /// <inheritdoc cref="TopicMove.Transactions"/>
+        public TransactionWait? Transactions { get; init; }
+    }
 
     /// <summary>Cancels a move whose new home is not in charge yet: the old home accepts writes again.</summary>
-    public sealed record CancelMove(string Tenant, string Name) : OfMove(Tenant, Name);
+    public sealed record CancelMove(string Tenant, string Name) : OfMove(Tenant, Name)
+    {
+        /// <summary>Why the old home cancels the move; null if an operator does.</summary>
+        public string? Reason { get; init; }
+    }
 
     /// <summary>
     /// Makes a replica the home at once, because the old home is lost. Records that the old home acknowledged and the replica lacks are missing then.
@@ -38,7 +46,15 @@ public abstract partial record FederationCommand
     {
         /// <summary>The report is about a failover. False in reports of older versions.</summary>
         public bool IsFailover { get; init; }
+
+        /// <summary>The <see cref="TopicMove.Round"/> in which the end offsets were read.</summary>
+        public int Round { get; init; }
     }
+
+    /// <summary>The old home of a planned move begins to wait for a transaction or, without an id, stops waiting.</summary>
+    /// <param name="Round">The present <see cref="TopicMove.Round"/>.</param>
+    public sealed record AwaitTransaction(string Tenant, string Name, long FencingEpoch, int Round, string? TransactionalId)
+        : OfMove(Tenant, Name);
 
     /// <summary>The new home's replica has reached the old home's end offsets in all partitions.</summary>
     public sealed record NoteDrained(string Tenant, string Name, RegionId Region, long FencingEpoch) : OfMove(Tenant, Name);

@@ -7,6 +7,7 @@ public abstract partial record FederationRecord
     /// <summary>A record about the home of a topic. Kinds are added, never changed.</summary>
     [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
     [JsonDerivedType(typeof(MoveBegun), "begun")]
+    [JsonDerivedType(typeof(TransactionAwaited), "awaited")]
     [JsonDerivedType(typeof(HomeFenced), "fenced")]
     [JsonDerivedType(typeof(HomeMoved), "moved")]
     [JsonDerivedType(typeof(MoveCancelled), "cancelled")]
@@ -23,7 +24,14 @@ public abstract partial record FederationRecord
     public abstract record OfMove(string Tenant, string Name) : FederationRecord;
 
     /// <summary>A topic's home is being moved to another region.</summary>
-    public sealed record MoveBegun(string Tenant, string Name, string To, long StartedMs) : OfMove(Tenant, Name);
+    public sealed record MoveBegun(string Tenant, string Name, string To, long StartedMs) : OfMove(Tenant, Name)
+    {
+        /// <inheritdoc cref="TopicMove.Transactions"/>
+        public TransactionWait? Transactions { get; init; }
+    }
+
+    /// <summary>Sets <see cref="TopicMove.AwaitedTransaction"/>.</summary>
+    public sealed record TransactionAwaited(string Tenant, string Name, string? TransactionalId) : OfMove(Tenant, Name);
 
     /// <summary>The old home accepts no more writes; the new home must first replicate up to these end offsets. After a failover: the new home's start offsets.</summary>
     public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
@@ -50,7 +58,11 @@ public abstract partial record FederationRecord
     public sealed record LossClosed(string Tenant, string Name, string Region) : OfMove(Tenant, Name);
 
     /// <summary>The move was cancelled. The home does not change, and its cluster must accept writes again.</summary>
-    public sealed record MoveCancelled(string Tenant, string Name) : OfMove(Tenant, Name);
+    public sealed record MoveCancelled(string Tenant, string Name) : OfMove(Tenant, Name)
+    {
+        /// <summary>Why the old home cancels the move; null if an operator does.</summary>
+        public string? Reason { get; init; }
+    }
 
     /// <summary>The move is over: the home's cluster accepts writes.</summary>
     /// <param name="HomeStart">For each partition, the first offset that the new home writes itself. Other records that another region has from there on are a fork.</param>

@@ -143,7 +143,12 @@ public static class ForkRules
     private static string PlaceOf(TopicFork fork) => fork.InTopic is null ? fork.Topic : $"{fork.InTopic} from the offsets that `fed moves` shows";
 
     private static bool IsBeingCopied(FederatedTopic topic, TopicFork fork) =>
-        fork.InTopic is null && topic.Cuts.Any(cut => cut.Region == fork.Region && cut.FencingEpoch == fork.FencingEpoch);
+        fork.InTopic is null && IsTruncating(topic, fork.Region, fork.FencingEpoch);
+
+    /// <summary>Whether a region may still move records to its fork of an epoch: as a mirror, or as the new home in a failover.</summary>
+    internal static bool IsTruncating(FederatedTopic topic, RegionId region, long fencingEpoch) =>
+        topic.Cuts.Any(cut => cut.Region == region && cut.FencingEpoch == fencingEpoch)
+        || (topic.Move is { IsFailover: true } && topic.Home == region && topic.FencingEpoch == fencingEpoch);
 
     /// <summary>A fork that is still being copied does not count: its region may never return, and until then it cannot be discarded.</summary>
     internal static bool IsWaiting(FederatedTopic topic, TopicFork fork) => fork.Waiting().Count > 0 && !IsBeingCopied(topic, fork);

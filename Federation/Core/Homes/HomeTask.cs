@@ -58,7 +58,10 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
     /// <param name="ends">The committed end offsets of the region's partitions; empty if it has no replica.</param>
     public FederationCommand? Report(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends) => Step switch
     {
-        HomeStep.Fenced => new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, FencingEpoch, ends) { IsFailover = topic.Move is { IsFailover: true } },
+        HomeStep.Fenced => new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, FencingEpoch, ends)
+        {
+            IsFailover = topic.Move is { IsFailover: true }, Round = topic.Move?.Round ?? 0,
+        },
         HomeStep.Drained => new FederationCommand.NoteDrained(topic.Tenant.Name, topic.Name, region, FencingEpoch),
         HomeStep.Promoted => new FederationCommand.NotePromoted(topic.Tenant.Name, topic.Name, region, FencingEpoch, ends),
         HomeStep.Rejoined => new FederationCommand.NoteRejoined(topic.Tenant.Name, topic.Name, region, Cut!.FencingEpoch, IsEmpty: ends.Count == 0),

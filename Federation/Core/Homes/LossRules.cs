@@ -73,7 +73,7 @@ public static class LossRules
             Skipped = last.LostBefore.IsEmpty ? last.Skipped
                 : [.. last.Skipped.Where(static skipped => skipped.Aborted is not null).Select(static skipped => skipped with { Records = 0 })],
             HasReturned = (topic.CutOf(lost.Region) ?? topic.FormerMirrorIn(lost.Region)?.Cut) is not { } cut || (last.FencingEpoch > 0 && cut.FencingEpoch > epoch),
-            Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch),
+            Fork = topic.Forks.LastOrDefault(fork => fork.Region == lost.Region && fork.FencingEpoch == epoch && !fork.IsBeyondCut),
             IsClosed = last.Closed.Contains(lost.Region),
         });
 
@@ -98,7 +98,7 @@ public static class LossRules
     /// <param name="forks">The topic's forks. A region that was interrupted by another failover has its records in several; one without a replica has none.</param>
     internal static ImmutableArray<LossFacts> AfterReturn(FederatedTopic topic, RegionId region, IReadOnlyList<TopicFork> forks) => With([], topic.EarlierLosses.Select(facts =>
     {
-        var own = forks.Where(fork => fork.Region == region && fork.FencingEpoch >= facts.FencingEpoch).ToList();
+        var own = forks.Where(fork => fork.Region == region && fork.FencingEpoch >= facts.FencingEpoch && !fork.IsBeyondCut).ToList();
         var ranges = own.SelectMany(static fork => fork.Ranges).GroupBy(static range => range.Partition)
             .Select(static same => new OffsetRange(same.Key, same.Min(static range => range.From), same.Max(static range => range.To)));
         return facts.Home.Region != region || facts.HasReturned ? facts

@@ -21,7 +21,8 @@ internal static class MoveRules
             : command switch
             {
                 FederationCommand.MoveTopic move => Begin(image, topic, move, now),
-                FederationCommand.CancelMove => Cancel(topic),
+                FederationCommand.CancelMove cancel => Cancel(topic, cancel.Reason),
+                FederationCommand.AwaitTransaction wait => Await(topic, wait),
                 FederationCommand.FailOverTopic failover => FailOver(image, topic, failover, now),
                 FederationCommand.SetFailover set => LeaseRules.Decide(image, topic, set, now),
                 FederationCommand.NoteFenced fenced => Fenced(topic, fenced),
@@ -29,7 +30,7 @@ internal static class MoveRules
                 FederationCommand.NotePromoted promoted => Promoted(topic, promoted, now),
 
                 // The region may only remove records that the ledger knows as a fork.
-                FederationCommand.NoteFork fork => !IsCut(topic, fork.Region, fork.FencingEpoch)
+                FederationCommand.NoteFork fork => !ForkRules.IsTruncating(topic, fork.Region, fork.FencingEpoch)
                     ? Refuse(FederationError.Conflict, $"{fork.Region} is not to remove records of topic {topic.Name} under fencing epoch {fork.FencingEpoch} any more")
                     : IsKnown(topic, fork) || topic.Bug == PlantedBug.ForkNotRecorded ? Unchanged(topic)
                     : Decided(topic, new FederationRecord.ForkKept(topic.Tenant.Name, topic.Name, fork.Region.Name, fork.FencingEpoch, fork.Ranges, fork.Topic)
@@ -63,7 +64,16 @@ internal static class MoveRules
     /// <summary>The topic after a record about its home. A record that does not match the topic's state changes nothing.</summary>
     private static FederatedTopic Apply(FederatedTopic topic, FederationRecord.OfMove record) => record switch
     {
-        FederationRecord.MoveBegun begun => topic with { Move = new(topic.Home, new(begun.To), MovePhase.Fencing, begun.StartedMs) },
+        FederationRecord.MoveBegun begun => topic with
+        {
+            Move = new(topic.Home, new(begun.To), MovePhase.Fencing, begun.StartedMs)
+            {
+                Transactions = begun.Transactions, AwaitedTransaction = topic.Move?.AwaitedTransaction, Round = topic.Move?.Round ?? 0,
+            },
+            RefusedMove = null,
+        },
+        FederationRecord.TransactionAwaited awaited when topic.Move is { Phase: MovePhase.Fencing } move =>
+            topic with { Move = move with { AwaitedTransaction = awaited.TransactionalId, Round = move.Round + 1 } },
         FederationRecord.HomeFenced fenced when topic.Move is { Phase: MovePhase.Fencing } move =>
             topic with { Move = move with { Phase = MovePhase.Draining, FencedEnds = [.. fenced.Ends] } },
 
@@ -76,10 +86,11 @@ internal static class MoveRules
         FederationRecord.KafkaReplicaNoted noted => KafkaRules.Apply(topic, noted),
 
         // With the higher epoch, late reports about the cancelled move cannot affect the next move.
-        FederationRecord.MoveCancelled when topic.Move is { } move => topic with
+        FederationRecord.MoveCancelled cancelled when topic.Move is { } move => topic with
         {
             FencingEpoch = topic.NextFencingEpoch,
-            Move = move with { To = topic.Home, Phase = MovePhase.Promoting, FencedEnds = [] },
+            Move = move with { To = topic.Home, Phase = MovePhase.Promoting, FencedEnds = [], AwaitedTransaction = null },
+            RefusedMove = cancelled.Reason is { } why ? new(move.To, why, (move.Transactions ?? TransactionWait.Default).MaxPauseMs) : null,
         },
         FederationRecord.FailoverSet set => LeaseRules.Apply(topic, set),
         FederationRecord.EpochRaised raised when raised.FencingEpoch > topic.FencingEpoch => RepairRules.Apply(topic, raised),
@@ -149,7 +160,7 @@ internal static class MoveRules
     private static TopicFork ForkOf(FederatedTopic topic, FederationRecord.ForkKept kept) =>
         new(new(kept.Region), kept.FencingEpoch, kept.Topic ?? TopicFork.OldNameOf(topic, kept.FencingEpoch), kept.Ranges)
         {
-            Incarnation = kept.Incarnation, InTopic = kept.IsInPlace ? topic.Name : null,
+            Incarnation = kept.Incarnation, InTopic = kept.IsInPlace ? topic.Name : null, IsBeyondCut = kept.Region == topic.Home.Name,
         };
 
     private static ImmutableArray<long> StartOf(FederatedTopic topic, FederationRecord.MoveEnded ended) =>
@@ -199,11 +210,20 @@ internal static class MoveRules
             },
             Cuts = (start.IsEmpty ? topic.Cuts : topic.Cuts.Add(new(topic.Home, moved.FencingEpoch, start))).RemoveAll(cut => moved.IsFailover && cut.Region == home),
             EarlierLosses = LossRules.BeforeMove(topic),
+            RefusedMove = null,
         };
     }
 
     private static Decision<FederationRecord, FederationReply> Begin(FederationImage image, FederatedTopic topic, FederationCommand.MoveTopic move, Now now)
     {
+        // A repeated request can make another choice for the transactions that the move waits for.
+        var begun = new FederationRecord.MoveBegun(move.Tenant, move.Name, move.To, now.WallMs) { Transactions = move.Transactions };
+        var hasOtherChoice = move.Transactions is not null && move.Transactions != topic.Move?.Transactions;
+        if (hasOtherChoice && topic.Move is { Phase: MovePhase.Fencing } waiting && waiting.To.Name == move.To)
+        {
+            return Decided(topic, begun with { StartedMs = waiting.StartedMs });
+        }
+
         if (topic.Move is { } under)
         {
             return under.To.Name == move.To ? Unchanged(topic)
@@ -217,19 +237,30 @@ internal static class MoveRules
             return Unchanged(topic);
         }
 
+        // These appends pass no gateway, so nothing would fence them.
+        if (topic.IsOnKafka(topic.Home) && topic.Forks.FirstOrDefault(static fork => fork.State == ForkState.Reconciling) is { } appended)
+        {
+            return Refuse(FederationError.Conflict, $"fork {appended.Topic} is being appended to topic {topic.Name}; try again afterwards");
+        }
+
         return WhyNotTarget(image, topic, move.To, isFailover: false) is { } why
             ? Refuse(FederationError.Invalid, why)
-            : Decided(topic, new FederationRecord.MoveBegun(move.Tenant, move.Name, move.To, now.WallMs));
+            : Decided(topic, begun);
     }
 
-    private static Decision<FederationRecord, FederationReply> Cancel(FederatedTopic topic) => topic.Move switch
+    private static Decision<FederationRecord, FederationReply> Cancel(FederatedTopic topic, string? reason) => topic.Move switch
     {
         null => Refuse(FederationError.Conflict, $"there is no move to cancel; the home is {topic.Home}"),
         { IsCancelled: true } => Unchanged(topic),
         { Phase: MovePhase.Promoting } move => Refuse(
             FederationError.Conflict, $"topic {topic.Name} has its home in {move.To} already; to undo the move, move it back to {move.From}"),
-        _ => Decided(topic, new FederationRecord.MoveCancelled(topic.Tenant.Name, topic.Name)),
+        _ => Decided(topic, new FederationRecord.MoveCancelled(topic.Tenant.Name, topic.Name) { Reason = reason }),
     };
+
+    private static Decision<FederationRecord, FederationReply> Await(FederatedTopic topic, FederationCommand.AwaitTransaction wait) =>
+        topic.Move is { Phase: MovePhase.Fencing } move && (wait.FencingEpoch, wait.Round) == (topic.FencingEpoch, move.Round)
+            ? Decided(topic, new FederationRecord.TransactionAwaited(wait.Tenant, wait.Name, wait.TransactionalId))
+            : Unchanged(topic);
 
     private static Decision<FederationRecord, FederationReply> FailOver(
         FederationImage image, FederatedTopic topic, FederationCommand.FailOverTopic failover, Now now)
@@ -277,7 +308,7 @@ internal static class MoveRules
     /// </summary>
     private static Decision<FederationRecord, FederationReply> Fenced(FederatedTopic topic, FederationCommand.NoteFenced fenced) =>
         (topic.Move is not { Phase: MovePhase.Fencing } || fenced.IsFailover) && !topic.IsStartUnknown ? Unchanged(topic)
-        : fenced.FencingEpoch != topic.FencingEpoch ? Unchanged(topic)
+        : fenced.FencingEpoch != topic.FencingEpoch || fenced.Round != topic.Move!.Round ? Unchanged(topic)
 
         // After a failover, the new home may lack the newest partitions. Its cluster adds them when it accepts writes.
         : fenced.Ends.Count < topic.Partitions && !topic.IsStartUnknown ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")

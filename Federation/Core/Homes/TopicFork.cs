@@ -79,6 +79,12 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// </summary>
     public string? InTopic { get; init; }
 
+    /// <summary>
+    /// The new home of a bundle has removed these records itself, because they follow a transaction of which it lacks a part. So the fork
+    /// says nothing about the lost home, and its transactions may be incomplete.
+    /// </summary>
+    public bool IsBeyondCut { get; init; }
+
     /// <summary>The records that are neither reconciled, nor discarded, nor lost.</summary>
     public IReadOnlyList<OffsetRange> Waiting() =>
         State is ForkState.Kept or ForkState.Reconciling ? [.. Unreconciled.Select(Remaining).Where(static range => range.To > range.From)] : [];

@@ -41,9 +41,19 @@ public sealed record TopicMove(RegionId From, RegionId To, MovePhase Phase, long
     /// <summary>For each partition, the old home's committed end offset after the fence; after a failover, the new home's before its first write. Empty until known.</summary>
     public ImmutableArray<long> FencedEnds { get; init; } = [];
 
+    /// <summary>For a planned move: the operator's choice for open transactions; null for the default.</summary>
+    public TransactionWait? Transactions { get; init; }
+
+    /// <summary>The tenant's id of a transaction for which the old home still accepts writes; null if it waits for none.</summary>
+    public string? AwaitedTransaction { get; init; }
+
+    /// <summary>How often <see cref="AwaitedTransaction"/> has changed. End offsets from before a change are not final.</summary>
+    public int Round { get; init; }
+
     /// <summary>Compares the contents of the offset array, which the generated equality would not.</summary>
     public bool Equals(TopicMove? other) =>
         other is not null && (From, To, Phase, StartedMs, IsFailover) == (other.From, other.To, other.Phase, other.StartedMs, other.IsFailover)
+        && (Transactions, AwaitedTransaction, Round) == (other.Transactions, other.AwaitedTransaction, other.Round)
         && FencedEnds.AsSpan().SequenceEqual(other.FencedEnds.AsSpan());
 
     public override int GetHashCode() => (int)(StartedMs ^ (StartedMs >> 32)) * 31 + (int)Phase;

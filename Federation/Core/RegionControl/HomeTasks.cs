@@ -25,6 +25,7 @@ public sealed class HomeTasks
     private readonly RegionMachine _machine;
     private readonly bool _compares;
     private readonly ReturnCheck _return;
+    private readonly TransactionDrain _transactions;
     private readonly HashSet<string> _running = new(StringComparer.Ordinal);
 
     // The last task of each topic that has no report. A topic that was deleted and created again has the same name, and often the same task, but another id.
@@ -35,7 +36,7 @@ public sealed class HomeTasks
     /// <param name="compares">Whether other regions can be asked for their records.</param>
     public HomeTasks(RegionMachine machine, bool compares)
     {
-        (_machine, _compares, _return) = (machine, compares, new(machine));
+        (_machine, _compares, _return, _transactions) = (machine, compares, new(machine), new(machine));
         machine.Repeat(Watch, RetryAfter);
     }
 
@@ -129,6 +130,15 @@ public sealed class HomeTasks
             {
                 yield return new Pause(RetryAfter, _machine.Image);
                 yield break;
+            }
+
+            if (!topic.IsCommitLog)
+            {
+                yield return All.One(_transactions.Run(topic, attempts.Since ??= _machine.Now));
+                if (!_transactions.IsCurrent(topic) || topic.Move.AwaitedTransaction is not null)
+                {
+                    yield break;
+                }
             }
 
             // A cluster adds no partitions to a fenced topic.
@@ -278,23 +288,7 @@ public sealed class HomeTasks
         }
 
         var fork = new TopicFork(region, cut.FencingEpoch, TopicFork.NameOf(topic, region, cut.FencingEpoch), ranges);
-        if (topic.Bug != PlantedBug.ForkNotCopied)
-        {
-            var keep = new KeepFork(topic, fork);
-            yield return keep;
-            if (keep.Result is { } refusal)
-            {
-                yield return Refused($"its own records cannot be kept as {fork.Topic}: {refusal}");
-            }
-        }
-
-        var note = new Execute(new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, region, cut.FencingEpoch, ranges, fork.Topic));
-        yield return note;
-        if (note.Result.Error != FederationError.None)
-        {
-            yield return new Fail($"the control ledger refuses the fork {fork.Topic}: {note.Result.Message}");
-        }
-
+        yield return All.One(ForkKeeping.Keep(topic, fork));
         if (known is null)
         {
             var records = ranges.Sum(static range => range.To - range.From);
@@ -349,6 +343,9 @@ public sealed class HomeTasks
     /// <summary>What the attempts to carry out one task have in common.</summary>
     private sealed record Attempts(HomeTask Task)
     {
+        /// <summary>Since when the old home has waited for transactions.</summary>
+        public Instant? Since { get; set; }
+
         public Gathering? Gathering { get; set; }
 
         public BundleHandOver? HandOver { get; set; }

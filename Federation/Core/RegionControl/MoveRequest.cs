@@ -43,6 +43,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>The moves begin even if the new homes lack many records.</summary>
     public bool AcceptsWait { get; init; }
 
+    /// <inheritdoc cref="TopicMove.Transactions"/>
+    internal TransactionWait? Transactions { get; init; }
+
     /// <summary>What has become of each topic, once the procedure has ended.</summary>
     public IReadOnlyList<TopicOutcome> Outcomes => [.. _moves.SelectMany(move => move.WithMembers(_before))];
 
@@ -69,7 +72,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             units.ForEach(static unit => unit[0].Refusal = unit.Find(static move => move.Refusal is not null)?.Refusal);
         }
 
-        yield return new All(Begun().Select(static move => move.Decide(new FederationCommand.MoveTopic(move.Topic.Tenant.Name, move.Topic.Name, move.To))));
+        yield return new All(Begun().Select(move => move.Decide(
+            new FederationCommand.MoveTopic(move.Topic.Tenant.Name, move.Topic.Name, move.To) { Transactions = Transactions })));
         yield return All.One(IsFailover ? WaitForOldHome() : Wait(WaitLimit, stepLimit: null));
         if (IsFailover && !_isMoving)
         {
@@ -92,7 +96,8 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
         if (topic.Home == move.Topic.Home)
         {
-            move.Refusal = $"the move of {NameOf(move.Topic)} was cancelled, and its home is still {topic.Home}";
+            move.Refusal = $"the move of {NameOf(move.Topic)} was cancelled, and its home is still {topic.Home}"
+                + (topic.RefusedMove is { } refused ? $": {refused.Reason}" : "");
         }
         else if (to is null)
         {
@@ -209,6 +214,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield break;
         }
 
+        var awaited = _machine.Image.LedBy(topic).Select(static member => member.Move?.AwaitedTransaction).OfType<string>().ToList();
         bool? hasMirror = null;
         if (AcceptsLoss)
         {
@@ -225,6 +231,12 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         if (move.Refusal is null)
         {
             yield return new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, topic.Name));
+        }
+
+        if (!AcceptsLoss && awaited is [var id, ..])
+        {
+            move.Refusal = $"{from} answers, but the transaction of {id} is open: `fed region drain {from}` waits for it";
+            yield break;
         }
 
         move.Refusal = AcceptsLoss ? $"{move.To} has no mirror of {NameOf(topic)} yet, so it cannot become its home"

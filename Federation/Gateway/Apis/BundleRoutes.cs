@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Homes;
 using Federation.Gateway.Connections;
 using Federation.Gateway.Upstream;
 
@@ -20,8 +21,20 @@ internal static class BundleRoutes
     public static UpstreamCluster? ClusterOf(GatewayRequest r, FederatedBundle? bundle) =>
         bundle is null || r.Connection.Image?.Topics.GetValueOrDefault(bundle.LogClusterName) is not { } log ? r.Cluster
         : log.Move is { IsCancelled: false } ? null
-        : log.Home == r.Tenant.View.Region ? r.Cluster
-        : r.Connection.Homes.Find(log.Home, r.Connection.TenantName);
+        : HomeOf(r, log);
+
+    /// <summary>The same for groups and transactions. In a planned move, the old home serves them until its transactions end.</summary>
+    public static UpstreamCluster? CoordinatorsOf(GatewayRequest r, FederatedBundle? bundle)
+    {
+        if (bundle is not null && r.Connection.Image is { } image
+            && image.Topics.GetValueOrDefault(bundle.LogClusterName) is { Move.Phase: MovePhase.Fencing } log
+            && image.MembersOf(bundle).Skip(1).Any(static member => member.Move is { Phase: MovePhase.Fencing }))
+        {
+            return HomeOf(r, log);
+        }
+
+        return ClusterOf(r, bundle);
+    }
 
     /// <summary>A broker of a cluster for requests that any broker answers; null if none is known.</summary>
     public static UpstreamBroker? AnyBroker(GatewayRequest r, UpstreamCluster? cluster) => cluster == r.Cluster ? r.Connection.AnyBroker() : cluster?.AnyBroker(null);
@@ -36,4 +49,7 @@ internal static class BundleRoutes
 
         return AnyBroker(r, cluster);
     }
+
+    private static UpstreamCluster? HomeOf(GatewayRequest r, FederatedTopic log) =>
+        log.Home == r.Tenant.View.Region ? r.Cluster : r.Connection.Homes.Find(log.Home, r.Connection.TenantName);
 }

@@ -80,5 +80,7 @@ internal static class CoordinatorCalls
 
     /// <summary>The cluster that coordinates a key. Null while its bundle moves, or the home's address is unknown.</summary>
     public static UpstreamCluster? ClusterOf(GatewayRequest r, string key) =>
-        BundleRoutes.Exist(r) && r.Tenant.Names.Owns(key) ? BundleRoutes.ClusterOf(r, BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(key))) : r.Cluster;
+        BundleRoutes.Exist(r) && r.Tenant.Names.Owns(key)
+            ? BundleRoutes.CoordinatorsOf(r, BundleRoutes.OfId(r, r.Tenant.Names.ToTenant(key)))
+            : r.Cluster;
 }

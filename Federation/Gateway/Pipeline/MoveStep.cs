@@ -14,7 +14,7 @@ namespace Federation.Gateway.Pipeline;
 internal sealed class MoveStep(IRequestStep next) : IRequestStep
 {
     // Below the clients' default for request.timeout.ms.
-    private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan EmptyFetch = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Whether a request has to wait for the switch. Fetches of share groups wait at the brokers, so a move does not wait for those in flight.</summary>

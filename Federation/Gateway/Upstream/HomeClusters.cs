@@ -49,6 +49,9 @@ internal sealed class HomeClusters(GatewayOptions options, GatewayMetrics metric
     /// <summary>Whether the home of any topic is moving.</summary>
     public bool AreMoving => _moving.IsAny;
 
+    /// <inheritdoc cref="MovingHomes.NameOf"/>
+    public string NameOfMoving(Guid id) => _moving.NameOf(id);
+
     /// <summary>
     /// If the home of a topic is moving, writes to the topic have to wait for the returned task, and then call this again. Null: forward them now.
     /// </summary>

@@ -39,6 +39,9 @@ internal sealed class MovingHomes : IDisposable
     public Step? Find(string name, Guid id) =>
         (name.Length > 0 ? _byName.TryGetValue(name, out var step) : _byId.TryGetValue(id, out step)) && !step.Ended.IsCompleted ? step : null;
 
+    /// <summary>The name on the clusters of the topic with an id; empty unless its home is moving.</summary>
+    public string NameOf(Guid id) => _byId.GetValueOrDefault(id)?.Name ?? "";
+
     public void Dispose()
     {
         if (_options.Directory is { } directory)
@@ -102,7 +105,9 @@ internal sealed class MovingHomes : IDisposable
         public Step(string name, FederatedTopic topic, Kernel.Ids.RegionId region, Clock clock)
         {
             (Name, Id, NextId, Move) = (name, topic.IdIn(region), topic.IdIn(topic.Move!.To), topic.Move);
-            Ended = Task.WhenAny(_end.Task, Task.Delay(StepLimit, clock.Provider));
+
+            // While the move waits for transactions, the old home accepts writes.
+            Ended = Move.AwaitedTransaction is null ? Task.WhenAny(_end.Task, Task.Delay(StepLimit, clock.Provider)) : Task.CompletedTask;
         }
 
         public string Name { get; }

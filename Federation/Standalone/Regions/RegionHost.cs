@@ -1,5 +1,6 @@
 using System.Collections.ObjectModel;
 using Federation.Bridge;
+using Federation.Clusters;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Health;
@@ -36,6 +37,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     public string? Node => _context.Federation.Node;
 
     public long? SettledVersion => _context.Federation.Fence.SettledVersion;
+
+    public WriteFence Fence => _context.Federation.Fence;
 
     /// <summary>Whether the process has started, and all parts can serve requests.</summary>
     public bool IsReady => NotReadyReason is null;

@@ -34,6 +34,15 @@ public sealed record MoveBody
     /// Move homes even if the new home's mirror lacks many records, or receives none at present. Producers wait until it has them all. Absent: such moves are refused.
     /// </summary>
     public bool? AcceptWait { get; init; }
+
+    /// <summary>
+    /// How many milliseconds the move waits for open transactions, while new ones wait for the move. Absent: 15,000, or 750 if it may
+    /// abort them.
+    /// </summary>
+    public long? MaxPauseMs { get; init; }
+
+    /// <summary>Abort the transactions that are still open after <see cref="MaxPauseMs"/>. Absent: the move is refused then.</summary>
+    public bool? AbortTransactions { get; init; }
 }
 
 /// <summary>One topic's move.</summary>

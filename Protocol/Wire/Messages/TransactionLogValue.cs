@@ -51,5 +51,9 @@ public sealed partial class TransactionLogValue
 
         [Field("0+")]
         public List<int> PartitionIds { get; set; } = [];
+
+        /// <summary>The fencing epoch of the topic's last failover before it joined the transaction; 0 for none, -1 if unknown.</summary>
+        [Field("1+", Tag = FieldAttribute.FirstOwnTag, Tagged = "1+")]
+        public long LastFailover { get; set; } = -1;
     }
 }

@@ -1,0 +1,35 @@
+using System.CommandLine;
+using Protocol.Contracts.Control;
+
+namespace Federation.Cli;
+
+/// <summary>The options that `fed topic move`, `fed bundle move` and `fed region drain` share.</summary>
+internal static class PlannedMoveOptions
+{
+    private static readonly Option<bool> AcceptWait = new("--accept-wait")
+    {
+        Description = "Move even if the new home lacks many records or is unreachable; producers wait until it has them all",
+    };
+
+    private static readonly Option<long?> MaxPause = Tenants.TenantMoveCommands.Time(
+        "--max-pause", "How long the move waits for open transactions, while new ones wait (default: 15s; 750ms if it may abort them)");
+
+    private static readonly Option<bool> Abort = new("--abort-transactions")
+    {
+        Description = "Abort transactions that are still open after --max-pause, instead of refusing the move. Their records are lost",
+    };
+
+    public static Command WithMoveOptions(this Command command)
+    {
+        Array.ForEach<Option>([AcceptWait, MaxPause, Abort], command.Options.Add);
+        return command;
+    }
+
+    /// <summary>Leaves out the options that are not given, because older control nodes refuse members that they do not know.</summary>
+    public static MoveBody With(this MoveBody body, ParseResult parsed) => body with
+    {
+        AcceptWait = parsed.GetValue(AcceptWait) ? true : null,
+        MaxPauseMs = parsed.GetValue(MaxPause),
+        AbortTransactions = parsed.GetValue(Abort) ? true : null,
+    };
+}

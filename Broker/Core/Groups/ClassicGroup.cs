@@ -92,6 +92,9 @@ internal sealed partial class ClassicGroup : Group
     /// <summary>If the subscriptions cannot be read, this is so for every topic.</summary>
     public override bool IsSubscribedTo(string topic) => Topics?.Contains(topic) ?? IsConsumerGroup;
 
+    public override bool IsConsuming(Instant now) => Members.Any(member =>
+        !member.IsNew && (member.JoinRequest is not null || member.SyncRequest is not null || now < member.Session.HeartbeatDue));
+
     /// <summary>Whether a member with these protocols can join the group.</summary>
     public bool Accepts(string protocolType, IReadOnlyList<MemberProtocol> protocols)
     {

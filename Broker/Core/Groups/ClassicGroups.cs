@@ -24,7 +24,7 @@ internal sealed partial class ClassicGroups(GroupTable table)
         table.Replace(group);
         foreach (var member in group.Members)
         {
-            StartSession(member);
+            table.SetDeadline(member.Session, member.SessionTimeoutMs);
         }
 
         return group;
@@ -110,7 +110,7 @@ internal sealed partial class ClassicGroups(GroupTable table)
     {
         if (member.JoinRequest is null && member.SyncRequest is null)
         {
-            table.SetDeadline(member.Session, member.SessionTimeoutMs);
+            table.RestartSession(member.Session, member.SessionTimeoutMs);
         }
     }
 
@@ -143,5 +143,5 @@ internal sealed partial class ClassicGroups(GroupTable table)
 
     private ClassicGroup? Find(string groupId) => table.Find(groupId) as ClassicGroup;
 
-    private void StartSession(ClassicMember member) => table.SetDeadline(member.Session, member.SessionTimeoutMs);
+    private void StartSession(ClassicMember member) => table.RestartSession(member.Session, member.SessionTimeoutMs);
 }

@@ -15,6 +15,9 @@ internal sealed class GroupDeadline(DeadlineKind kind, Group group, string? memb
     /// <summary>The time of the deadline; null if it is not set.</summary>
     public Instant? Due { get; internal set; }
 
+    /// <summary>For a session: when a running member has sent its next heartbeat; null if this coordinator has never had one.</summary>
+    public Instant? HeartbeatDue { get; set; }
+
     /// <summary>The number of this deadline's current queue entry; null if it has none. Entries with other numbers are ignored.</summary>
     internal long? Ticket { get; set; }
 

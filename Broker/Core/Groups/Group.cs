@@ -1,3 +1,5 @@
+using Kernel.Machines;
+
 namespace Broker.Core.Groups;
 
 /// <summary>A live group of any type. Owned by the <see cref="GroupTable"/>.</summary>
@@ -21,6 +23,9 @@ internal abstract class Group(string groupId)
 
     /// <summary>Whether a member may be reading the topic, so that its committed offsets must stay.</summary>
     public abstract bool IsSubscribedTo(string topic);
+
+    /// <summary>Whether a member that has partitions still sends heartbeats. One that is gone is a member until its session ends.</summary>
+    public abstract bool IsConsuming(Instant now);
 }
 
 /// <summary>The protocol that the members of a group use. ListGroups returns these names in lower case.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Broker.Core.Bundles;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 
@@ -15,6 +16,9 @@ public sealed class GroupCluster(ClusterImage image, StaticBrokerConfigs configs
 
     /// <summary>The broker's settings.</summary>
     public BrokerConfigView Broker { get; } = new(configs, image);
+
+    /// <summary>The commit logs of bundles.</summary>
+    internal CommitLogs CommitLogs => field ??= new(image);
 
     /// <summary>The effective value of one of the <see cref="GroupConfigs"/>.</summary>
     public string Setting(string groupId, string name)

@@ -63,6 +63,9 @@ public readonly record struct ImportedOffset(OffsetToCommit Offset, long CommitT
 {
     /// <inheritdoc cref="Protocol.Wire.Messages.ImportOffsetsRequest.ImportedOffset.IsShare"/>
     public bool IsShare { get; init; }
+
+    /// <inheritdoc cref="Protocol.Wire.Messages.OffsetCommitValue.FencingEpoch"/>
+    public long FencingEpoch { get; init; }
 }
 
 /// <summary>A position to be stored.</summary>

@@ -1,6 +1,7 @@
 using Broker.Core.Groups.Modern;
 using Broker.Core.Sharing;
 using Kernel;
+using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -22,6 +23,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
 
     /// <summary>The members of consumer groups and share groups.</summary>
     internal Memberships Memberships { get; } = new();
+
+    /// <summary>Shows the fencing epochs and the bundles that commits record.</summary>
+    internal GroupCluster Cluster { get; set; } = GroupCluster.Empty;
 
     /// <summary>The offsets of transactions that have not ended yet.</summary>
     public PendingOffsets Pending { get; } = new();
@@ -179,8 +183,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 continue;
             }
 
-            var committedMs = TimeOfCommit(Newest(command.GroupId, new OffsetKey(offset.Topic, offset.Partition)), now);
-            var value = new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, expires, offset.TopicId);
+            var value = NextCommit(command.GroupId, offset, now, isLogged: command.Producer is not null, expires);
             records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value) { Producer = command.Producer });
         }
 
@@ -188,11 +191,23 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     }
 
     /// <summary>
-    /// Regions keep the offset with the latest timestamp. So a commit gets a later timestamp than the offset that it replaces, even if that one was committed
-    /// while a clock was ahead.
+    /// A commit of this cluster. In the <see cref="CommitOrder"/>, it comes after the offset that it replaces, even if that one was
+    /// committed while a clock was ahead.
     /// </summary>
-    internal static long TimeOfCommit(CommittedOffset? replaced, Now now)
-        => replaced is null ? now.WallMs : Math.Max(now.WallMs, Math.Min(replaced.CommitTimestampMs, long.MaxValue - 1) + 1);
+    /// <param name="isLogged">If the group belongs to a bundle, its commit log gets the offset.</param>
+    internal CommittedOffset NextCommit(string groupId, OffsetToCommit offset, Now now, bool isLogged = false, long expiresMs = -1)
+    {
+        var replaced = Newest(groupId, new OffsetKey(offset.Topic, offset.Partition));
+        var timeMs = replaced is null ? now.WallMs : Math.Max(now.WallMs, Math.Min(replaced.CommitTimestampMs, long.MaxValue - 1) + 1);
+
+        // A topic's first home has the fencing epoch 1, although it was never told so.
+        var epoch = Cluster.Image.Find(offset.Topic) is { } topic ? Math.Max(1, topic.FencingEpoch) : 0;
+        return new(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", timeMs, expiresMs, offset.TopicId)
+        {
+            FencingEpoch = Math.Max(epoch, replaced?.TopicId == offset.TopicId ? replaced.FencingEpoch : 0),
+            CommitLogId = isLogged && Cluster.CommitLogs.WithPrefixOf(groupId) is { } log ? log.Id : Guid.Empty,
+        };
+    }
 
     /// <summary>
     /// The newest commit wins, whichever region it was made in. If the local log is shorter than the committed offset, the log's end is stored; the caller
@@ -215,13 +230,16 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             // Apache Kafka does not say when a start offset was stored. Then the higher one wins.
             var isShare = command.Offsets[i].IsShare;
             committedMs = isShare && committedMs < 0 ? present?.CommitTimestampMs ?? 0 : committedMs;
-            var isNewer = present is null || committedMs > present.CommitTimestampMs
-                || (committedMs == present.CommitTimestampMs && offset.Offset > present.Offset);
+            var order = new CommitOrder(command.Offsets[i].FencingEpoch, committedMs, offset.Offset);
+            var isNewer = present is null || order.IsAfter(new(present.FencingEpoch, present.CommitTimestampMs, present.Offset));
             if (isNewer && GroupStrings.Fits(command.GroupId) && (offset.Metadata?.Length ?? 0) <= settings.OffsetMetadataMaxUnits)
             {
                 records.Add(new GroupRecord.OffsetStored(
                     command.GroupId, offset.Topic, offset.Partition,
-                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, -1, offset.TopicId) { Share = isShare ? ShareState.After(present?.Share, now) : null }));
+                    new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs, -1, offset.TopicId)
+                    {
+                        Share = isShare ? ShareState.After(present?.Share, now) : null, FencingEpoch = order.FencingEpoch,
+                    }));
             }
         }
 
@@ -236,7 +254,9 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
             var present = Newest(command.GroupId, new OffsetKey(offset.Topic, offset.Partition));
             if (offset.Offset >= 0)
             {
-                var value = new CommittedOffset(offset.Offset, offset.LeaderEpoch, offset.Metadata ?? "", committedMs < 0 ? TimeOfCommit(present, now) : committedMs, -1, offset.TopicId);
+                // An offset that is restored with its earlier time must not replace what the next home has committed since.
+                var value = NextCommit(command.GroupId, offset, now, isLogged: true);
+                value = committedMs < 0 ? value : value with { CommitTimestampMs = committedMs, FencingEpoch = 1, CommitLogId = default };
                 records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value));
             }
             else if (present is not null)

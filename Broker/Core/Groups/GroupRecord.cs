@@ -72,4 +72,10 @@ public sealed record CommittedOffset(
 {
     /// <summary>If the offset is the start offset of a share group: what is known about the records from it on.</summary>
     public ShareState? Share { get; init; }
+
+    /// <inheritdoc cref="Protocol.Wire.Messages.OffsetCommitValue.FencingEpoch"/>
+    public long FencingEpoch { get; init; }
+
+    /// <inheritdoc cref="Protocol.Wire.Messages.OffsetCommitValue.CommitLogId"/>
+    public Guid CommitLogId { get; init; }
 }

@@ -131,6 +131,8 @@ public static class GroupRecordCodec
                 new CommittedOffset(message.Offset, message.LeaderEpoch, message.Metadata, message.CommitTimestamp, message.ExpireTimestamp, message.TopicId)
                 {
                     Share = message.ShareState.IsEmpty ? null : ShareState.Decode(message.ShareState),
+                    FencingEpoch = message.FencingEpoch,
+                    CommitLogId = message.CommitLogId,
                 })
             : null;
     }
@@ -205,6 +207,8 @@ public static class GroupRecordCodec
         ExpireTimestamp = value.ExpireTimestampMs,
         TopicId = value.TopicId,
         ShareState = value.Share?.Encode(),
+        FencingEpoch = value.FencingEpoch,
+        CommitLogId = value.CommitLogId,
     };
 
     private static GroupMetadataValue ToMessage(GroupImage image)

@@ -19,7 +19,11 @@ internal sealed class GroupTable(GroupLedger ledger, GroupSettings settings, Now
 
     public GroupSettings Settings => settings;
 
-    public GroupCluster Cluster { get; set; } = GroupCluster.Empty;
+    public GroupCluster Cluster
+    {
+        get => ledger.Cluster;
+        set => ledger.Cluster = value;
+    }
 
     /// <summary>The time of the present step.</summary>
     public Now Now { get; set; } = now;
@@ -98,6 +102,15 @@ internal sealed class GroupTable(GroupLedger ledger, GroupSettings settings, Now
 
     /// <summary>Sets a deadline some milliseconds from now.</summary>
     public void SetDeadline(GroupDeadline deadline, int inMs) => Deadlines.Set(deadline, Now.Monotonic + TimeSpan.FromMilliseconds(Math.Max(0, inMs)));
+
+    /// <summary>Starts a member's session again, because the member has sent a request.</summary>
+    public void RestartSession(GroupDeadline session, int timeoutMs)
+    {
+        // Kafka recommends at least three heartbeats in a session.
+        const int Heartbeats = 3, DelayMs = 1000;
+        SetDeadline(session, timeoutMs);
+        session.HeartbeatDue = Now.Monotonic + TimeSpan.FromMilliseconds((timeoutMs / Heartbeats) + DelayMs);
+    }
 
     private void AnswerLater(long request, GroupReply reply) => AfterCommit(() => Answer(request, reply));
 }

@@ -147,7 +147,7 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
         // Regions may use one id for a share group and a consumer group. Their offsets have nothing to do with each other.
         var group = table.Find(input.GroupId);
         var isShare = input.Offsets.Count > 0 && input.Offsets[^1].IsShare;
-        if (group is not null && ((!group.IsEmpty && !input.Replaces) || (input.Offsets.Count > 0 && isShare != (group.Type == GroupType.Share))))
+        if (group is not null && input.Offsets.Count > 0 && isShare != (group.Type == GroupType.Share))
         {
             table.Answer(input.Request, new GroupReply.Offsets(ErrorCode.NonEmptyGroup, []));
             return;
@@ -156,6 +156,12 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
         var decision = Ledger.Decide(
             input.Replaces ? new GroupCommand.ReplaceOffsets(input.GroupId, input.Offsets) : new GroupCommand.ImportOffsets(input.GroupId, input.Offsets), table.Now);
         List<GroupRecord> records = [.. decision.Records.Where(record => record is not GroupRecord.OffsetStored stored || isShare == stored.Value.Share is not null)];
+        if (records.Count > 0 && !input.Replaces && group is not null && ConsumesHere(group))
+        {
+            table.Answer(input.Request, new GroupReply.Offsets(ErrorCode.NonEmptyGroup, []));
+            return;
+        }
+
         var reply = new GroupReply.Offsets(ErrorCode.None, decision.Reply.Partitions);
         if (group is null && records.Count == 0)
         {
@@ -174,6 +180,13 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
 
         table.AnswerAfter(group.LastAppend, input.Request, reply);
     }
+
+    /// <summary>
+    /// Such a group keeps its own offsets. Members that have gone to another region do not count: new ones can join before their sessions
+    /// end, and have to continue at the last commit (rule N9). The groups of a bundle consume only in its home.
+    /// </summary>
+    private bool ConsumesHere(Group group) =>
+        group.IsConsuming(table.Now.Monotonic) && table.Cluster.CommitLogs.WithPrefixOf(group.GroupId)?.Mirror is null;
 
     /// <summary>
     /// The empty group is active in another region, so this restarts the retention of all its offsets. In Kafka, offsets stay while their group has members, and for

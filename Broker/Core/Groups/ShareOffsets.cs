@@ -65,10 +65,8 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         foreach (var offset in input.Offsets)
         {
             var present = table.Ledger.FindOffset(input.GroupId, offset.Topic, offset.Partition);
-            var value = new CommittedOffset(offset.Offset, -1, "", GroupLedger.TimeOfCommit(present, table.Now), -1, offset.TopicId)
-            {
-                Share = ShareState.After(present?.Share, table.Now) with { InitialPartitions = initial[offset.TopicId] },
-            };
+            var value = table.Ledger.NextCommit(input.GroupId, offset with { LeaderEpoch = -1, Metadata = null }, table.Now)
+                with { Share = ShareState.After(present?.Share, table.Now) with { InitialPartitions = initial[offset.TopicId] } };
             table.Append(group, new GroupRecord.OffsetStored(input.GroupId, offset.Topic, offset.Partition, value));
         }
 
@@ -115,8 +113,10 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
     private void Store(ModernGroup group, TopicKey topic, int partition, long offset, ShareState state)
     {
         var present = table.Ledger.FindOffset(group.GroupId, topic.Name, partition);
-        var timeMs = present?.Offset == offset && present.TopicId == topic.Id ? present.CommitTimestampMs : GroupLedger.TimeOfCommit(present, table.Now);
-        table.Append(group, new GroupRecord.OffsetStored(group.GroupId, topic.Name, partition, new(offset, -1, "", timeMs, -1, topic.Id) { Share = state }));
+        var value = present?.Offset == offset && present.TopicId == topic.Id
+            ? present
+            : table.Ledger.NextCommit(group.GroupId, new(topic.Name, topic.Id, partition, offset, -1, null), table.Now);
+        table.Append(group, new GroupRecord.OffsetStored(group.GroupId, topic.Name, partition, value with { Share = state }));
     }
 
     /// <summary>Gives the group's turn to a partition, extends it or takes it back. See <see cref="ShareCall.WantsTurn"/>.</summary>

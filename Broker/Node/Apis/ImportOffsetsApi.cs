@@ -50,7 +50,7 @@ internal sealed class ImportOffsetsApi(GroupCoordinator coordinator, PartitionTa
                 offsets.Add(new(
                     new OffsetToCommit(topic!.Name, topic.Id, asked.Partition, reached, reached == asked.Offset ? asked.LeaderEpoch : -1, asked.Metadata),
                     asked.CommitTimestampMs,
-                    asked.IsStored) { IsShare = asked.IsShare });
+                    asked.IsStored) { IsShare = asked.IsShare, FencingEpoch = asked.FencingEpoch });
             }
         }
 

@@ -1,5 +1,6 @@
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
+using Federation.Core.RegionControl;
 using Kernel;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
@@ -49,6 +50,17 @@ internal static class GroupResources
             Details = null, Positions = [.. region.Positions.Select(static at => at with { Lag = null, Transaction = null })],
         })],
     };
+
+    /// <summary>The offsets in one region's list. Throws <see cref="IOException"/> if the list is incomplete.</summary>
+    public static List<RegionOffset> OffsetsOf(GroupList list) => list.Troubles is [var problem, ..] ? throw new IOException(problem) :
+    [
+        .. list.Groups.SelectMany(static group => group.Regions.SelectMany(place => place.Positions.Select(at => new RegionOffset(
+            group.Name,
+            new(QualifiedName.Of(group.Tenant, at.Topic), at.Partition),
+            at.LogEnd < 0 ? at.Offset : Math.Min(at.Offset, at.LogEnd),
+            HasMembers: place.Members > 0,
+            IsShare: place.Details?.Type == NameOf(GroupType.Share))))),
+    ];
 
     /// <summary>The lag of several partitions.</summary>
     public static LagResource Sum(IEnumerable<LagResource> partitions) => Describe(Lag.Of(partitions.Select(static lag => new Lag(

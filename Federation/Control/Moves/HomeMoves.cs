@@ -59,7 +59,10 @@ public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock 
         };
         await RegionDriver.RunAsync(request.Run, Effects, clock, cancel).ConfigureAwait(false);
         var replicas = ReadDraining(chosen.Select(topic => ledger.Image.Topics.GetValueOrDefault(topic.ClusterName)).OfType<FederatedTopic>());
-        return (FederationError.None, null, [.. request.Outcomes.Select(move => Result(move, replicas))]);
+        var results = request.Outcomes.Select(move => request.MissingOffsets.TryGetValue(move.Topic.ClusterName, out var why)
+            ? Result(move, replicas) with { State = "promoting", Reason = why }
+            : Result(move, replicas));
+        return (FederationError.None, null, [.. results]);
     }
 
     /// <summary>Closes a topic's loss reports about a region.</summary>

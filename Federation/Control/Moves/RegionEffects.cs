@@ -1,4 +1,5 @@
 using Federation.Clusters;
+using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
@@ -82,6 +83,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.ReadReports read => await ReadReportsAsync(read.Regions, cancel).ConfigureAwait(false),
         RegionCall.WhyNoMirror ask => await Mirrors.WhyNoMirrorAsync(ask.Topic, ask.To, cancel).ConfigureAwait(false),
         RegionCall.HasTopic ask => await Mirrors.HasTopicAsync(ask.Topic, ask.Region, cancel).ConfigureAwait(false),
+        ReadGroupOffsets read =>
+            GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false)),
         RegionCall.Log log => Write(log),
         _ => await Cluster.CarryOutAsync(call, cancel).ConfigureAwait(false),
     };

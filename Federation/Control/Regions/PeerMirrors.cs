@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
+using Protocol.Contracts.Control;
 using Protocol.Wire;
 
 namespace Federation.Control.Regions;
@@ -25,6 +26,9 @@ public interface IMirrorView
     /// <summary>Asks a region whether its cluster has a topic. Returns null if the region or its cluster does not answer.</summary>
     Task<bool?> HasTopicAsync(FederatedTopic topic, RegionId region, CancellationToken cancel) => Task.FromResult<bool?>(true);
 
+    /// <summary>Reads a region's groups, of one tenant or of all. Throws <see cref="IOException"/> if the region does not answer.</summary>
+    Task<GroupList> ReadGroupsAsync(RegionId region, string? tenant, CancellationToken cancel) => Task.FromResult(new GroupList([], []));
+
     /// <inheritdoc cref="IRegionPeer.ReadReplicasAsync"/>
     Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(RegionId region, IReadOnlyList<Guid> topics, CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<ReplicaState>?>(null);
@@ -39,6 +43,9 @@ internal sealed class PeerMirrors(Func<RegionId, IRegionPeer?> peerOf) : IMirror
 
     public Task<IReadOnlyList<ReplicaState>?> ReadReplicasAsync(RegionId region, IReadOnlyList<Guid> topics, CancellationToken cancel) =>
         (peerOf(region) ?? throw new IOException($"{region} does not run")).ReadReplicasAsync(topics, cancel);
+
+    public Task<GroupList> ReadGroupsAsync(RegionId region, string? tenant, CancellationToken cancel) =>
+        (peerOf(region) ?? throw new IOException($"{region} does not run")).ReadGroupsAsync(tenant, name: null, cancel);
 
     public async Task RefreshAsync(RegionId region, CancellationToken cancel)
     {

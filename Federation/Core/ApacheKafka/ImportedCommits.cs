@@ -49,7 +49,7 @@ public sealed class ImportedCommits
     public (GroupCommit? Store, bool IsPending) Decide(GroupCommit commit, long end)
     {
         var stored = _stored.GetValueOrDefault(commit.Group)?.GetValueOrDefault((commit.Topic, commit.Partition));
-        if (stored is null ? commit.IsStored : (stored.CommittedMs, stored.Offset).CompareTo((commit.CommittedMs, commit.Offset)) >= 0)
+        if (stored is null ? commit.IsStored : !commit.Order.IsAfter(stored.Order))
         {
             // The group was deleted here after a lower offset had been stored, or it has a later commit.
             return (null, false);

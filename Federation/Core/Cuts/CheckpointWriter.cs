@@ -160,6 +160,11 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
             yield break;
         }
 
+        // A group may read a topic that joins the bundle later. From then on, other regions get its offsets only from this log.
+        var inputs = replaced.SelectMany(static record => record.Value.Offsets).Concat(last.Offsets).Select(static offset => offset.TopicId)
+            .Where(static id => id != Guid.Empty).Except(ids).Select(static id => new CountPartitions(id)).ToList();
+        yield return All.Calls(inputs);
+        ids.UnionWith(inputs.Where(static count => count.Result > 0).Select(static count => count.TopicId));
         var offsets = new LoggedOffsets(bundle, ids, machine.CutBug);
         offsets.Add(last);
         replaced.ForEach(transaction => offsets.Add(transaction.Value));

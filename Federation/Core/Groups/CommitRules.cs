@@ -20,8 +20,7 @@ public static class CommitRules
         foreach (var commit in commits)
         {
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
-            var isLogged = commit.IsTransactional && topic is not null && image.BundleOf(topic) is { } bundle
-                && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
+            var isLogged = topic is not null && image.BundleOf(topic) is { } bundle && IsInCommitLog(commit, bundle, image);
             var isOnKafka = topic?.KafkaReplicas.Any(replica => replica.TopicId == commit.TopicId) == true;
             if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka || topic?.Bug == PlantedBug.CommitsByName))
             {
@@ -42,4 +41,15 @@ public static class CommitRules
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;
+
+    private static bool IsInCommitLog(GroupCommit commit, FederatedBundle bundle, FederationImage image)
+    {
+        if (commit.FencingEpoch > 0)
+        {
+            return commit.CommitLogId == image.LogOf(bundle).HomeId;
+        }
+
+        // Brokers of older versions record neither the fencing epoch nor the commit log.
+        return commit.IsTransactional && bundle.HasIdOnCluster(commit.Group) && commit.CommittedMs > bundle.ChangedMs + BundleStartMs;
+    }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -30,6 +31,17 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
     /// <summary>When this region received the commit, by its own clock.</summary>
     public Instant ReceivedAt { get; init; }
 
+    /// <inheritdoc cref="OffsetCommitValue.FencingEpoch"/>
+    public long FencingEpoch { get; init; }
+
+    /// <inheritdoc cref="OffsetCommitValue.CommitLogId"/>
+    public Guid CommitLogId { get; init; }
+
+    /// <summary>Apache Kafka has stored it for another region. Only the region that has read the record knows this.</summary>
+    internal bool IsImported { get; init; }
+
+    internal CommitOrder Order => new(FencingEpoch, CommittedMs, Offset);
+
     /// <summary>
     /// Reads a record. Returns null if the record is not a commit: a deletion, group metadata, or a format of a newer Kafka version.
     /// Throws <see cref="WireFormatException"/> for a damaged commit.
@@ -53,7 +65,8 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
         var (metadata, committedMs) = ApacheKafka.ImportedCommits.Read(at.Metadata);
         return new(stored.Group, stored.Topic, stored.Partition, at.Offset, at.LeaderEpoch, metadata, committedMs ?? at.CommitTimestamp)
         {
-            TopicId = at.TopicId, IsShare = !at.ShareState.IsEmpty,
+            TopicId = at.TopicId, IsShare = !at.ShareState.IsEmpty, FencingEpoch = at.FencingEpoch, CommitLogId = at.CommitLogId,
+            IsImported = committedMs is not null,
         };
     }
 

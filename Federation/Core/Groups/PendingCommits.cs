@@ -17,7 +17,7 @@ public sealed class PendingCommits
     public void Add(GroupCommit commit)
     {
         var key = (commit.Group, commit.Topic, commit.Partition);
-        if (!_commits.TryGetValue(key, out var waiting) || IsLater(commit, waiting))
+        if (!_commits.TryGetValue(key, out var waiting) || !waiting.Order.IsAfter(commit.Order))
         {
             _commits[key] = commit;
         }
@@ -78,7 +78,4 @@ public sealed class PendingCommits
 
         return taken;
     }
-
-    private static bool IsLater(GroupCommit commit, GroupCommit than) =>
-        commit.CommittedMs > than.CommittedMs || (commit.CommittedMs == than.CommittedMs && commit.Offset >= than.Offset);
 }

@@ -26,6 +26,9 @@ internal sealed class BundleHandOver(RegionMachine machine)
 {
     private const int MembersAtOnce = 16;
 
+    // Producers wait meanwhile. The operator's request waits longer, and reports what is missing.
+    private static readonly TimeSpan OffsetsTimeout = TimeSpan.FromSeconds(3);
+
     private readonly Dictionary<string, Gathering> _gatherings = new(StringComparer.Ordinal);
     private readonly HashSet<string> _drained = new(StringComparer.Ordinal);
 
@@ -75,6 +78,13 @@ internal sealed class BundleHandOver(RegionMachine machine)
 
             // The ledger knows where all members start. Unless this attempt repeats one that was interrupted, none accepts writes yet.
             yield return All.One(new CutSteps(machine, bundle, members).Commit());
+            if (members[0].Topic.Move is { IsFailover: false, From: var from })
+            {
+                // Running consumers continue here as soon as the move ends. Their commits outside transactions come through the link.
+                var topics = members.Select(static member => member.Topic);
+                var comparison = new OffsetComparison(machine, from, machine.Region, topics) { GroupPrefix = bundle.Prefix };
+                yield return All.One(comparison.Run(OffsetsTimeout));
+            }
 
             // The commit log is the first, because it fences the producers that this region had as an earlier home.
             yield return All.One(Alter(members[0], mayBeMissing: false));

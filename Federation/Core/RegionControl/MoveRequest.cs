@@ -25,6 +25,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
     /// <summary>A little longer than a lease, so that an automatic failover comes first.</summary>
     private static readonly TimeSpan LeaseWait = HomeLease.Duration + TimeSpan.FromSeconds(2);
 
+    /// <summary>Longer than a coordinator takes to notice that members with the default session timeout are gone.</summary>
+    private static readonly TimeSpan OffsetsTimeout = TimeSpan.FromSeconds(18);
+
     private readonly List<TopicOutcome> _moves = [];
     private RegionMachine _machine = null!;
     private MirrorReports _reports = null!;
@@ -48,6 +51,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
 
     /// <summary>What has become of each topic, once the procedure has ended.</summary>
     public IReadOnlyList<TopicOutcome> Outcomes => [.. _moves.SelectMany(move => move.WithMembers(_before))];
+
+    /// <summary>Why the move of a topic is not complete although it has its new home, by its name on the clusters.</summary>
+    internal Dictionary<string, string> MissingOffsets { get; } = [];
 
     /// <summary>The procedure. Run it once.</summary>
     public IEnumerable<RegionCall> Run(RegionMachine machine)
@@ -84,6 +90,23 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         }
 
         Begun().ForEach(NoteOtherHome);
+        var moved = Begun().Where(move => !IsFailover && TopicOf(move) is { Move: null, LastMove.IsFailover: false } topic
+            && topic.Home != move.Topic.Home);
+        yield return new All(moved.GroupBy(static move => (move.Topic.Home, move.To)).Select(same => AwaitOffsets([.. same])));
+    }
+
+    /// <summary>Producers do not wait for this: the new home accepts writes already.</summary>
+    /// <param name="moves">Between the same two regions.</param>
+    private IEnumerable<RegionCall> AwaitOffsets(List<TopicOutcome> moves)
+    {
+        var members = moves.SelectMany(move => _before.LedBy(move.Topic));
+        var comparison = new OffsetComparison(_machine, moves[0].Topic.Home, new(moves[0].To), members);
+        yield return All.One(comparison.Run(OffsetsTimeout));
+        foreach (var (topic, problem) in comparison.Problems())
+        {
+            MissingOffsets[topic] = $"{moves[0].To} accepts writes, but {problem}. Compare the regions with `fed group describe` before "
+                + "consumers move";
+        }
     }
 
     /// <summary>While this request waits, another one can cancel a move, and a failover can choose another home.</summary>

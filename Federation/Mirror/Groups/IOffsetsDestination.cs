@@ -8,7 +8,7 @@ namespace Federation.Mirror.Groups;
 /// </summary>
 internal interface IOffsetsDestination : IAsyncDisposable
 {
-    /// <summary>Imports pending commits once. Those beyond the end of a replica stay pending.</summary>
+    /// <summary>Imports pending commits once. Those beyond the end of a replica, and of groups that consume here, stay pending.</summary>
     /// <param name="canImport">Whether a commit can be imported now. The others stay pending.</param>
     Task ImportAsync(Func<GroupCommit, bool> canImport);
 

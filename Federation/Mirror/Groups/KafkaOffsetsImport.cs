@@ -139,8 +139,8 @@ internal sealed class KafkaOffsetsImport : IOffsetsDestination
         {
             ErrorCode.None => decided.Where(static one => one.IsPending).Select(static one => one.Commit with { IsStored = one.Commit.IsStored || one.Store is not null }),
 
-            // The group has members here, or is a share group.
-            ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.RebalanceInProgress or ErrorCode.GroupIdNotFound => [],
+            // Here, it is a share group.
+            ErrorCode.GroupIdNotFound => [],
             _ => group,
         };
     }

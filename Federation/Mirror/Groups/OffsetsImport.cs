@@ -91,8 +91,6 @@ internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pendin
                     unreached.AddRange(groups[i].Zip(result.Reached).Where(answer => answer.Second < answer.First.Offset)
                         .Select(answer => answer.First with { IsStored = answer.First.IsStored || answer.Second >= 0 }));
                     break;
-                case ErrorCode.NonEmptyGroup:
-                    break;
                 case ErrorCode.NotCoordinator:
                     await cluster.FindCoordinatorAsync(groups[i].Key, CancellationToken.None).ConfigureAwait(false);
                     unreached.AddRange(groups[i]);
@@ -115,5 +113,6 @@ internal sealed class OffsetsImport(ClusterClient cluster, PendingCommits pendin
         CommitTimestampMs = commit.CommittedMs,
         IsStored = commit.IsStored,
         IsShare = commit.IsShare,
+        FencingEpoch = commit.FencingEpoch,
     };
 }

@@ -1,4 +1,5 @@
 using System.Net;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
@@ -36,6 +37,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsy
     private readonly SortedDictionary<int, ReadPosition> _positions = [];
     private readonly Dictionary<int, long> _newestMs = [];
     private readonly HashSet<int> _finished = [];
+    private readonly KafkaCommitTimes _times = new();
     private IReadOnlyList<DnsEndPoint> _clusterBrokers = [];
     private Dictionary<int, DnsEndPoint> _leaders = [];
 
@@ -191,6 +193,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsy
                 {
                     if (reader.Offset >= next && !reader.Key.IsNull && ReadCommit(reader.Key.Span, reader.Value) is { } commit && IsNew(commit, reader.Timestamp, position))
                     {
+                        commit = _times.Next(commit);
                         commits.Add(Qualified(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit));
                     }
                 }

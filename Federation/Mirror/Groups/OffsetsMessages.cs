@@ -17,12 +17,14 @@ internal static class OffsetsMessages
         Metadata = commit.Metadata,
         CommittedMs = commit.CommittedMs,
         IsShare = commit.IsShare,
+        FencingEpoch = commit.FencingEpoch,
     };
 
     public static GroupCommit Read(Commit commit) => new(commit.Group, commit.Topic, (int)commit.Partition, commit.Offset, commit.LeaderEpoch, commit.Metadata, commit.CommittedMs)
     {
         TopicId = Guid.TryParse(commit.TopicId, out var id) ? id : Guid.Empty,
         IsShare = commit.IsShare,
+        FencingEpoch = commit.FencingEpoch,
     };
 
     public static IEnumerable<Position> ToMessages(IReadOnlyDictionary<int, ReadPosition> positions)

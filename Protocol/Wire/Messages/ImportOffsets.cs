@@ -4,7 +4,7 @@ namespace Protocol.Wire.Messages;
 
 /// <summary>
 /// Private API of our broker: stores offsets that consumer groups committed in another region, with the time of the commit. An offset is stored only if its
-/// group has no members in this cluster and the stored offset is older. If the local log is shorter than the offset, the log's end is stored. Requests may be
+/// group does not consume in this cluster and the stored offset is older. If the local log is shorter than the offset, the log's end is stored. Requests may be
 /// repeated. A group without offsets in the request means that the group has members in the other region: this cluster then restarts the retention time of the
 /// group's stored offsets.
 /// </summary>
@@ -69,6 +69,10 @@ public sealed partial class ImportOffsetsRequest
         /// <summary>The offset is the start offset of a share group. If its commit time is -1, it replaces only a lower one.</summary>
         [Field("0+", Tag = 2, Tagged = "0+")]
         public bool IsShare { get; set; }
+
+        /// <inheritdoc cref="OffsetCommitValue.FencingEpoch"/>
+        [Field("0+", Tag = 3, Tagged = "0+")]
+        public long FencingEpoch { get; set; }
     }
 }
 
@@ -82,7 +86,7 @@ public sealed partial class ImportOffsetsResponse
     [KafkaStruct]
     public sealed partial class GroupResult
     {
-        /// <summary>NON_EMPTY_GROUP: the group has members in this cluster and commits its own offsets.</summary>
+        /// <summary>NON_EMPTY_GROUP: the group consumes in this cluster. Send the offsets again: its members may be gone by then.</summary>
         [Field("0+")]
         public short ErrorCode { get; set; }
 

@@ -27,4 +27,12 @@ public sealed partial class OffsetCommitValue
     /// <summary>If the offset is the start offset of a share group: an encoded <see cref="ShareStateValue"/>.</summary>
     [Field("4+", Tag = FieldAttribute.FirstOwnTag, Tagged = "4+", Meaning = Meaning.Opaque)]
     public ReadOnlyMemory<byte> ShareState { get; set; }
+
+    /// <summary>The topic's fencing epoch at the commit; 0 if it is unknown.</summary>
+    [Field("4+", Tag = FieldAttribute.FirstOwnTag + 1, Tagged = "4+")]
+    public long FencingEpoch { get; set; }
+
+    /// <summary>The topic id of the bundle's commit log that has this offset; zero if none has.</summary>
+    [Field("4+", Tag = FieldAttribute.FirstOwnTag + 2, Tagged = "4+", Meaning = Meaning.TopicId)]
+    public Guid CommitLogId { get; set; }
 }

@@ -127,6 +127,9 @@ internal sealed class ModelCluster(BundleSimulation world, string region)
         foreach (var cut in alter.Cuts)
         {
             var log = topic.Logs[cut.Partition];
+            var kept = world.Image.Topics[topic.Name].Forks.Where(fork => fork.Region.Name == region).SelectMany(static f => f.Ranges);
+            var isKept = kept.Any(range => range.Partition == cut.Partition && range.From <= cut.From && range.To >= cut.To);
+            Invariant.Require("N7", isKept || topic.Name == BundleSimulation.CommitLogName, $"{region} removes {cut} without a fork");
             Invariant.Require("B6", cut.From >= log.CleanableEnd || world.HasLostDisk, $"{region} truncates {topic.Name} to {cut.From}, and may have compacted it up to {log.CleanableEnd}");
             Execute(new GroupCommand.LowerOffsets(new(topic.Name, topic.Id), new Dictionary<int, long> { [cut.Partition] = cut.From }));
             log.Truncate(cut.From);

@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -159,6 +160,10 @@ internal sealed class ModelRegion : SimulatedProcess
             case RegionCall.Compare compare:
                 var (own, home) = (Cluster.Topics[compare.Topic.HomeId!.Value], Reach(compare.Topic.Home).Topics[compare.Topic.HomeId!.Value]);
                 return compare.Cut with { Offsets = [.. compare.Ends.Select((end, i) => Compare(own.Logs[i], home.Logs[i], new(compare.Cut.At(i), end, isCompacted: false)))] };
+            case KafkaCall:
+                throw new IOException("the model does not list its transactions, so moves wait for them behind the fence");
+            case ReadGroupOffsets:
+                return Array.Empty<RegionOffset>();
             case RegionCall.KeepFork:
                 return null;
             case RegionCall.OpenReplica open:

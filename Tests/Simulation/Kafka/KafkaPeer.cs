@@ -62,7 +62,8 @@ internal sealed class KafkaPeer(KafkaNode caller, KafkaNode node) : IRegionPeer
 
     public Task<IReadOnlyList<BucketUsage>> ReadUsageAsync(string tenant, CancellationToken cancel) => throw new NotSupportedException();
 
-    public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) => throw new NotSupportedException();
+    public Task<GroupList> ReadGroupsAsync(string? tenant, string? name, CancellationToken cancel) =>
+        Task.FromResult(new GroupList([], []));
 
     public Task NoteGatewaysAsync(string node, IReadOnlyList<ConnectedClients> clients, IReadOnlyList<AcknowledgedEnd>? acknowledged, CancellationToken cancel) =>
         throw new NotSupportedException();

@@ -41,6 +41,9 @@ internal sealed class ModernGroup(string groupId, Membership members) : Group(gr
 
     public override bool IsSubscribedTo(string topic) => Topics.Has(topic);
 
+    public override bool IsConsuming(Instant now) => _sessions.Any(member => now < member.Value.Expiry.HeartbeatDue
+        && members.Find(member.Key)?.Current is { Assigned.Count: > 0 } or { Revoking.Count: > 0 });
+
     public ModernSettings SettingsIn(GroupCluster cluster)
         => (_settings = _settings.Cluster == cluster ? _settings : (cluster, ModernSettings.Of(cluster, GroupId, Type))).Settings!;
 

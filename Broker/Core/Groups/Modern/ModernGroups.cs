@@ -17,6 +17,7 @@ internal sealed class ModernGroups(GroupTable table)
         foreach (var member in members.Subscriptions.Keys.Select(id => members.Find(id)!))
         {
             StartSession(group, member);
+            group.SessionOf(member.MemberId).Expiry.HeartbeatDue = null;
             if (member.Current.State == MemberState.Revoking)
             {
                 StartRebalance(group, member);
@@ -141,7 +142,9 @@ internal sealed class ModernGroups(GroupTable table)
         => table.Append(group, new MembershipRecord.TargetEpoch(group.GroupId, group.Type, group.Target with { TimeMs = table.Now.WallMs }));
 
     public void StartSession(ModernGroup group, ModernMember member)
-        => table.SetDeadline(group.SessionOf(member.MemberId).Expiry, member.Subscription.Classic?.SessionTimeoutMs ?? group.SettingsIn(table.Cluster).SessionTimeoutMs);
+        => table.RestartSession(
+            group.SessionOf(member.MemberId).Expiry,
+            member.Subscription.Classic?.SessionTimeoutMs ?? group.SettingsIn(table.Cluster).SessionTimeoutMs);
 
     /// <summary>The member has its rebalance timeout for its next step, unless that has begun already.</summary>
     public void StartRebalance(ModernGroup group, ModernMember member)

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text.Json;
 using Confluent.Kafka;
 using Tests.World.Harness;
 using Xunit;
@@ -35,8 +36,13 @@ public sealed class BundleCutTests
         }
 
         using var old = Transfer(regions.Gateway("eu"), "bank-old", 1, 2, 3, 4, 5);
+        using (var plain = new ProducerBuilder<Null, string>(new ProducerConfig { BootstrapServers = regions.Gateway("eu") }).Build())
+        {
+            await plain.ProduceAsync(Debits, new() { Value = "plain" }, TestContext.Current.CancellationToken);
+        }
+
         await Wait.UntilAsync(
-            () => Task.FromResult(BatchEnds(SegmentOf(regions, Debits)).Count >= 10 && BatchEnds(SegmentOf(regions, Credits)).Count >= 10), () => regions.Output);
+            () => Task.FromResult(BatchEnds(SegmentOf(regions, Debits)).Count >= 11 && BatchEnds(SegmentOf(regions, Credits)).Count >= 10), () => regions.Output);
         await Replicas.FollowAsync(regions.Gateway("eu"), regions.Gateway("us"), Orders, partitions: 1, () => regions.Output);
         await regions["eu"].KillAsync();
         await regions["us"].KillAsync();
@@ -56,6 +62,12 @@ public sealed class BundleCutTests
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new"], Read(regions.Gateway("us"), Debits, 4));
         Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new"], Read(regions.Gateway("us"), Credits, 4));
 
+        // The record behind the incomplete transactions comes back without the old home, and without them.
+        using var moves = JsonDocument.Parse(await regions.FedAsync("us", "moves", "-o", "json"));
+        var fork = Assert.Single(moves.RootElement.GetProperty("forks").EnumerateArray()).GetProperty("fork").GetString()!;
+        Assert.Equal(["5 in bank-old", "plain"], Read(regions.Gateway("us"), fork, 2));
+        await regions.FedAsync("us", "moves", "reconcile", fork);
+
         // The old home has the offset 5, and still knows the old producer.
         await regions["eu"].StartAsync();
         await Wait.UntilAsync(
@@ -63,8 +75,9 @@ public sealed class BundleCutTests
         Assert.Equal(4, CommittedOffset(regions.Gateway("eu")));
         Assert.True(Assert.ThrowsAny<KafkaException>(() => Commit(old, regions.Gateway("eu"), 6, "bank-old")).Error.IsFatal);
         using var back = Transfer(regions.Gateway("eu"), "bank-new", 5);
-        Assert.Equal(["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new", "5 in bank-new"], Read(regions.Gateway("eu"), Debits, 5));
-        Assert.Contains($"{Debits}.fork", await regions.FedAsync("us", "moves", "-o", "json"), StringComparison.Ordinal);
+        string[] debits = ["1 in bank-old", "2 in bank-old", "3 in bank-old", "4 in bank-new", "plain", "5 in bank-new"];
+        Assert.Equal(debits, Read(regions.Gateway("eu"), Debits, debits.Length));
+        Assert.Contains($"{fork[..^"us".Length]}eu", await regions.FedAsync("us", "moves", "-o", "json"), StringComparison.Ordinal);
 
         // A planned move keeps an offset that the group has changed outside a transaction.
         using (var consumer = Consumer(regions.Gateway("eu")))

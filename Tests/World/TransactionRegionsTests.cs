@@ -22,7 +22,8 @@ public sealed class TransactionRegionsTests
         using var aborted = Begin(regions.Gateway("us"), "aborted", "aborted in us");
         aborted.AbortTransaction(Wait.Limit);
         using var open = Begin(regions.Gateway("us"), "open", "open at the move");
-        Assert.Equal("none", (await MoveAsync(regions, "topic", "move", Topic, "--to", "eu")).GetProperty("loss").GetString());
+        var moved = await MoveAsync(regions, "topic", "move", Topic, "--to", "eu", "--abort-transactions");
+        Assert.Equal("none", moved.GetProperty("loss").GetString());
         Assert.ThrowsAny<KafkaException>(() => open.CommitTransaction(Wait.Limit));
 
         using var second = Begin(regions.Gateway("eu"), "second", "committed in eu");

@@ -49,6 +49,27 @@ public sealed class RpoTests
     }
 
     [Fact]
+    public async Task The_records_of_a_fork_wait_for_other_regions_too()
+    {
+        var time = new FakeTimeProvider();
+        await using var node = Node(new Clock(time), FlushMode.Os, new FaultyStorage());
+        var topic = node.Topic("t", settings: new LogSettings { Rpo = new Rpo(TimeSpan.Zero, 1) });
+        var late = AppendAsync();
+        time.Advance(TimeSpan.FromSeconds(10));
+        Assert.Equal(ErrorCode.RequestTimedOut, await late);
+        Assert.Equal(ErrorCode.NotEnoughReplicas, await AppendAsync());
+
+        topic.Find(0)!.Rpo.NoteCopy("us", 1);
+        var copied = AppendAsync();
+        topic.Find(0)!.Rpo.NoteCopy("us", 2);
+        Assert.Equal(ErrorCode.None, await copied);
+
+        async Task<ErrorCode> AppendAsync() => (ErrorCode)(await node.AskAsync<MirrorAppendRequest, MirrorAppendResponse>(
+            new() { TopicId = topic.Id, IsFromFork = true, Partitions = [new() { Records = new(PartitionWorld.Batch(records: 1)) }] }))
+            .Partitions[0].ErrorCode;
+    }
+
+    [Fact]
     public async Task While_no_region_has_the_records_producers_pause_then_wait_and_then_learn_why()
     {
         var time = new FakeTimeProvider();

@@ -68,9 +68,34 @@ public sealed class BundleRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Until_the_old_home_is_fenced_open_transactions_continue_and_new_ones_wait()
+    {
+        _home.Answer = static r => new(r.Message is DescribeTransactionsRequest { TransactionalIds: [var id] }
+            ? new DescribeTransactionsResponse { TransactionStates = [new() { TransactionState = id[^1] == '1' ? "Ongoing" : "Empty" }] }
+            : Accept(r));
+        _ledger.Do(new FederationCommand.MoveTopic("demo", Log, "eu"));
+        await using var other = await _door.ConnectAsync();
+        var held = AddAsync(other, "billing-2");
+        await Wait.UntilAsync(() => Task.FromResult(_home.Answered.Contains(ApiKey.DescribeTransactions)));
+
+        await AddAsync(_client, "billing-1");
+        Assert.Equal(ErrorCode.None, await HeartbeatAsync("billing-app"));
+        Assert.Equal(0, (await Door.CallAsync<EndTxnResponse>(_client, 3, new EndTxnRequest { TransactionalId = "billing-1" })).ErrorCode);
+        Assert.Equal("demo.billing-1", Assert.Single(Sent<AddPartitionsToTxnRequest>(_home)).V3AndBelowTransactionalId);
+
+        _ledger.Do(new FederationCommand.CancelMove("demo", Log));
+        await held;
+        Assert.Equal(2, Sent<AddPartitionsToTxnRequest>(_home).Count());
+
+        static async Task AddAsync(FrameClient client, string id) => await Door.CallAsync<AddPartitionsToTxnResponse>(
+            client, 3, new AddPartitionsToTxnRequest { V3AndBelowTransactionalId = id, V3AndBelowTopics = [new() { Name = "orders" }] });
+    }
+
+    [Fact]
     public async Task While_the_bundle_moves_no_cluster_gets_its_requests()
     {
         _ledger.Do(new FederationCommand.MoveTopic("demo", Log, "eu"));
+        _ledger.Do(new FederationCommand.NoteFenced("demo", "orders", 1, [0]));
         Assert.Equal(ErrorCode.NotCoordinator, await HeartbeatAsync("billing-app"));
         Assert.Equal([("billing-x", ErrorCode.RequestTimedOut)], await CreateAsync("billing-x"));
         Assert.Empty(_local.Requests.Concat(_home.Requests).Where(static r => r.Key is ApiKey.Heartbeat or ApiKey.CreateTopics).Select(static r => r.Key));

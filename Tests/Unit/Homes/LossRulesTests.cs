@@ -17,6 +17,20 @@ public sealed class LossRulesTests
     private IEnumerable<(string, Loss)> Open => LossRules.Open(_ledger.Orders).Select(static report => (report.Home!.Region.Name, report.Loss));
 
     [Fact]
+    public void The_fork_that_a_home_keeps_at_a_bundles_cut_does_not_close_the_report_on_its_lost_disk()
+    {
+        var ledger = new OrdersLedger();
+        ledger.Do(new FederationCommand.RestoreHome("demo", "orders", OrdersId, 1, IsHandingOver: false, "it lost records"));
+        var note = new FederationCommand.NoteFork("demo", "orders", Eu, ledger.Orders.FencingEpoch, [new(0, 5, 25)], "orders.fork-9-eu");
+        Assert.Equal(FederationError.None, ledger.Do(note).Error);
+        Assert.Equal(FederationError.Conflict, ledger.Do(new FederationCommand.SettleFork("demo", "orders", note.Topic!, true)).Error);
+        ledger.Report([5, 5], Eu, Eu);
+        Assert.True(Assert.Single(ledger.Orders.Forks).IsBeyondCut);
+        Assert.Equal(Loss.Possible, Assert.Single(LossRules.Open(ledger.Orders)).Loss);
+        Assert.Equal(FederationError.Conflict, ledger.Do(note).Error);
+    }
+
+    [Fact]
     public void A_report_stays_open_through_later_failovers_until_its_region_returns()
     {
         FailOverToAp();

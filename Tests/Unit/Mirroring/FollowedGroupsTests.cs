@@ -66,6 +66,36 @@ public sealed class FollowedGroupsTests
         Assert.DoesNotContain(listed.Groups, group => group.GroupId == "demo.deleted");
     }
 
+    [Fact]
+    public async Task A_commit_that_a_group_with_members_refuses_is_stored_when_they_have_left()
+    {
+        const string Group = "demo.moving";
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        await using var eu = await TestRegion.StartAsync("eu", _view, _links);
+        await using var us = await TestRegion.StartAsync("us", _view, _links);
+        await CommitAsync(eu, "demo.other", "demo.first");
+        Share("first");
+        await UntilAsync(us, "demo.other", _ => true, limit.Token);
+        var joined = await us.AskAsync<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(new()
+        {
+            GroupId = Group, MemberId = "member", RebalanceTimeoutMs = 60_000, SubscribedTopicNames = ["demo.first"], TopicPartitions = [],
+        });
+        Assert.Equal(0, joined.ErrorCode);
+
+        // The link has offered the first commit when the second one has arrived.
+        var id = await eu.TopicIdAsync("demo.first");
+        foreach (var group in (string[])[Group, "demo.later"])
+        {
+            await eu.AskAsync<OffsetCommitRequest, OffsetCommitResponse>(
+                new() { GroupId = group, Topics = [new() { TopicId = id, Partitions = [new()] }] });
+        }
+
+        await UntilAsync(us, "demo.later", _ => true, limit.Token);
+        await us.AskAsync<ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse>(
+            new() { GroupId = Group, MemberId = "member", MemberEpoch = -1 });
+        await UntilAsync(us, Group, _ => true, limit.Token);
+    }
+
     private void Share(string name)
     {
         var topic = new FederatedTopic(new TenantId("demo"), name, 1, new("eu"), [new RegionId("us")], 1, ImmutableSortedDictionary<string, string>.Empty);

@@ -119,7 +119,7 @@ public sealed class TransactionLinkTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_move_takes_commits_through_the_fence_and_aborts_what_stays_open()
+    public async Task A_move_takes_commits_through_the_fence_and_waits_for_what_stays_open()
     {
         await MirrorAsync();
         var (quick, silent) = (await BeginAsync("quick"), await BeginAsync("silent"));
@@ -130,9 +130,12 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         Assert.Equal((short)ErrorCode.ConcurrentTransactions, waiting.ErrorCode);
         Assert.Equal([quick.Id, silent.Id], waiting.OpenProducerIds);
         await quick.EndAsync(commit: true);
+        var cluster = new KafkaHomeCluster([_eu.Address], Clock.System);
+        var refused = await cluster.AlterHomeAsync(_id, new(_us.Id, 1, HomeStep.Fenced, []), [], _limit.Token);
+        Assert.Equal(ErrorCode.ConcurrentTransactions, refused.Error);
+        await silent.EndAsync(commit: true);
 
         Assert.Equal([4L], (await AlterAsync(_eu, new(_us.Id, 1, HomeStep.Fenced, []))).Ends);
-        Assert.Equal(ErrorCode.ProducerFenced, await silent.TryEndAsync(commit: true));
 
         // The end offsets are final, also if a coordinator repeats a marker.
         var home = _eu.Broker.Partitions.Find(Topic, 0)!;
@@ -142,7 +145,23 @@ public sealed class TransactionLinkTests : IAsyncLifetime
         await CopiedAsync(4);
         var promoted = await AlterAsync(_us, new(null, 2, HomeStep.Promoted, []));
         Assert.Equal([4L], promoted.Ends);
-        Assert.Equal(["a"], await ReadAsync(_us));
+        Assert.Equal(["a", "x"], await ReadAsync(_us));
+    }
+
+    [Fact]
+    public async Task A_transaction_that_a_failover_has_aborted_cannot_commit_when_the_home_is_back()
+    {
+        var producer = await BeginAsync("first");
+        await producer.WriteAsync("aborted");
+        await AlterAsync(_eu, new(_us.Id, 2, HomeStep.None, []));
+        await AlterAsync(_eu, new(null, 3, HomeStep.Promoted, []) { LastFailover = 2 });
+        Assert.Equal(ErrorCode.ProducerFenced, await producer.TryEndAsync(commit: true));
+
+        var next = await BeginAsync("first");
+        await next.WriteAsync("a");
+        await next.EndAsync(commit: true);
+        await next.WriteAsync("open");
+        Assert.Equal(["a"], await ReadAsync(_eu));
     }
 
     [Fact]

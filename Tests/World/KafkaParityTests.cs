@@ -18,9 +18,10 @@ public sealed class KafkaParityTests
         await trio.StartAsync();
         await using var gateway = await TenantGateway.StartAsync([new DnsEndPoint(trio[1].Host, trio[1].Port)]);
         var java = RunJavaAsync(gateway.Open, replicas: 3);
-        var hasPartitions = await SlowMemberGetsPartitionsAsync(gateway.Open);
-        var results = $"{await java}, slow member assigned {hasPartitions}";
-        Assert.True(results == "ids 1100, listed 1, replicas 3, first offset 0, slow member assigned True", results);
+        var slow = SlowMemberGetsPartitionsAsync(gateway.Open);
+        await Task.WhenAny(Task.WhenAll(java, slow));
+        Assert.True(await slow, "a member with slow heartbeats gets no partition");
+        Assert.Equal("ids 1100, listed 1, replicas 3, first offset 0", await java);
     }
 
     [Fact]
@@ -64,11 +65,13 @@ public sealed class KafkaParityTests
     private static async Task<bool> SlowMemberGetsPartitionsAsync(string bootstrap)
     {
         await CreateAsync(bootstrap, "slow", 2, []);
-        using var proxy = new SlowHeartbeats(bootstrap, TimeSpan.FromSeconds(1));
+
+        // librdkafka looks for timeouts only once a second, so it would often miss a shorter delay.
+        using var proxy = new SlowHeartbeats(bootstrap, TimeSpan.FromSeconds(2));
         var config = new ConsumerConfig { BootstrapServers = proxy.Bootstrap, GroupId = "slow", GroupProtocol = GroupProtocol.Consumer };
         using var first = new ConsumerBuilder<Null, string>(config).SetLogHandler(static (_, _) => { }).Build();
         using var second = new ConsumerBuilder<Null, string>(config).SetLogHandler(static (_, _) => { }).Build();
-        return await Task.Run(() => Joins(first, partitions: 2) && Joins(second, partitions: 1));
+        return await Task.Run(() => Joins(first, partitions: 2) && Joins(second, partitions: 1)) && proxy.HasDelayed;
 
         bool Joins(IConsumer<Null, string> member, int partitions)
         {

@@ -21,6 +21,8 @@ internal sealed class SlowHeartbeats : IDisposable
 
     public string Bootstrap => $"127.0.0.1:{_port}";
 
+    public bool HasDelayed { get; private set; }
+
     public void Dispose()
     {
         _stop.Cancel();
@@ -57,6 +59,7 @@ internal sealed class SlowHeartbeats : IDisposable
             if (areRequests && (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame) == ApiKey.ConsumerGroupHeartbeat)
             {
                 await Task.Delay(_delay, stop);
+                HasDelayed = true;
             }
 
             while (frame.AsSpan().IndexOf(AddressOf(_broker.Port)) is >= 0 and var at)

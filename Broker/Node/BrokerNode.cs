@@ -203,6 +203,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
         troubles.AddRange(ReplicaProblems.OfRpo(Partitions));
         troubles.AddRange(ReplicaProblems.OfDiverged(Partitions));
+        troubles.AddRange(ReplicaProblems.OfKept(Partitions));
         troubles.AddRange(Shares.Problems());
         troubles.AddRange(Tiering.Problems());
         return troubles;

@@ -29,6 +29,9 @@ public enum BrokerProblemKind
 
     /// <summary>The object store keeps the records that retention or a deletion has removed.</summary>
     RemoteVersions,
+
+    /// <summary>It keeps records that a leader lacked, and that may have been acknowledged.</summary>
+    KeptRecords,
 }
 
 /// <summary>A current problem of a broker.</summary>

@@ -10,6 +10,10 @@ internal static class ReplicaProblems
         .Select(static topic => (topic.Name, Why: topic.Replicas.Select(static partition => partition.RpoTrouble).FirstOrDefault(static why => why is not null)))
         .Where(static topic => topic.Why is not null).Select(static topic => new BrokerProblem(BrokerProblemKind.Rpo, $"producers to {topic.Name} wait: {topic.Why}", topic.Name));
 
+    /// <summary>One problem for each folder with records that a follower had to remove.</summary>
+    public static IEnumerable<BrokerProblem> OfKept(PartitionTable partitions) => partitions.KeptFolders.Select(static folder =>
+        new BrokerProblem(BrokerProblemKind.KeptRecords, $"a leader lacked records that may have been acknowledged. They are in {folder}"));
+
     /// <summary>One problem for each topic, with the names of the partitions' folders.</summary>
     public static IEnumerable<BrokerProblem> OfDiverged(PartitionTable partitions) => partitions.Topics.SelectMany(static topic => topic.Replicas)
         .Where(static partition => partition.HasDiverged)

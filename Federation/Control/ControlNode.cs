@@ -99,7 +99,11 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     public FederationDoctor Doctor => field ??= new(ledger, options, AllFindingsAsync);
 
     /// <summary>Moves of topics' homes between regions.</summary>
-    public HomeMoves Moves => field ??= new(ledger, new PeerMirrors(options.PeerOf), options.Clock) { BundleTopics = BundleTopics };
+    public HomeMoves Moves => field ??= new(ledger, new PeerMirrors(options.PeerOf), options.Clock)
+    {
+        BundleTopics = BundleTopics,
+        PeerOf = options.PeerOf,
+    };
 
     /// <summary>Forecasts what a failover would do.</summary>
     public FailoverPlanner Planner => field ??= new(ledger, Moves, Groups, options.PeerOf);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Broker.Core.Metadata;
+using Protocol.Wire;
 
 namespace Broker.Core.Configs;
 
@@ -11,7 +12,7 @@ public sealed record ConfigEntry(ConfigDefinition Definition, string? Value, Con
     /// <summary>A topic's settings, defaults included. Settings that Apache Kafka does not have are included only if the topic has them.</summary>
     public static IEnumerable<ConfigEntry> OfTopic(TopicImage topic, BrokerConfigView broker)
         => TopicConfigs.All.Concat(TopicConfigs.Own.Where(d => topic.Configs.ContainsKey(d.Name)))
-            .Select(d => Of(d, topic.Configs.GetValueOrDefault(d.Name), ConfigSource.Topic, broker));
+            .Select(d => Of(d, topic.Configs.GetValueOrDefault(d.Name), ConfigSource.Topic, broker).WithHomeDefault(topic));
 
     /// <summary>A group's settings, defaults included.</summary>
     public static IEnumerable<ConfigEntry> OfGroup(IReadOnlyDictionary<string, string> own, BrokerConfigView broker)
@@ -39,6 +40,18 @@ public sealed record ConfigEntry(ConfigDefinition Definition, string? Value, Con
         {
             yield return Shown(DefinitionOf(name), value, ConfigSource.DynamicDefaultBroker, [new ConfigValue(name, value, ConfigSource.DynamicDefaultBroker)]);
         }
+    }
+
+    /// <summary>For a mirror, the default of its home's brokers replaces that of this broker.</summary>
+    private ConfigEntry WithHomeDefault(TopicImage topic)
+    {
+        if (HomeDefaults.ValueOf(topic.Configs, Definition.Name) is not { } value || value == Value)
+        {
+            return this;
+        }
+
+        const ConfigSource Home = ConfigSource.DynamicDefaultBroker;
+        return new(Definition, value, Home, Synonyms.Insert(0, new ConfigValue(Definition.Name, value, Home)));
     }
 
     /// <summary>An unknown setting may be a secret, so its value is not shown.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Protocol.Wire;
 
 namespace Broker.Core.Configs;
 
@@ -45,7 +46,7 @@ public static class ForeignTopicConfigs
 
     private static void Take(string name, string value, ImmutableSortedDictionary<string, string>.Builder configs, ImmutableArray<string>.Builder remarks)
     {
-        if (TopicConfigs.Find(name) is not { } definition)
+        if (TopicConfigs.Find(HomeDefaults.IsDefault(name) ? name[HomeDefaults.Prefix.Length..] : name) is not { } definition)
         {
             remarks.Add($"{ConfigDefinition.Shown(name)} is not known here");
         }

@@ -205,7 +205,7 @@ public sealed partial class ClusterLedger
         }
 
         if (refusal is null && after.GetValueOrDefault(DeadLetter.TopicSetting) is { Length: > 0 } topic && topic != before.GetValueOrDefault(DeadLetter.TopicSetting)
-            && DeadLetterTopics.WhyUnusable(Image, topic, tenantPrefix: null) is { } why)
+            && DeadLetterTopics.WhyNotChosen(Image, topic, tenantPrefix: null) is { } why)
         {
             refusal = Refusal.BadConfig(why);
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Broker.Core.Configs;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -61,10 +62,29 @@ public sealed partial class ClusterLedger
 
         if (alter.Region is null && topic.Mirror is not null)
         {
+            records.AddRange(WithoutHomeDefaults(topic, resource));
             records.AddRange(WithHigherEpochs(topic, alter));
         }
 
         return new(records, reply);
+    }
+
+    /// <summary>
+    /// Where this cluster has another default than the former home, the topic gets the former value as its own setting. It gets that
+    /// first, because a broker may apply the records one by one.
+    /// </summary>
+    private IEnumerable<ClusterRecord> WithoutHomeDefaults(TopicImage topic, ConfigResource resource)
+    {
+        var view = View;
+        foreach (var (name, value) in HomeDefaults.In(topic.Configs))
+        {
+            if (!topic.Configs.ContainsKey(name) && TopicConfigs.Find(name) is { } setting && view.DefaultOf(setting) != value)
+            {
+                yield return new ClusterRecord.ConfigChanged(resource, name, value);
+            }
+
+            yield return new ClusterRecord.ConfigChanged(resource, HomeDefaults.Prefix + name, null);
+        }
     }
 
     /// <summary>The request may have waited in a frozen broker, while the mirror was added again and became the home.</summary>

@@ -205,7 +205,8 @@ public sealed partial class ClusterLedger
     private string? WhyIllegalTogether(ImmutableSortedDictionary<string, string> own)
     {
         var view = View;
-        return TopicConfigs.WhyIllegal(name => own.GetValueOrDefault(name) ?? view.DefaultOf(TopicConfigs.Find(name)!), view.Bool(RemoteConfigs.SystemEnable));
+        return TopicConfigs.WhyIllegal(
+            name => HomeDefaults.ValueOf(own, name) ?? view.DefaultOf(TopicConfigs.Find(name)!), view.Bool(RemoteConfigs.SystemEnable));
     }
 
     private static string Quoted(string name) => name.Length <= Limits.MaxLoggedChars ? name : name[..Limits.MaxLoggedChars] + "…";

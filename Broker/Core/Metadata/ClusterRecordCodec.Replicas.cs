@@ -11,6 +11,9 @@ public static partial class ClusterRecordCodec
     private const byte IsShuttingDown = 2;
     private const byte IsRecovering = 1;
 
+    // Older versions ignore this flag.
+    private const byte IsUnconfirmed = 2;
+
     private static void WriteReplicated(IBufferWriter<byte> to, ClusterRecord record)
     {
         switch (record)
@@ -155,7 +158,7 @@ public static partial class ClusterRecordCodec
         WriteNumber(to, (ulong)partition.LeaderChanges);
         WriteNumber(to, (ulong)partition.PartitionEpoch);
         WriteNumber(to, (ulong)(partition.Leader + 1L));
-        WriteByte(to, partition.IsRecovering ? IsRecovering : (byte)0);
+        WriteByte(to, (byte)((partition.IsRecovering ? IsRecovering : 0) | (partition.IsUnconfirmed ? IsUnconfirmed : 0)));
         WriteNodes(to, partition.Replicas);
         WriteNodes(to, partition.InSync);
         WriteNodes(to, partition.Eligible);
@@ -169,7 +172,8 @@ public static partial class ClusterRecordCodec
         LeaderChanges = ReadInt32(ref from),
         PartitionEpoch = ReadInt32(ref from),
         Leader = ReadInt32(ref from) - 1,
-        IsRecovering = (ReadByte(ref from) & IsRecovering) != 0,
+        IsRecovering = ReadByte(ref from) is var flags && (flags & IsRecovering) != 0,
+        IsUnconfirmed = (flags & IsUnconfirmed) != 0,
         Replicas = ReadNodes(ref from),
         InSync = ReadNodes(ref from),
         Eligible = ReadNodes(ref from),

@@ -35,7 +35,7 @@ public static class LeaderElection
         PartitionImage before, PartitionImage wanted, ElectionRules rules, ElectionKind kind = ElectionKind.Any, int? lost = null, bool lostAll = false)
     {
         var next = WithEligible(before, CompleteReassignment(wanted), rules, lost, lostAll);
-        next = Elect(next, rules, kind);
+        next = WithConfirmation(Elect(next, rules, kind), next.InSync, rules);
         next = DropEligible(next, rules);
         if (next == before)
         {
@@ -57,6 +57,7 @@ public static class LeaderElection
     /// </summary>
     public static PartitionImage LedAlone(PartitionImage partition) => LedUncleanlyBy(partition, partition.Leader) with
     {
+        IsUnconfirmed = false,
         LeaderChanges = partition.LeaderChanges + 1,
         PartitionEpoch = partition.PartitionEpoch + 1,
     };
@@ -166,6 +167,15 @@ public static class LeaderElection
         }
 
         return partition with { Leader = PartitionImage.NoLeader };
+    }
+
+    /// <param name="inSync">The ISR before the election.</param>
+    private static PartitionImage WithConfirmation(PartitionImage elected, NodeList inSync, ElectionRules rules)
+    {
+        var isFromOutside = elected.Leader != PartitionImage.NoLeader && !inSync.Contains(elected.Leader);
+        var mayLackRecords = isFromOutside && (elected.IsRecovering || !elected.Replicas.All(rules.IsActive));
+        var isUnconfirmed = (elected.IsUnconfirmed || mayLackRecords) && elected.InSync.Count < elected.Replicas.Count;
+        return isUnconfirmed == elected.IsUnconfirmed ? elected : elected with { IsUnconfirmed = isUnconfirmed };
     }
 
     private static PartitionImage LedBy(PartitionImage partition, int id) => partition.InSync.Contains(id)

@@ -2,6 +2,7 @@ using System.Globalization;
 using Broker.Core.Configs;
 using Broker.Core.Tiering;
 using Kernel;
+using Protocol.Wire;
 using Protocol.Wire.Records;
 
 namespace Broker.Core.Metadata;
@@ -11,7 +12,7 @@ public sealed partial record LogSettings
     /// <summary>The settings of a topic's logs: its own, else the broker's.</summary>
     public static LogSettings Of(TopicImage topic, BrokerConfigView broker)
     {
-        string Text(string name) => topic.Configs.GetValueOrDefault(name) ?? broker.DefaultOf(TopicConfigs.Find(name)!) ?? "";
+        string Text(string name) => HomeDefaults.ValueOf(topic.Configs, name) ?? broker.DefaultOf(TopicConfigs.Find(name)!) ?? "";
         long Number(string name) => long.Parse(Text(name), CultureInfo.InvariantCulture);
         TimeSpan Span(string name) => BrokerConfigView.Milliseconds(Number(name));
 

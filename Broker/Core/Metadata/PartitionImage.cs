@@ -47,6 +47,12 @@ public sealed record PartitionImage
     /// </summary>
     public bool IsRecovering { get; init; }
 
+    /// <summary>
+    /// A leader was elected from outside the ISR, uncleanly or while another replica was away, and not all replicas have been in sync
+    /// since. That leader may have had an old disk, so a follower may have the only copy of acknowledged records.
+    /// </summary>
+    public bool IsUnconfirmed { get; init; }
+
     /// <summary>A reassignment is under way.</summary>
     public bool IsReassigning => !Adding.IsEmpty || !Removing.IsEmpty;
 

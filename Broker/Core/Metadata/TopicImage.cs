@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
+using Protocol.Wire;
 
 namespace Broker.Core.Metadata;
 
@@ -83,9 +84,12 @@ public sealed record TopicImage(
 
     /// <summary>
     /// Adds the topic's present settings that only the cluster changes to new settings, which come from clients or from the home's region.
+    /// The home's defaults stay unless the new settings have some.
     /// </summary>
     internal ImmutableSortedDictionary<string, string> WithOwn(ImmutableSortedDictionary<string, string> configs) =>
-        configs.SetItems(Configs.Where(static config => config.Key is LeaseConfig or FailoverConfig or AbortsConfig or Tiering.RemoteGenerations.Config));
+        configs.SetItems(Configs.Where(config =>
+            config.Key is LeaseConfig or FailoverConfig or AbortsConfig or Tiering.RemoteGenerations.Config
+            || (HomeDefaults.IsDefault(config.Key) && !configs.Keys.Any(HomeDefaults.IsDefault))));
 
     public int PartitionCount => Partitions.Length;
 

@@ -30,6 +30,9 @@ public enum ReplicaRole
 public readonly record struct ReplicaAssignment(
     int Leader, int LeaderEpoch, int PartitionEpoch, NodeList Replicas, NodeList InSync, bool IsRecovering = false, bool HasEligible = false)
 {
+    /// <inheritdoc cref="PartitionImage.IsUnconfirmed"/>
+    public bool IsUnconfirmed { get; init; }
+
     /// <summary>Reads a partition's state from the metadata.</summary>
     /// <param name="leaderEpoch">From <see cref="ClusterImage.LeaderEpochOf(TopicImage, int)"/>.</param>
     /// <param name="allowsUnclean">unclean.leader.election.enable. If it is set, a follower may have missed that its leader was elected uncleanly.</param>
@@ -40,7 +43,10 @@ public readonly record struct ReplicaAssignment(
         partition.Replicas,
         partition.InSync,
         partition.IsRecovering || allowsUnclean,
-        HasEligible: !partition.Eligible.IsEmpty);
+        HasEligible: !partition.Eligible.IsEmpty)
+    {
+        IsUnconfirmed = partition.IsUnconfirmed,
+    };
 }
 
 /// <summary>An ISR that a leader asks the controller for (AlterPartition). The controller accepts it only if both epochs are the partition's current ones.</summary>

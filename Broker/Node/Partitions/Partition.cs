@@ -172,6 +172,9 @@ public sealed partial class Partition : IFlushable
 
     internal bool HasDiverged => Following.HasDiverged;
 
+    /// <inheritdoc cref="PartitionFollowing.KeepDiverged"/>
+    internal void KeepDiverged() => Following.KeepDiverged();
+
     internal bool AreConsumersPaused => Mirror.AreConsumersPaused;
 
     internal string? RpoTrouble => Rpo.RpoTrouble;

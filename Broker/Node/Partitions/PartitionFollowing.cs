@@ -13,6 +13,12 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     // The leader epoch in which this replica has refused to remove committed records; -1 if it has followed since.
     private volatile int _divergedInEpoch = -1;
 
+    // What was copied last. A truncation that is refused and repeated needs no second copy.
+    private (int Epoch, long From, long To) _kept;
+
+    // While the replica has diverged: the offset from which the leader lacks its records.
+    private long _divergedFrom;
+
     /// <summary>Whether this replica does not follow, because the leader lacks some of its committed records. It may have their only copy.</summary>
     public bool HasDiverged => Replication.Role == ReplicaRole.Follower && _divergedInEpoch == Replication.AssignedEpoch;
 
@@ -159,6 +165,8 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
                     if (_divergedInEpoch != leaderEpoch)
                     {
                         _divergedInEpoch = leaderEpoch;
+                        var (_, ownEnd) = log.Epochs.EndOf(divergingEpoch, current: -1, log.NextOffset);
+                        _divergedFrom = Math.Max(0, Math.Min(ownEnd, divergingEnd));
                         Services.Options.Logger.LogError(
                             "{Partition}: the leader of epoch {Epoch} lacks records that were committed up to offset {HighWatermark}; its log agrees with this one up to " +
                             "{EndOffset}. This replica keeps them and does not follow: {Folder} may be their only copy. To take the leader's log, stop this broker, " +
@@ -175,7 +183,8 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
 
                 try
                 {
-                    return Partition.Copier.TruncateTo(log, replica, cut)?.Error ?? ErrorCode.None;
+                    var refusal = KeepAcknowledged(log, replica.Machine, cut) ?? Partition.Copier.TruncateTo(log, replica, cut);
+                    return refusal?.Error ?? ErrorCode.None;
                 }
                 catch (Exception failure)
                 {
@@ -193,6 +202,55 @@ internal sealed class PartitionFollowing(Partition partition) : PartitionPart(pa
     /// the disk is full or fails. If it is full, the caller may try again.
     /// </summary>
     public ErrorCode RestartAtLeaderStart(int leaderEpoch, long leaderLogStart) => Restart(leaderEpoch, leaderLogStart, log => leaderLogStart > log.NextOffset);
+
+    /// <summary>Call it before a reassignment deletes the replica, which may have the only copy of committed records.</summary>
+    public void KeepDiverged()
+    {
+        if (_divergedInEpoch < 0)
+        {
+            return;
+        }
+
+        lock (Log.FlushGate)
+        {
+            lock (Log.Gate)
+            {
+                if (Log.IsUsable && Log.Current is { } log && Replication.State is { } replica)
+                {
+                    KeepAcknowledged(log, replica.Machine, _divergedFrom);
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Copies the records from an offset on, if they may have been acknowledged. After a crash, the high watermark alone does not show
+    /// that, because it is stored only now and then. Returns the disk's refusal. The caller holds both locks.
+    /// </summary>
+    private AppendOutcome? KeepAcknowledged(SegmentedLog log, PartitionReplica replica, long offset)
+    {
+        // Before the leader of a mirror removes committed records, the region keeps them as a fork.
+        var losesCommitted = offset < replica.HighWatermark && Topic.Mirror is null;
+        var mayBeAcknowledged = losesCommitted || Replication.Assignment is { IsUnconfirmed: true };
+        var range = (log.Epochs.Latest, offset, log.NextOffset);
+        if (!mayBeAcknowledged || offset >= log.NextOffset || _kept == range)
+        {
+            return null;
+        }
+
+        try
+        {
+            var folder = Services.Kept.Keep(log, offset, Topic.Settings.IndexIntervalBytes);
+            Services.Options.Logger.LogWarning(
+                "{Partition}: the leader lacks the records from offset {Offset} on. They are kept in {Folder}", Name, offset, folder);
+            _kept = range;
+            return null;
+        }
+        catch (IOException refused)
+        {
+            return Partition.Flusher.RefusedByDisk(refused);
+        }
+    }
 
     /// <param name="isNeeded">Checked under the lock.</param>
     private ErrorCode Restart(int leaderEpoch, long offset, Func<SegmentedLog, bool> isNeeded)

@@ -21,6 +21,9 @@ internal sealed record PartitionServices(
     /// <summary>The clock by which records and producers expire.</summary>
     public ExpiryClock ExpiryClock { get; } = new(Options.Clock, Options.Logger);
 
+    /// <summary>The removed records that may have been acknowledged.</summary>
+    public KeptRecords Kept { get; } = new(Storage, Directory.Path);
+
     /// <summary>Opens the folders of logs.</summary>
     public LogOpening Opening { get; } = new(Storage, OpenFiles, Options.Logger);
 

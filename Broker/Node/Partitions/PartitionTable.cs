@@ -54,6 +54,9 @@ public sealed class PartitionTable
     /// <summary>Why the disk refuses appends, for example because it is full; null if it accepts them.</summary>
     public string? RefusalReason => _services.Refusals.Reason;
 
+    /// <inheritdoc cref="KeptRecords.Folders"/>
+    internal IEnumerable<string> KeptFolders => _services.Kept.Folders;
+
     /// <summary>Appends that the disk refused.</summary>
     public long RefusedAppends => _services.Refusals.Count;
 
@@ -111,6 +114,7 @@ public sealed class PartitionTable
         if (partition.Role != ReplicaRole.None && !assignment.Replicas.Contains(Options.NodeId))
         {
             // This broker's replica was moved to another broker. Coordinators and fetchers learn that from the object without a log that takes its place.
+            partition.KeepDiverged();
             partition.Topic.Remove(partition.Index);
             Delete([partition], $"{partition.Name}");
             (partition, isNew) = (partition.Topic.Partitions[partition.Index], true);

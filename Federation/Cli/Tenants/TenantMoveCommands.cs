@@ -38,19 +38,28 @@ internal static class TenantMoveCommands
         var to = new Option<string?>("--to-cluster") { Description = "The cluster to move to", CustomParser = RegionNames.Read };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only check both clusters, and say what would differ" };
         var undo = new Option<bool>("--cancel") { Description = "Leave the tenant where it is, and delete the copies on the target" };
+        var takeOver = new Option<bool>("--take-over")
+        {
+            Description = "After a loss: continue with the topics that the target already has. Nothing is copied or deleted",
+        };
         var noWait = new Option<bool>("--no-wait") { Description = "Return when the move has begun" };
         var command = new Command("move", "Moves a tenant to another cluster of a region while its applications run, with identical offsets") { Name, to, dryRun, undo, noWait };
+        command.Add(takeOver);
         return WithOptions(command).Does(async (client, parsed, format, cancel) =>
         {
             var (tenant, cluster, isUndone) = (parsed.GetValue(Name)!, parsed.GetValue(to), parsed.GetValue(undo));
-            if (isUndone ? HasOptions(parsed) || parsed.GetValue(dryRun) : cluster is null)
+            if (isUndone ? HasOptions(parsed) || parsed.GetValue(dryRun) || parsed.GetValue(takeOver) : cluster is null)
             {
                 throw new CliException(isUndone ? "--cancel takes only --to-cluster and --no-wait" : "name the target with --to-cluster; `fed cluster list` shows the clusters", ExitCode.Usage);
             }
 
+            var body = new MoveTenantBody
+            {
+                Cluster = cluster, DryRun = parsed.GetValue(dryRun), TakeOver = parsed.GetValue(takeOver) ? true : null,
+            };
             var move = isUndone
                 ? (await client.DeleteAsync($"{PathOf(tenant)}{(cluster is null ? "" : $"?cluster={cluster}")}", TenantMoveJson.Default.TenantMoveResource, cancel).ConfigureAwait(false)).Value
-                : await BeginAsync(client, parsed, tenant, new() { Cluster = cluster, DryRun = parsed.GetValue(dryRun) }, cancel).ConfigureAwait(false);
+                : await BeginAsync(client, parsed, tenant, body, cancel).ConfigureAwait(false);
             move = parsed.GetValue(noWait) || parsed.GetValue(dryRun) ? move : await FollowAsync(client, parsed, move, cancel).ConfigureAwait(false);
             Output.Print(move, TenantMoveJson.Default.TenantMoveResource, format, Columns, [Row(move)], parsed.InvocationConfiguration.Output);
             return move.State == "cancelled" && !isUndone ? ExitCode.Conflict : ExitCode.Ok;
@@ -85,9 +94,11 @@ internal static class TenantMoveCommands
             var (list, _) = await client.DeleteAsync(path, TenantMoveJson.Default.TenantMoveList, cancel).ConfigureAwait(false);
             for (var stuck = 0; Array.Find(list.OldCopies, old => old.Cluster == from) is { } left; list = await ListAsync(client, tenant, cancel).ConfigureAwait(false))
             {
-                if (left.State == "in-use" || (left.Problem is not null && ++stuck > MaxStuckLooks))
+                var isRefused = left.State is "in-use" or "last-copy";
+                if (isRefused || (left.Problem is not null && ++stuck > MaxStuckLooks))
                 {
-                    throw left.State == "in-use" ? new CliException(left.Problem!, ExitCode.Conflict) : new CliException($"{left.Problem}. The region keeps trying", ExitCode.Unreachable);
+                    throw isRefused ? new CliException(left.Problem!, ExitCode.Conflict)
+                        : new CliException($"{left.Problem}. The region keeps trying", ExitCode.Unreachable);
                 }
 
                 await Task.Delay(LookAgainAfter, cancel).ConfigureAwait(false);
@@ -150,6 +161,11 @@ internal static class TenantMoveCommands
         var plan = await PostAsync(body with { DryRun = true }).ConfigureAwait(false);
         Array.ForEach(plan.Notes ?? [], note => Say(parsed, $"fed: {note}"));
         var move = body.DryRun || plan.Number is not null ? plan : await PostAsync(body with { Cluster = plan.To, From = null }).ConfigureAwait(false);
+        if (move.State == "done")
+        {
+            return move;
+        }
+
         Say(parsed, move.Number is null ? $"tenant {tenant} can move to {move.To}; nothing was changed"
             : $"tenant {tenant} is moving from {move.From} to {move.To}, also if this command ends. `fed tenant move {tenant} --cancel` stops that");
         return move;
@@ -180,7 +196,8 @@ internal static class TenantMoveCommands
 
                 // Without a terminal, each tenth and each phase gets a line.
                 var step = bar is not null || move.State is "done" or "cancelled" ? null : Progress().Item1 is { } part ? $"copying: {(int)(part * 10) * 10}%" : move.State;
-                foreach (var line in new[] { step, move is { State: not "cancelled", Problem: { } problem } ? $"fed: the move waits: {problem}" : null }.OfType<string>().Where(said.Add))
+                var waits = move is { State: not ("cancelled" or "done"), Problem: { } problem } ? $"fed: the move waits: {problem}" : null;
+                foreach (var line in new[] { step, waits }.OfType<string>().Where(said.Add))
                 {
                     bar?.Dispose();
                     Say(parsed, line);
@@ -193,8 +210,9 @@ internal static class TenantMoveCommands
             bar?.Dispose();
         }
 
-        Say(parsed, move.State == "done" ? $"tenant {move.Tenant} is on cluster {move.To}"
-            : $"the move is cancelled{(move.Problem is { } why ? $": {why}" : "")}. Tenant {move.Tenant} stays on {move.From}");
+        var remark = move.Problem is null ? "" : $": {move.Problem}";
+        Say(parsed, move.State == "done" ? $"tenant {move.Tenant} is on cluster {move.To}{remark}"
+            : $"the move is cancelled{remark}. Tenant {move.Tenant} stays on {move.From}");
         return move;
     }
 

@@ -5,6 +5,7 @@ using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 
@@ -136,7 +137,13 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
 
         var remove = new FederationCommand.RemoveCluster(name, isLost);
         var after = isDryRun ? Check(FederationLedger.Simulate(ledger.Image, remove, options.Clock.Now)) : await ExecuteAsync(remove, cancel).ConfigureAwait(false);
-        var notes = isLost ? tenants.Select(tenant => $"tenant {tenant} {(isDryRun ? "would be" : "is now")} on cluster {after.PlacementOf(cluster!.Region, tenant)}") : [];
+        var notes = tenants.Where(_ => isLost).Select(tenant =>
+        {
+            var next = after.ClusterOf(cluster!.Region, new(tenant));
+            var hasCopy = before.OldCopyOn(next, tenant) is not null || before.MoveOf(next.Region, tenant)?.To == next.Name;
+            var copy = hasCopy ? ", with what a move has copied or left there" : "";
+            return $"tenant {tenant} {(isDryRun ? "would be" : "is now")} on cluster {next.Name}{copy}";
+        });
         return new(isDryRun ? Describe(before, cluster!, tenants.Length, facts: null) : Describe(after, after.Clusters[name], 0, facts: null), tenants, [.. notes]);
     }
 

@@ -3,6 +3,7 @@ using Federation.Control.Clusters;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Measurements;
+using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Federation.Core.Usage;
 using Protocol.Contracts.Control;
@@ -30,6 +31,8 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(ReadContents), "readContents")]
 [JsonDerivedType(typeof(PlanTenantMove), "planTenantMove")]
 [JsonDerivedType(typeof(ReadTenantMoves), "readTenantMoves")]
+[JsonDerivedType(typeof(PlanTakeOver), "planTakeOver")]
+[JsonDerivedType(typeof(ReadSettings), "readSettings")]
 public abstract record MeasureCall
 {
     private MeasureCall()
@@ -91,6 +94,12 @@ public abstract record MeasureCall
 
     /// <summary>Returns <see cref="MeasureAnswer.Moves"/> and <see cref="MeasureAnswer.OldCopies"/>.</summary>
     public sealed record ReadTenantMoves : OfTenantMoves;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Outlook"/>, or the problem if that cluster does not answer.</summary>
+    public sealed record PlanTakeOver(string Tenant, string Cluster) : OfTenantMoves;
+
+    /// <summary>Returns <see cref="MeasureAnswer.Settings"/>: those of all groups, and of these topics.</summary>
+    public sealed record ReadSettings(IReadOnlyList<string> ClusterNames) : OfTenantMoves;
 }
 
 /// <summary>A region's answer to a <see cref="MeasureCall"/>, which says which members are set.</summary>
@@ -115,6 +124,8 @@ public sealed record MeasureAnswer
     public IReadOnlyList<ClusterFacts> Clusters { get; init; } = [];
 
     public Core.Importing.ClusterContents? Contents { get; init; }
+
+    public RegionSettings? Settings { get; init; }
 
     public MoveOutlook? Outlook { get; init; }
 

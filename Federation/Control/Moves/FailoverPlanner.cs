@@ -4,6 +4,7 @@ using Federation.Control.Regions;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Settings;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 
@@ -54,6 +55,8 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             var replicas = target is { } home ? mirrors.Gathered(topic, home) : [];
             return (Topic: topic, To: replicas.Count > 0 ? target : null, Replicas: replicas);
         });
+        var differences = DifferencesAsync(
+            [.. topics.Where(static one => one.To is not null).Select(static one => (one.Topic, one.To!.Value))], cancel);
         var silent = homes.SelectMany(topic => topic.Mirrors.Where(mirror => topic.CutOf(mirror) is null && !mirrors.IsUsable(topic, mirror))).Distinct();
         var report = peerOf(lost) is { } peer ? await peer.ReportAsync(cancel).ConfigureAwait(false) : null;
         var known = acceptsRecent
@@ -64,6 +67,7 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
         string[] unknown = clients is null
             ? [$"the clients of {region}, and which records it has acknowledged since its last message: it does not answer", .. known.Troubles]
             : known.Troubles;
+        unknown = [.. unknown, .. await differences.ConfigureAwait(false)];
         var cuts = bundles.Select(bundle => $"how many more records the cut of bundle {bundle.Tenant}.{bundle.Name} removes: "
             + (atRisk.Where(topic => topic.Tenant == bundle.Tenant.Name && bundle.Covers(topic.Topic)).Select(static topic => topic.Topic).FirstOrDefault() is { } alone
                 ? $"ALL its transactions since the first one that has used topic {alone}, which no other region has"
@@ -82,6 +86,16 @@ public sealed partial class FailoverPlanner(IControlLedger ledger, HomeMoves mov
             [.. topics.SelectMany(forecast => Repeating(forecast.Topic, forecast.To, forecast.Replicas, lost, followed[(forecast.Topic.Tenant.Name, forecast.Topic.Name)]))],
             [.. (clients ?? []).Select(static c => new PlannedClients(c.Tenant, c.Software.Name, c.Software.Version, c.Connections, c.Software.NeedsRestart))],
             [.. unknown, .. cuts, .. silent.Select(static mirror => $"which records the mirrors in {mirror} have: it does not report them")]));
+    }
+
+    /// <summary>What would not travel with the topics.</summary>
+    private async Task<IEnumerable<string>> DifferencesAsync(List<(FederatedTopic, RegionId)> topics, CancellationToken cancel)
+    {
+        TravelCheck check = null!;
+        await RegionDriver.RunAsync(machine => [(check = new(machine, topics)).Run()], moves.Effects, moves.Effects.Clock, cancel)
+            .ConfigureAwait(false);
+        return check.Differences.Where(static one => one.Effect != DifferenceEffect.BlocksGroup)
+            .Select(static one => $"how this affects tenant {one.Topic.Tenant}: {one.Text}").Distinct();
     }
 
     /// <param name="acknowledged">What the home has acknowledged to gateways of other regions, maybe after its last message to the replica.</param>

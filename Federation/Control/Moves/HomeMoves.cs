@@ -15,7 +15,10 @@ namespace Federation.Control.Moves;
 public sealed class HomeMoves(IControlLedger ledger, IMirrorView mirrors, Clock clock)
 {
     /// <summary>Carries out the calls of procedures that choose new homes.</summary>
-    internal RegionEffects Effects { get; } = new(ledger, clock) { Mirrors = mirrors };
+    internal RegionEffects Effects => field ??= new(ledger, clock) { Mirrors = mirrors, PeerOf = PeerOf };
+
+    /// <inheritdoc cref="RegionEffects.PeerOf"/>
+    internal Func<RegionId, IRegionPeer?> PeerOf { get; init; } = static _ => null;
 
     /// <summary>Finds the topics that bundles have not adopted yet; null if the regions cannot be asked.</summary>
     internal BundleTopics? BundleTopics { get; init; }

@@ -1,10 +1,12 @@
 using Federation.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
+using Federation.Control.Measurements;
 using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Federation.Core.Tenancy.Accounts;
 using Hosting;
 using Kernel.Ids;
@@ -83,6 +85,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.ReadReports read => await ReadReportsAsync(read.Regions, cancel).ConfigureAwait(false),
         RegionCall.WhyNoMirror ask => await Mirrors.WhyNoMirrorAsync(ask.Topic, ask.To, cancel).ConfigureAwait(false),
         RegionCall.HasTopic ask => await Mirrors.HasTopicAsync(ask.Topic, ask.Region, cancel).ConfigureAwait(false),
+        ReadRegionSettings read =>
+            (await Peer(read.Region).MeasureAsync(new MeasureCall.ReadSettings(read.Topics), cancel).ConfigureAwait(false)).Settings,
         ReadGroupOffsets read =>
             GroupResources.OffsetsOf(await Mirrors.ReadGroupsAsync(read.Region, read.Tenant, cancel).ConfigureAwait(false)),
         RegionCall.Log log => Write(log),

@@ -51,6 +51,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.BundleSet => Bundles,
         FederationRecord.TransactionAwaited => Guarantees,
         FederationRecord.GroupChanged => Groups,
+        FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
         FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,
 

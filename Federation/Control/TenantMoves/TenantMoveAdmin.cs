@@ -46,6 +46,13 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
             { Cluster: null, From: { } from } => Choose(image, tenant, from),
             _ => throw RefusedException.Invalid("name either the cluster to move to, or the one to leave"),
         };
+        if (body.TakeOver is true)
+        {
+            return body.Cluster is null || options != usual
+                ? throw RefusedException.Invalid("a take-over needs a cluster, and has no options")
+                : await TakeOverAsync(tenant, to, body.DryRun, cancel).ConfigureAwait(false);
+        }
+
         if (TenantMoveRules.WhyRefused(image, tenant, to, options) is { } refusal)
         {
             throw RefusedException.Of(refusal);
@@ -96,6 +103,33 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         return await ListAsync(tenant, cancel).ConfigureAwait(false);
     }
 
+    private async Task<TenantMoveResource> TakeOverAsync(string tenant, string to, bool isDryRun, CancellationToken cancel)
+    {
+        var (image, command) = (ledger.Image, new FederationCommand.TakeOverCopy(tenant, to, default));
+        void Check()
+        {
+            if (TakeOverRules.Decide(image, command).Reply is { Error: not FederationError.None } refusal)
+            {
+                throw RefusedException.Of(refusal);
+            }
+        }
+
+        Check();
+        var region = image.FindCluster(to)!.Region;
+        var answer = await regions.TryAskAsync(region, new MeasureCall.PlanTakeOver(tenant, to), cancel).ConfigureAwait(false);
+        var outlook = answer.Outlook ?? throw RefusedException.Unavailable($"{region} cannot read cluster {to}: {answer.Problem}");
+        command = outlook.Refusal is { } why ? throw RefusedException.Conflict(why) : command with { ClusterKind = outlook.TargetKind };
+        Check();
+        var move = new TenantMoveResource(tenant, region.Name, image.PlacementOf(region, tenant), to, "planned");
+        if (!isDryRun)
+        {
+            await ExecuteAsync(command, cancel).ConfigureAwait(false);
+            move = Describe(ledger.Image.MovesOf(region, tenant)!, answer: null);
+        }
+
+        return move with { Topics = outlook.Topics, Records = outlook.Records, Notes = [.. outlook.Notes] };
+    }
+
     private static string Choose(FederationImage image, string tenant, string from)
     {
         var region = (image.FindCluster(from) ?? throw RefusedException.NotFound(ClusterRules.Unknown(image, from))).Region;
@@ -122,7 +156,13 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
     private static OldCopyResource Describe(MovedTenant known, OldCopy old, MeasureAnswer answer)
     {
         var problem = answer.OldCopies.FirstOrDefault(one => one.Number == old.Number && !(one.IsInUse && old.AcceptsLoss));
-        return new(known.Tenant.Name, known.Region.Name, old.Cluster, old.Topics.Count, problem is { IsInUse: true } ? "in-use" : old.IsGivenUp ? "deleting" : "kept")
+        var state = problem switch
+        {
+            { IsLastCopy: true } => "last-copy",
+            { IsInUse: true } => "in-use",
+            _ => old.IsGivenUp ? "deleting" : "kept",
+        };
+        return new(known.Tenant.Name, known.Region.Name, old.Cluster, old.Topics.Count, state)
         {
             Problem = problem?.Text ?? Silence(known, answer),
         };

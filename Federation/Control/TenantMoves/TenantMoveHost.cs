@@ -8,6 +8,7 @@ using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Hosting;
 using Microsoft.Extensions.Logging;
@@ -21,7 +22,10 @@ public interface IClusterMirror : IAsyncDisposable
     IReadOnlyList<PartitionMirrorStatus> Follow(IReadOnlyList<FederatedTopic> topics);
 }
 
-/// <summary>Runs the moves of a region's tenants, and watches their old copies. Only the region's active control node runs it. Thread-safe.</summary>
+/// <summary>
+/// Runs the moves of a region's tenants, watches their old copies, and mirrors the settings of their groups. Only the region's active
+/// control node runs it. Thread-safe.
+/// </summary>
 public sealed class TenantMoveHost : IAsyncDisposable
 {
     // A cluster that hangs takes some of them for the time limit of a call.
@@ -34,6 +38,8 @@ public sealed class TenantMoveHost : IAsyncDisposable
     private readonly RegionEffects _effects;
     private readonly TenantMover _mover;
     private readonly OldCopies _oldCopies;
+    private readonly StrayTopics _strays;
+    private readonly GroupSettingsMirror _groups;
     private readonly RegionDriver _driver;
 
     /// <param name="peerOf">Returns a region, also this one; null if no process of it is known.</param>
@@ -50,14 +56,16 @@ public sealed class TenantMoveHost : IAsyncDisposable
             Region = region.Region, PeerOf = peerOf, Mirrors = new PeerMirrors(peerOf), AwaitLedger = region.AwaitWritersAsync, Logger = logger, Divert = Divert,
         };
         var machine = new RegionMachine(region.Region, MaxCalls);
-        (_mover, _oldCopies) = (new(machine), new(machine));
+        (_mover, _oldCopies, _strays, _groups) = (new(machine), new(machine), new(machine), new(machine));
         _driver = new(machine, _effects, clock);
         region.Moves = this;
     }
 
     public IEnumerable<Finding> Findings() => _mover.Progress.Where(static move => move.Problem is not null)
         .Select(static move => FindingKind.TenantMoveStuck.About(FindingSubject.Tenant(move.Tenant), $"move of tenant {move.Tenant}: {move.Problem}"))
-        .Concat(_oldCopies.Problems.Select(static old => (old.IsInUse ? FindingKind.OldCopyInUse : FindingKind.TenantMoveStuck).About(FindingSubject.Tenant(old.Tenant), old.Text)));
+        .Concat(_oldCopies.Problems.Select(static old => KindOf(old).About(FindingSubject.Tenant(old.Tenant), old.Text)))
+        .Concat(_strays.Found.Select(static stray =>
+            FindingKind.TenantRecordsElsewhere.About(FindingSubject.Tenant(stray.Tenant.Name), stray.Text)));
 
     public async ValueTask DisposeAsync()
     {
@@ -69,20 +77,47 @@ public sealed class TenantMoveHost : IAsyncDisposable
 
     internal async Task<MeasureAnswer> AnswerAsync(MeasureCall.OfTenantMoves call, CancellationToken cancel)
     {
-        if (call is not MeasureCall.PlanTenantMove(var tenant, var cluster))
+        if (call is MeasureCall.ReadTenantMoves)
         {
             return new() { Moves = [.. _mover.Progress], OldCopies = [.. _oldCopies.Problems] };
         }
 
         try
         {
-            MovePlan plan = null!;
-            await RegionDriver.RunAsync(machine => (plan = new(machine, new(tenant), cluster)).Run(), _effects, _effects.Clock, cancel).ConfigureAwait(false);
-            return new() { Outlook = plan.Outlook };
+            MeasureAnswer answer = null!;
+            await RegionDriver.RunAsync(machine => Answer(machine, call, result => answer = result), _effects, _effects.Clock, cancel)
+                .ConfigureAwait(false);
+            return answer;
         }
         catch (IOException e)
         {
             return new() { Problem = e.Message };
+        }
+    }
+
+    private static FindingKind KindOf(OldCopyProblem problem) => problem switch
+    {
+        { IsLastCopy: true } => FindingKind.TenantRecordsElsewhere,
+        { IsInUse: true } => FindingKind.OldCopyInUse,
+        _ => FindingKind.TenantMoveStuck,
+    };
+
+    private IEnumerable<RegionCall> Answer(RegionMachine machine, MeasureCall.OfTenantMoves call, Action<MeasureAnswer> result)
+    {
+        switch (call)
+        {
+            case MeasureCall.PlanTenantMove(var tenant, var cluster):
+                var plan = new MovePlan(machine, new(tenant), cluster);
+                yield return RegionCall.All.One(plan.Run());
+                result(new() { Outlook = plan.Outlook });
+                break;
+            case MeasureCall.PlanTakeOver(var tenant, var cluster):
+                var from = machine.Image.PlacementOf(_region.Region, tenant);
+                yield return RegionCall.All.One(TakeOver.Plan(new(tenant), from, cluster, outlook => result(new() { Outlook = outlook })));
+                break;
+            case MeasureCall.ReadSettings(var topics):
+                yield return RegionCall.All.One(_groups.Answer(machine.Image, topics, settings => result(new() { Settings = settings })));
+                break;
         }
     }
 

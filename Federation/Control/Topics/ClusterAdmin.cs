@@ -139,7 +139,14 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     }
 
     /// <summary>The topics' own settings, without the cluster's defaults, by topic. Topics that do not exist are left out.</summary>
-    public async Task<Dictionary<string, ImmutableSortedDictionary<string, string>>> SettingsAsync(IReadOnlyList<string> clusterNames, CancellationToken cancel)
+    public async Task<Dictionary<string, ImmutableSortedDictionary<string, string>>> SettingsAsync(
+        IReadOnlyList<string> clusterNames, CancellationToken cancel) =>
+        (await SettingsWithDefaultsAsync(clusterNames, cancel).ConfigureAwait(false))
+            .ToDictionary(static topic => topic.Key, static topic => HomeDefaults.Without(topic.Value), StringComparer.Ordinal);
+
+    /// <summary>The same with the <see cref="HomeDefaults"/>.</summary>
+    internal async Task<Dictionary<string, ImmutableSortedDictionary<string, string>>> SettingsWithDefaultsAsync(
+        IReadOnlyList<string> clusterNames, CancellationToken cancel)
     {
         var request = new DescribeConfigsRequest
         {
@@ -148,8 +155,7 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
         var answer = await CallAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, DescribeConfigsVersion, cancel).ConfigureAwait(false);
         return answer.Results.Where(static r => r.ErrorCode == 0).ToDictionary(
             static r => r.ResourceName,
-            static r => r.Configs.Where(static c => c is { ConfigSource: DynamicTopicConfig, Value: not null, IsSensitive: false })
-                .ToImmutableSortedDictionary(static c => c.Name, static c => c.Value!, StringComparer.Ordinal),
+            HomeDefaults.Read,
             StringComparer.Ordinal);
     }
 
@@ -224,7 +230,6 @@ public sealed class ClusterAdmin(ClusterAddress cluster, Clock clock) : IAsyncDi
     private const sbyte DeleteConfig = 1;
 
     // In DescribeConfigs: a setting of the topic itself.
-    private const sbyte DynamicTopicConfig = 1;
     private const sbyte TopicResource = 2;
 
     /// <summary>Returns null if the cluster accepts the changes. It keeps the settings that they do not name.</summary>

@@ -4,6 +4,7 @@ using Federation.Core.Homes;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
+using Protocol.Wire;
 
 namespace Federation.Control.Topics;
 
@@ -15,6 +16,7 @@ public sealed partial class HomeSettings : IAsyncDisposable
 {
     // Pause 50 times as long as the cluster needed to answer, so that checks of many topics take about 2 % of its time.
     private const int PausesPerLook = 50;
+    private const int NotesAtOnce = 16;
     private static readonly TimeSpan ShortestPause = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(30);
 
@@ -61,20 +63,36 @@ public sealed partial class HomeSettings : IAsyncDisposable
     private async Task<TimeSpan> LookAsync(CancellationToken cancel)
     {
         var took = TimeSpan.Zero;
+        var withDefaults = new List<FederatedTopic>();
         var isHere = _ledger.Image.Topics.Values.Where(static t => t.HomeId is not null).ToLookup(t => t.Home == _region);
         foreach (var topics in isHere[true].Chunk(ClusterAdmin.TopicsPerRead))
         {
             var started = _cluster.Clock.Monotonic;
-            var settings = await _cluster.SettingsAsync([.. topics.Select(static t => t.ClusterName)], cancel).ConfigureAwait(false);
+            var settings = await _cluster.SettingsWithDefaultsAsync([.. topics.Select(static t => t.ClusterName)], cancel)
+                .ConfigureAwait(false);
             took += _cluster.Clock.Monotonic - started;
             foreach (var topic in topics)
             {
-                if (settings.TryGetValue(topic.ClusterName, out var present) && !present.SequenceEqual(topic.Configs))
+                if (!settings.TryGetValue(topic.ClusterName, out var all))
+                {
+                    continue;
+                }
+
+                var canBeRestored = !topic.Mirrors.IsEmpty || TieredTopics.MayHaveRemoteRecords(topic) || topic.Defaults is not null;
+                if (canBeRestored && SettingsRules.IsNews(topic, SettingsRules.Note(topic, all)))
+                {
+                    withDefaults.Add(topic);
+                }
+
+                var present = HomeDefaults.Without(all);
+                if (!present.SequenceEqual(topic.Configs))
                 {
                     await _ledger.ExecuteAsync(new FederationCommand.NoteSettings(topic.Tenant.Name, topic.Name, _region.Name, present), cancel).ConfigureAwait(false);
 
                     // If the mirror lacked a change when it became the home, nothing else remembers the former values.
-                    if (_elsewhere.Contains(topic.HomeId!.Value))
+                    var isKept = !topic.Configs.Except(present).Any()
+                        && !present.Except(HomeDefaults.Effective(Core.Mirroring.MirroredConfigs.Of(topic))).Any();
+                    if (_elsewhere.Contains(topic.HomeId!.Value) && !isKept)
                     {
                         LogOtherSettings(topic.ClusterName, _region.Name, Text(present), Text(topic.Configs));
                     }
@@ -83,7 +101,24 @@ public sealed partial class HomeSettings : IAsyncDisposable
         }
 
         _elsewhere = [.. isHere[false].Select(static topic => topic.HomeId!.Value)];
+
+        // This comes last, because the ledger refuses it until all control nodes are upgraded.
+        foreach (var topics in withDefaults.Chunk(NotesAtOnce))
+        {
+            await NoteDefaultsAsync(topics, cancel).ConfigureAwait(false);
+        }
+
         return took;
+    }
+
+    /// <summary>Reads the settings again, because the first notes of many topics take long.</summary>
+    private async Task NoteDefaultsAsync(FederatedTopic[] topics, CancellationToken cancel)
+    {
+        var names = Array.ConvertAll(topics, static topic => topic.ClusterName);
+        var read = await _cluster.SettingsWithDefaultsAsync(names, cancel).ConfigureAwait(false);
+        await Task.WhenAll(topics.Where(topic => read.ContainsKey(topic.ClusterName))
+            .Select(topic => _ledger.ExecuteAsync(SettingsRules.Note(topic, read[topic.ClusterName]), cancel).AsTask()))
+            .ConfigureAwait(false);
     }
 
     private static string Text(ImmutableSortedDictionary<string, string> settings) => string.Join(' ', settings.Select(static setting => $"{setting.Key}={setting.Value}"));

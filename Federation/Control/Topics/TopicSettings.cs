@@ -1,6 +1,8 @@
 using Federation.Control.Ledger;
 using Federation.Control.Regions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Protocol.Wire;
 
@@ -144,9 +146,15 @@ internal sealed class TopicSettings(ControlNode control, IControlLedger ledger, 
             changes = new(changes.Values.Where(static change => change.Key != TieredTopics.Setting).ToDictionary());
         }
 
+        // A mirror on Apache Kafka has the home's defaults as its own settings. The ledger learns them within seconds.
+        IReadOnlyDictionary<string, string> Expected() =>
+            topic.IsOnKafka(region) && ledger.Image.Topics.GetValueOrDefault(topic.ClusterName) is { } now
+                ? KafkaSettings.OfMirror(MirroredConfigs.Of(now with { Configs = now.Configs.Clear().AddRange(home) }))
+                : home;
+
         try
         {
-            while (changes.MissingIn(await ReadAsync().ConfigureAwait(false), home) is { } setting)
+            while (changes.MissingIn(await ReadAsync().ConfigureAwait(false), Expected()) is { } setting)
             {
                 if (options.Clock.Monotonic >= end)
                 {

@@ -22,7 +22,7 @@ public sealed class BackgroundVerification : IAsyncDisposable
 
     public BackgroundVerification(RegionId region, IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger)
     {
-        (_region, _ledger, _clock, _schedule, _runner) = (region, ledger, clock, new(region), new(ledger, peerOf));
+        (_region, _ledger, _clock, _schedule, _runner) = (region, ledger, clock, new(region), new(ledger, peerOf, clock));
         _loop = new("comparing mirrors with their homes", VerifySchedule.Retry, clock, logger);
         _loop.Start(RunAsync);
     }

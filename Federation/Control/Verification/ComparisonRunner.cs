@@ -1,12 +1,15 @@
 using Federation.Control.Regions;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.Settings;
 using Federation.Core.Verification;
+using Hosting;
 using Kernel.Ids;
 
 namespace Federation.Control.Verification;
 
 /// <summary>Sends the requests of a <see cref="LogComparison"/> to a topic's home and to the region of one of its mirrors. Thread-safe.</summary>
-internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf)
+internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
 {
     /// <summary>Runs the comparison until it ends, or until it may pause and the budget is used up.</summary>
     public async Task RunAsync(LogComparison comparison, FederatedTopic topic, RegionId mirror, ReadBudget budget, CancellationToken cancel)
@@ -20,6 +23,14 @@ internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IR
                 var digest = await peer.DigestAsync(request, cancel).ConfigureAwait(false);
                 budget.Use(digest.ReadBytes);
                 comparison.Take(digest);
+                if (comparison.LaterMirrorStart is { } start && topic.IsOnKafka(mirror))
+                {
+                    var (before, _) = await peer.ReadForkAsync(request.Topic, request.Partition, start - 1, cancel).ConfigureAwait(false);
+                    if (Retention.Keeps(MirroredConfigs.Of(topic), before, clock.WallMs))
+                    {
+                        comparison.LacksStart();
+                    }
+                }
             }
             catch (IOException e)
             {

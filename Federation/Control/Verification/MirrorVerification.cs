@@ -11,7 +11,7 @@ namespace Federation.Control.Verification;
 public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock)
 {
     private const int PartitionsAtOnce = 4;
-    private readonly ComparisonRunner _runner = new(ledger, peerOf);
+    private readonly ComparisonRunner _runner = new(ledger, peerOf, clock);
 
     /// <summary>Compares until all partitions have a result, or a limit of the request is reached.</summary>
     public async Task<(FederationError Error, string? Message, VerifyResult? Result)> RunAsync(VerifyBody body, CancellationToken cancel)

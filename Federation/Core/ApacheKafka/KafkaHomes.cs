@@ -111,7 +111,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
 
         if (task.Step == HomeStep.Promoted && topic.IsPromoting)
         {
-            yield return All.One(new KafkaSettings(kafka, MirroredConfigs.Choose(topic.Configs)).Apply());
+            yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true));
 
             // A late batch of the lost home would follow newer records. But producers must not wait for a cluster that refuses markers.
             var fences = Enumerable.Range(0, topic.Move!.IsFailover ? ends.Length : 0).Select(i => new[] { All.One(new KafkaLog(machine, kafka, i).FenceLinks()) with { MayFail = true } });
@@ -179,7 +179,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         var plain = batches.TakeWhile(static batch => new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
         var log = new KafkaLog(machine, kafka, append.Partition) { Bug = topic!.KafkaBug };
         var isCompacted = ForkSearch.IsCompacted(topic);
-        yield return All.One(new KafkaSettings(kafka, KafkaSettings.OfMirror(MirroredConfigs.Choose(topic.Configs))).Apply());
+        yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: false));
         var attempt = All.One(log.Append(new(plain, append.CompleteFrom, append.LogStart) { IsCompacted = isCompacted, IsHidden = !isCompacted })) with { MayFail = true };
         yield return attempt;
         var ends = log.Error is ErrorCode.CorruptMessage or ErrorCode.PolicyViolation || (log.Error == ErrorCode.None && plain.Count < batches.Count);

@@ -80,6 +80,8 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
             _topics[open.Topic] = topic = new(new(open.Topic), replica.TopicId, open.FencingEpoch);
         }
 
+        // A link of an older version sends no defaults.
+        open = open with { Configs = HomeDefaults.In(MirroredConfigs.Of(target)).SetItems(HomeDefaults.Effective(open.Configs)) };
         (topic.UsedAt, topic.IsCompacted) = (_machine.Now, ForkSearch.IsCompacted(target with { Configs = open.Configs }));
         yield return topic.Kafka.Find();
         if (topic.Kafka.Id != topic.Id)

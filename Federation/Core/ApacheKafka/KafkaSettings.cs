@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using static Federation.Core.RegionControl.RegionCall;
@@ -24,6 +25,7 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
 
     private const short DescribeVersion = 4;
     private const short AlterVersion = 1;
+    private const short CreateVersion = 7;
     private const sbyte TopicResource = 2;
     private const sbyte OwnSetting = 1;
     private const string NoLimit = "9223372036854775807";
@@ -47,8 +49,42 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     /// <summary>The settings that the topic has not got, for operators; null if there are none.</summary>
     public string? Remark => _leftOut.Count == 0 ? null : $"Apache Kafka does not accept {string.Join(", ", _leftOut)}";
 
-    /// <summary>The settings of a mirror whose home has these.</summary>
-    public static ImmutableSortedDictionary<string, string> OfMirror(ImmutableSortedDictionary<string, string> home) => home.SetItems(ForMirrors);
+    /// <summary>The settings of a mirror whose home has these. It gets the home's defaults as its own settings.</summary>
+    public static ImmutableSortedDictionary<string, string> OfMirror(ImmutableSortedDictionary<string, string> home) =>
+        HomeDefaults.Effective(home).SetItems(ForMirrors);
+
+    /// <summary>Whether a mirror has another value for this setting than its home.</summary>
+    internal static bool IsReplacedInMirrors(string name) => ForMirrors.ContainsKey(name);
+
+    /// <summary>
+    /// The procedure that gives a mirror the ledger's settings while it becomes the home. The defaults that the link has given the mirror
+    /// are newer than the ledger's. A home keeps them as its own settings only where the cluster has other ones.
+    /// </summary>
+    /// <param name="acceptsWrites">False while the topic still copies records from other mirrors.</param>
+    internal static IEnumerable<RegionCall> Promote(KafkaTopic kafka, ImmutableSortedDictionary<string, string> known, bool acceptsWrites)
+    {
+        var (own, reader) = (HomeDefaults.Without(known), new KafkaSettings(kafka, known));
+        var describe = reader.Describe(null);
+        yield return describe;
+        var present = reader.SettingsIn(describe).Where(static one => Own(one) is not null)
+            .ToDictionary(static one => one.Name, static one => one.Value!);
+        var isOpened = present.GetValueOrDefault(Mark) != MarkValue;
+        var linked = present.Where(one => isOpened && HomeDefaults.Standard.ContainsKey(one.Key) && !IsReplacedInMirrors(one.Key));
+        var defaults = HomeDefaults.In(known).SetItems(linked).RemoveRange(own.Keys);
+        if (acceptsWrites && !defaults.IsEmpty)
+        {
+            var name = QualifiedName.Of(QualifiedName.Parse(kafka.Name).Tenant, "__federation_move");
+            var request = new CreateTopicsRequest { TimeoutMs = KafkaTopic.TimeoutMs, ValidateOnly = true };
+            request.Topics.Add(new() { Name = name, NumPartitions = 1, ReplicationFactor = -1 });
+            var trial = new KafkaCall<CreateTopicsRequest, CreateTopicsResponse>(null, request, CreateVersion);
+            yield return trial;
+            var same = (trial.Answer.Topics[0].Configs ?? []).FindAll(one => defaults.GetValueOrDefault(one.Name) == one.Value);
+            defaults = defaults.RemoveRange(same.Select(static one => one.Name));
+        }
+
+        var all = defaults.SetItems(own);
+        yield return All.One(new KafkaSettings(kafka, acceptsWrites ? all : OfMirror(all)).Apply());
+    }
 
     /// <summary>Changes what differs, and waits until the partitions' leaders apply it. Fails if the timestamp type is refused.</summary>
     public IEnumerable<RegionCall> Apply()

@@ -16,7 +16,7 @@ internal static class ReplicaChanges
     /// <summary>See <see cref="RegionCall.OpenReplica"/>.</summary>
     public static IEnumerable<RegionCall> Open(FederatedTopic topic, int partitions, Action<string?> refusal)
     {
-        var configs = MirroredConfigs.Choose(topic.Configs);
+        var configs = MirroredConfigs.Of(topic);
         var request = new MirrorOpenRequest
         {
             Name = topic.ClusterName,

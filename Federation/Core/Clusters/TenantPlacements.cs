@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using static Federation.Core.Clusters.ClusterRules;
 using Decision = Kernel.Machines.Decision<Federation.Core.Homes.FederationRecord, Federation.Core.Homes.FederationReply>;
@@ -104,7 +105,21 @@ public static class TenantPlacements
         var (others, records) = (image.ClustersOf(lost.Region).Where(other => other.Name != lost.Name).ToList(), new List<FederationRecord>());
         foreach (var account in tenants)
         {
-            var why = image.TopicsOf(account.Id).Select(topic => WhyNotBackOnKafka(image, lost, topic)).FirstOrDefault(static reason => reason is not null);
+            var why = WhyNotBackOnKafka(image, lost, account.Id);
+            if (TakeOverRules.OfNewestCopy(image, lost, account) is { } copy)
+            {
+                if (why is null || copy.ClusterKind != ClusterKind.ApacheKafka)
+                {
+                    records.Add(copy);
+                    continue;
+                }
+
+                if (image.MoveOf(lost.Region, copy.Tenant)?.To == copy.Cluster)
+                {
+                    return Refuse(FederationError.Conflict, $"{copy.Cluster} has the copies of tenant {copy.Tenant}, but {why}");
+                }
+            }
+
             if (LeastLoaded(others.Where(other => why is null || other.Kind != ClusterKind.ApacheKafka)) is not { } cluster)
             {
                 return Refuse(
@@ -157,6 +172,10 @@ public static class TenantPlacements
         var cluster = image.ClusterOf(region, new(tenant));
         return ClusterRules.With(image, cluster with { Tenants = cluster.Tenants + change });
     }
+
+    /// <summary>Why Apache Kafka cannot take the tenant of a lost cluster; null if it can.</summary>
+    internal static string? WhyNotBackOnKafka(FederationImage image, FederatedCluster lost, TenantId tenant) =>
+        image.TopicsOf(tenant).Select(topic => WhyNotBackOnKafka(image, lost, topic)).FirstOrDefault(static why => why is not null);
 
     private static string? WhyNotBackOnKafka(FederationImage image, FederatedCluster lost, FederatedTopic topic) =>
         !topic.IsIn(lost.Region) ? null

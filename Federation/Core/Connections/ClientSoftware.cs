@@ -14,6 +14,10 @@ public sealed record ClientSoftware(string Name, string Version)
     /// </summary>
     public bool AcceptsAliases => Name is "apache-kafka-java" or "sarama";
 
+    /// <summary>Whether the client is librdkafka or is built on it. Such libraries say so in their name or their version.</summary>
+    internal bool IsLibrdkafka => Name.StartsWith("confluent-kafka-", StringComparison.Ordinal)
+        || Name.Contains("rdkafka", StringComparison.Ordinal) || Version.Contains("rdkafka", StringComparison.Ordinal);
+
     /// <summary>
     /// Whether the client, with its default settings, has to be restarted when all brokers that it knows are lost. Otherwise it connects to its bootstrap servers
     /// again. Null: not known.

@@ -46,6 +46,11 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "replica-diverged",
         Severity.Critical,
         "Stop the broker, move these partitions' folders out of logs in its data folder, and start it again. Keep the folders: they may have the only copy of the records.");
+    public static readonly FindingKind RecordsKept = new(
+        "records-kept",
+        Severity.Warning,
+        "Read the folder's files with `kafka-dump-log.sh --print-data-log --files`, and produce the records again if you need them. "
+        + "Then move the folder out of the data folder.");
     public static readonly FindingKind RemoteStoreFailing = new(
         "remote-store-failing",
         Severity.Critical,
@@ -131,6 +136,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "tenant-move-stuck", Severity.Warning, "Remove the cause. The work then continues by itself. `fed tenant move --cancel` leaves the tenant where it is.");
     public static readonly FindingKind OldCopyInUse = new(
         "old-copy-in-use", Severity.Critical, "Connect the client to the gateways, and save what it has written to the old cluster. Then run `fed tenant clean-up --accept-loss`.");
+    public static readonly FindingKind TenantRecordsElsewhere = new(
+        "tenant-records-elsewhere",
+        Severity.Critical,
+        "Start the tenant's cluster with the disks that had the records, or continue on the other one with `fed tenant move --take-over`.");
     public static readonly FindingKind QuotaServiceDown = new("quota-service-down", Severity.Warning, "Remove the cause. The process tries to start the quota service every 10 seconds.");
     public static readonly FindingKind QuotaStoreDown = new("quota-store-down", Severity.Warning, "Start the region's Redis or Garnet server, or repair the network to it.");
     public static readonly FindingKind StorageNotMeasured = new(

@@ -33,6 +33,9 @@ public sealed record FederatedTopic(
     /// <summary>Whether a region is the home or has a mirror.</summary>
     public bool IsIn(RegionId region) => Home == region || Mirrors.Contains(region);
 
+    /// <summary>Those of the home's <see cref="Protocol.Wire.HomeDefaults"/> that are not standard; null if they are not known.</summary>
+    public ImmutableSortedDictionary<string, string>? Defaults { get; init; }
+
     /// <summary>The mirrors that were removed and not added again.</summary>
     public ImmutableArray<FormerMirror> FormerMirrors { get; init; } = [];
 

@@ -3,5 +3,10 @@ namespace Federation.Core.Homes;
 public abstract partial record FederationCommand
 {
     /// <summary>Reports the topic settings on the home's cluster, where operators change them. Ignored if another region is the home by now.</summary>
-    public sealed record NoteSettings(string Tenant, string Name, string Home, IReadOnlyDictionary<string, string> Configs) : FederationCommand;
+    public sealed record NoteSettings(string Tenant, string Name, string Home, IReadOnlyDictionary<string, string> Configs)
+        : FederationCommand
+    {
+        /// <summary>See <see cref="FederatedTopic.Defaults"/>; null if they were not read.</summary>
+        public IReadOnlyDictionary<string, string>? Defaults { get; init; }
+    }
 }

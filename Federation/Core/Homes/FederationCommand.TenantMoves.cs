@@ -19,6 +19,9 @@ public abstract partial record FederationCommand
     /// <param name="AcceptsLoss">Also if clients have used it since.</param>
     public sealed record DeleteOldCopy(string Tenant, string Cluster, bool AcceptsLoss) : OfTenantMove(Tenant);
 
+    /// <summary>Gives the tenant a cluster that has topics of it, as they are. Nothing is copied or deleted.</summary>
+    public sealed record TakeOverCopy(string Tenant, string Cluster, ClusterKind ClusterKind) : OfTenantMove(Tenant);
+
     /// <summary>A region reports a step. It counts only once, so the ledger need not remember the command.</summary>
     public abstract record OfTenantMoveStep(string Tenant, RegionId Region) : OfTenantMove(Tenant);
 

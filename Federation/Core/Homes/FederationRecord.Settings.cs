@@ -3,5 +3,10 @@ namespace Federation.Core.Homes;
 public abstract partial record FederationRecord
 {
     /// <summary>The settings of a topic changed in its home.</summary>
-    public sealed record SettingsChanged(string Tenant, string Name, IReadOnlyDictionary<string, string> Configs) : FederationRecord;
+    public sealed record SettingsChanged(string Tenant, string Name, IReadOnlyDictionary<string, string> Configs)
+        : FederationRecord
+    {
+        /// <summary>See <see cref="FederatedTopic.Defaults"/>; null if they were not read.</summary>
+        public IReadOnlyDictionary<string, string>? Defaults { get; init; }
+    }
 }

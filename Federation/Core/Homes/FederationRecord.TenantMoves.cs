@@ -13,6 +13,7 @@ public abstract partial record FederationRecord
     [JsonDerivedType(typeof(TenantMoveEnded), "ended")]
     [JsonDerivedType(typeof(OldCopyGivenUp), "oldCopyGivenUp")]
     [JsonDerivedType(typeof(OldCopyDeleted), "oldCopyDeleted")]
+    [JsonDerivedType(typeof(CopyTakenOver), "copyTakenOver")]
     public abstract record OfTenantMove(string Tenant, string Region) : FederationRecord;
 
     /// <summary>A tenant is moving from its cluster to another one.</summary>
@@ -27,6 +28,10 @@ public abstract partial record FederationRecord
 
     /// <summary>The move is complete, or its cancellation is.</summary>
     public sealed record TenantMoveEnded(string Tenant, string Region) : OfTenantMove(Tenant, Region);
+
+    /// <summary>The tenant is on this cluster, and continues with the topics that it has there.</summary>
+    public sealed record CopyTakenOver(string Tenant, string Region, string Cluster, ClusterKind ClusterKind)
+        : OfTenantMove(Tenant, Region);
 
     /// <summary>The region has to delete an old copy.</summary>
     public sealed record OldCopyGivenUp(string Tenant, string Region, long Number, bool AcceptsLoss) : OfTenantMove(Tenant, Region);

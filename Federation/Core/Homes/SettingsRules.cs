@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Kernel.Ids;
 using Kernel.Machines;
+using Protocol.Wire;
 
 namespace Federation.Core.Homes;
 
@@ -14,16 +15,40 @@ internal static class SettingsRules
             return new([], FederationReply.Refused(FederationError.NotFound, $"tenant {note.Tenant} has no federated topic {note.Name}"));
         }
 
-        var configs = note.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal);
+        var changed = new FederationRecord.SettingsChanged(note.Tenant, note.Name, Sorted(note.Configs)) { Defaults = note.Defaults };
 
         // A new home on Apache Kafka still has the settings of a mirror, and gets its own from the ledger.
-        return topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home)) || configs.SequenceEqual(topic.Configs)
+        var isIgnored = topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home));
+        return isIgnored || !IsNews(topic, note)
             ? new([], new FederationReply(FederationError.None, Topic: topic))
-            : new([new FederationRecord.SettingsChanged(note.Tenant, note.Name, configs)], new FederationReply(FederationError.None, Topic: topic with { Configs = configs }));
+            : new([changed], new FederationReply(FederationError.None, Topic: Apply(topic, changed)));
     }
+
+    /// <summary>The command that reports what <see cref="HomeDefaults.Read"/> has found in the topic's home.</summary>
+    public static FederationCommand.NoteSettings Note(FederatedTopic topic, ImmutableSortedDictionary<string, string> settings) =>
+        new(topic.Tenant.Name, topic.Name, topic.Home.Name, HomeDefaults.Without(settings))
+        {
+            Defaults = Sorted(HomeDefaults.In(settings).Except(HomeDefaults.Standard)),
+        };
+
+    /// <summary>Whether the ledger lacks something that the command reports.</summary>
+    public static bool IsNews(FederatedTopic topic, FederationCommand.NoteSettings note) =>
+        !Sorted(note.Configs).SequenceEqual(topic.Configs)
+        || (note.Defaults is { } defaults && topic.Defaults?.SequenceEqual(Sorted(defaults)) != true);
 
     public static FederationImage Apply(FederationImage image, FederationRecord.SettingsChanged changed) =>
         image.Topics.TryGetValue(QualifiedName.Of(changed.Tenant, changed.Name), out var topic)
-            ? image.WithTopic(topic with { Configs = changed.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal) })
+            ? image.WithTopic(Apply(topic, changed))
             : image;
+
+    private static FederatedTopic Apply(FederatedTopic topic, FederationRecord.SettingsChanged changed)
+    {
+        // While the topic had a setting of its own, the cluster did not show the default.
+        var revealsDefault = topic.Configs.Keys.Except(changed.Configs.Keys).Any(HomeDefaults.Standard.ContainsKey);
+        var known = revealsDefault ? null : topic.Defaults;
+        return topic with { Configs = Sorted(changed.Configs), Defaults = changed.Defaults is { } read ? Sorted(read) : known };
+    }
+
+    private static ImmutableSortedDictionary<string, string> Sorted(IEnumerable<KeyValuePair<string, string>> settings) =>
+        settings.ToImmutableSortedDictionary(StringComparer.Ordinal);
 }

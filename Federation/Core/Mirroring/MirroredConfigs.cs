@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Protocol.Wire;
 
 namespace Federation.Core.Mirroring;
 
@@ -16,4 +18,9 @@ public static class MirroredConfigs
 
     /// <summary>The settings that the copy is opened with.</summary>
     public static ImmutableSortedDictionary<string, string> Choose(ImmutableSortedDictionary<string, string> source) => source.RemoveRange(Local);
+
+    /// <summary>The settings of a replica that is opened without the home: the ledger's, with the home's defaults if it has them.</summary>
+    internal static ImmutableSortedDictionary<string, string> Of(FederatedTopic topic) => topic.Defaults is { } defaults
+        ? HomeDefaults.With(Choose(topic.Configs), HomeDefaults.Standard.SetItems(defaults).RemoveRange(topic.Configs.Keys))
+        : Choose(topic.Configs);
 }

@@ -63,7 +63,7 @@ public sealed record SourceProgress(Guid TopicId, long AckedEnd, long SinceMs);
 
 /// <summary>A topic as the source's cluster knows it.</summary>
 /// <param name="Leaders">Broker of each partition, by index; -1 for none.</param>
-/// <param name="Configs">Settings of the topic itself; null when the cluster did not say.</param>
+/// <param name="Configs">The topic's settings, with its <see cref="HomeDefaults"/>; null when the cluster did not say.</param>
 public sealed record ResolvedTopic(string Name, ErrorCode Error, Guid Id, ImmutableArray<int> Leaders, ImmutableSortedDictionary<string, string>? Configs);
 
 /// <summary>What a fetch found in a partition.</summary>

@@ -30,7 +30,9 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
         : _equalTo + ((DiffersFrom - _equalTo) / 2);
 
     /// <summary>Whether the topic's logs are compacted.</summary>
-    public static bool IsCompacted(FederatedTopic topic) => topic.Configs.GetValueOrDefault("cleanup.policy")?.Contains("compact", StringComparison.Ordinal) == true;
+    public static bool IsCompacted(FederatedTopic topic) =>
+        (topic.Configs.GetValueOrDefault("cleanup.policy") ?? topic.Defaults?.GetValueOrDefault("cleanup.policy") ?? "")
+            .Contains("compact", StringComparison.Ordinal);
 
     /// <summary>Compares what both logs have at <see cref="Next"/>. Throws <see cref="IOException"/> if the replica has no batch there.</summary>
     /// <param name="own">At least the batch with the offset. If it was deleted: no batches, and the offset at which the log starts.</param>

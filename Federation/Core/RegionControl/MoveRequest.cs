@@ -78,6 +78,11 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             units.ForEach(static unit => unit[0].Refusal = unit.Find(static move => move.Refusal is not null)?.Refusal);
         }
 
+        if (!IsFailover)
+        {
+            yield return All.One(Settings.TravelCheck.Refuse(machine, MoveReadiness.ToCheck(_moves), AcceptsWait));
+        }
+
         yield return new All(Begun().Select(move => move.Decide(
             new FederationCommand.MoveTopic(move.Topic.Tenant.Name, move.Topic.Name, move.To) { Transactions = Transactions })));
         yield return All.One(IsFailover ? WaitForOldHome() : Wait(WaitLimit, stepLimit: null));

@@ -38,8 +38,7 @@ internal sealed record SampledTopic(string Name, Guid Id, int Replicas, SampledL
 internal sealed class ClusterTopics(TenantId tenant, string cluster, ClusterKind kind)
 {
     /// <summary>With other defaults for these settings, the target would remove records sooner, or treat writes in another way.</summary>
-    public static readonly ImmutableArray<string> KeptDefaults =
-        ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.message.bytes", KafkaSettings.TimestampType];
+    public static readonly ImmutableArray<string> KeptDefaults = [.. HomeDefaults.Standard.Keys];
 
     private const short MetadataVersion = 12;
     private const short DescribeVersion = 4;
@@ -49,6 +48,19 @@ internal sealed class ClusterTopics(TenantId tenant, string cluster, ClusterKind
     public SortedDictionary<string, SampledTopic> Topics { get; } = new(StringComparer.Ordinal);
 
     public int Brokers { get; private set; }
+
+    /// <summary>The procedure that reads a cluster whose kind is not known. Fails if a partition has no leader.</summary>
+    public static IEnumerable<RegionCall> ReadComplete(TenantId tenant, string cluster, Action<ClusterTopics> result)
+    {
+        var kind = new ReadKind { Cluster = cluster };
+        yield return kind;
+        var topics = new ClusterTopics(tenant, cluster, kind.Result);
+        yield return topics.Read();
+        topics.RequireLeaders();
+        result(topics);
+    }
+
+    public ClusterKind Kind => kind;
 
     public All Read(bool withSettings = false) => All.One(ReadAll(withSettings)) with { Cluster = cluster };
 

@@ -2,6 +2,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Consumers;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
 using static Federation.Core.TenantMoves.TenantCall;
@@ -15,9 +16,6 @@ namespace Federation.Core.TenantMoves;
 internal sealed class GroupCopies(MoveRun run)
 {
     private const int GroupsAtOnce = 8;
-
-    // The settings that the target has refused.
-    private readonly HashSet<(string Group, string Setting, string? Value)> _refused = [];
 
     /// <summary>
     /// Whether a higher sum of a group's offsets shows a commit on this cluster. Links import commits for mirrored topics, and brokers themselves advance share groups.
@@ -59,11 +57,21 @@ internal sealed class GroupCopies(MoveRun run)
         yield return All.Calls([source, target]);
         var changes = source.Result.Concat(target.Result).SelectMany(static group => group.Value.Keys.Select(setting => (Group: group.Key, Setting: setting))).Distinct()
             .Select(one => (one.Group, one.Setting, Value: source.Result.GetValueOrDefault(one.Group)?.GetValueOrDefault(one.Setting)))
-            .Where(one => target.Result.GetValueOrDefault(one.Group)?.GetValueOrDefault(one.Setting) != one.Value && !_refused.Contains(one)).ToList();
-
-        // A setting can be illegal until the group has another one, such as a session timeout below the heartbeat interval.
-        yield return new All(changes.GroupBy(static change => change.Group).Select(group => Alter([.. group])), GroupsAtOnce) { Cluster = run.To };
+            .Where(one => target.Result.GetValueOrDefault(one.Group)?.GetValueOrDefault(one.Setting) != one.Value).ToList();
+        foreach (var group in changes.GroupBy(static change => change.Group, static change => (change.Setting, change.Value)))
+        {
+            string? refusal = null;
+            var alter = GroupSettings.Alter(group.Key, group, validateOnly: false, why => refusal = why);
+            yield return All.One(alter) with { Cluster = run.To };
+            if (refusal is not null)
+            {
+                yield return new Fail(WhyNotCopied(run.To, group.Key, refusal));
+            }
+        }
     }
+
+    public static string WhyNotCopied(string cluster, string group, string refusal) =>
+        $"{cluster} does not accept the settings of group {group}. Change or delete them: {refusal}";
 
     /// <summary>Deletes the groups whose offsets are all for the move's copies.</summary>
     public IEnumerable<RegionCall> DeleteAll()
@@ -75,26 +83,4 @@ internal sealed class GroupCopies(MoveRun run)
 
     private static bool IsStored(GroupSample? copy, TopicPartition partition, SampledOffset wanted) => copy is not null && copy.Offsets.TryGetValue(partition, out var stored)
         && stored.Offset == wanted.Offset && ImportedCommits.Read(stored.Metadata ?? "").Metadata == ImportedCommits.Read(wanted.Metadata ?? "").Metadata;
-
-    private IEnumerable<RegionCall> Alter(List<(string Group, string Setting, string? Value)> changes)
-    {
-        while (true)
-        {
-            var calls = changes.ConvertAll(static change => new AlterGroup(change.Group, change.Setting, change.Value));
-            foreach (var call in calls)
-            {
-                yield return call;
-            }
-
-            var refused = changes.Where((_, i) => calls[i].Result is not null).ToList();
-            if (refused.Count == changes.Count)
-            {
-                _refused.UnionWith(refused);
-                yield return All.Calls(calls.Select(call => new Log($"group {call.Group} does not get {call.Setting} on {run.To}: {call.Result}", IsWarning: true)));
-                yield break;
-            }
-
-            changes = refused;
-        }
-    }
 }

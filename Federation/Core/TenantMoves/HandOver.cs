@@ -15,7 +15,7 @@ namespace Federation.Core.TenantMoves;
 internal sealed class HandOver(MoveRun run, TopicCopies topics, GroupCopies groups)
 {
     /// <summary>How much higher than the source's the first leader epochs are that clients see of the target. The source may have elections until the switch.</summary>
-    private const int SpareEpochs = 1_024;
+    public const int SpareEpochs = 1_024;
 
     // The producer ids that gateways give out have one of these bits.
     private const int FirstMarkBit = 60;

@@ -4,9 +4,11 @@ using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
 using Federation.Core.RegionControl;
+using Federation.Core.Settings;
 using Kernel;
 using Kernel.Ids;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 using static Federation.Core.RegionControl.RegionCall;
 using static Federation.Core.TenantMoves.TenantCall;
 
@@ -57,8 +59,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         new([new(QualifiedName.Of(tenant, "__federation_move"), 1, ImmutableDictionary<string, string>.Empty)]) { Cluster = cluster };
 
     /// <summary>The source's defaults that topics get as their own settings, because the target has other ones.</summary>
-    internal static ImmutableSortedDictionary<string, string> DefaultsToKeep(ClusterTopics source, TopicTrial target) => source.Topics.Values.SelectMany(static topic => topic.Defaults)
-        .DistinctBy(static setting => setting.Key).Where(setting => target.Settings.GetValueOrDefault(setting.Key) != setting.Value).ToImmutableSortedDictionary(StringComparer.Ordinal);
+    internal static ImmutableSortedDictionary<string, string> DefaultsToKeep(SampledTopic topic, TopicTrial target) =>
+        topic.Defaults.Except(target.Settings).ToImmutableSortedDictionary(StringComparer.Ordinal);
 
     internal static string Named(IEnumerable<string> names) => names.Take(MaxNamed + 1).ToList() is var some && some.Count > MaxNamed
         ? $"{string.Join(", ", some.Take(MaxNamed))}, …" : string.Join(", ", some);
@@ -79,7 +81,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         .Select(tried => $"{cluster} does not accept {tried.First.Key}={tried.First.Value}, and might delete records that are kept now. "
             + $"Give the topics a value that it accepts: {tried.Second.Message ?? $"{tried.Second.Error}"}").FirstOrDefault();
 
-    private static bool KeepsRecords(string setting) => setting is "cleanup.policy" or "retention.ms" or "retention.bytes";
+    private static bool KeepsRecords(string setting) =>
+        HomeDefaults.Standard.ContainsKey(setting) && !KafkaSettings.IsReplacedInMirrors(setting);
 
     private string? WhyNotCopied(ClusterTopics source, ClusterTopics target, ClusterKind kind)
     {
@@ -121,8 +124,9 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         var leftOut = settings.Where((_, i) => single.Result[i].Error != ErrorCode.None).Select(static setting => setting.Key).Distinct().ToList();
         Note(gets > 0 && gets < had, $"topics get {gets} replica(s) on {to}, and have up to {had} on {From}");
         Note(leftOut.Count > 0, $"{to} may not accept these settings of topics, which are then left out: {string.Join(", ", leftOut)}");
-        var kept = DefaultsToKeep(source, defaults.Result[0]);
-        Note(!kept.IsEmpty, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept.Select(static setting => $"{setting.Key}={setting.Value}"))}");
+        var kept = topics.SelectMany(topic => DefaultsToKeep(topic, defaults.Result[0])).Select(static one => $"{one.Key}={one.Value}")
+            .Distinct().ToList();
+        Note(kept.Count > 0, $"{to} has other defaults, so topics get these as their own settings: {string.Join(", ", kept)}");
     }
 
     private IEnumerable<RegionCall> CheckDisks()
@@ -144,11 +148,13 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     {
         var read = new ReadGroupSettings(tenant) { Cluster = From };
         yield return read;
-        var tries = read.Result.SelectMany(group => group.Value.Select(setting => new AlterGroup(group.Key, setting.Key, setting.Value, ValidateOnly: true) { Cluster = to }))
-            .DistinctBy(static alter => (alter.Setting, alter.NewValue)).ToList();
-        yield return All.Calls(tries);
-        var refused = tries.Where(static alter => alter.Result is not null).Select(static alter => $"{alter.Setting}={alter.NewValue}").ToList();
-        Note(refused.Count > 0, $"{to} may not accept these settings of groups, which are then left out: {Named(refused)}");
+        foreach (var (group, settings) in read.Result.DistinctBy(static group => string.Join(' ', group.Value)))
+        {
+            // The target does not have the dead-letter topic yet. An empty name shows whether it knows the setting.
+            var tried = settings.Select(static one => (one.Key, (string?)(one.Key == DeadLetter.TopicSetting ? "" : one.Value)));
+            var alter = GroupSettings.Alter(group, tried, validateOnly: true, why => _refusal ??= GroupCopies.WhyNotCopied(to, group, why));
+            yield return All.One(alter) with { Cluster = to };
+        }
     }
 
     private IEnumerable<RegionCall> CheckGaps(ClusterTopics source, bool hasTransactions)

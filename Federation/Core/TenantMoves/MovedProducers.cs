@@ -1,3 +1,4 @@
+using Federation.Core.Connections;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -31,6 +32,25 @@ public static class MovedProducers
             (new InitProducerIdResponse { ProducerId = arrival.Ids[name].ProducerId, ProducerEpoch = arrival.Ids[name].Epoch }, ErrorCode.None),
         EndTxnRequest end => Decide(arrival, end, version),
         _ => null,
+    };
+
+    /// <summary>
+    /// The same for a known client. After an error from AddOffsetsToTxn, librdkafka neither asks for a new id nor sends EndTxn. So it gets
+    /// the error one request later. It then sends an abort, and asks for a new id if that fails too. Other clients would end there.
+    /// </summary>
+    public static (IWireMessage? Answer, ErrorCode Error)? Decide(
+        Arrival arrival, IWireMessage request, short version, ClientSoftware client) => request switch
+    {
+        _ when arrival.Ids.IsEmpty || !client.IsLibrdkafka => Decide(arrival, request, version),
+        AddOffsetsToTxnRequest add when Find(arrival, add.TransactionalId, add.ProducerId, add.ProducerEpoch) is not null =>
+            (new AddOffsetsToTxnResponse(), ErrorCode.None),
+        TxnOffsetCommitRequest commit when version < FirstAbortableCommit
+            && Find(arrival, commit.TransactionalId, commit.ProducerId, commit.ProducerEpoch) is not null =>
+            (null, ErrorCode.UnknownProducerId),
+        EndTxnRequest { Committed: false } abort when version < FirstEndWithId
+            && Find(arrival, abort.TransactionalId, abort.ProducerId, abort.ProducerEpoch) is not null =>
+            (null, ErrorCode.UnknownProducerId),
+        _ => Decide(arrival, request, version),
     };
 
     private static (IWireMessage? Answer, ErrorCode Error)? Decide(Arrival arrival, EndTxnRequest end, short version)

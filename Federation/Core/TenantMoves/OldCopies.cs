@@ -12,11 +12,15 @@ namespace Federation.Core.TenantMoves;
 /// <summary>What is wrong with an old copy. It is sent to other regions as JSON.</summary>
 /// <param name="Number">See <see cref="OldCopy.Number"/>.</param>
 /// <param name="IsInUse">Clients have used it since the switch. Otherwise it cannot be checked or deleted now.</param>
-public sealed record OldCopyProblem(string Tenant, long Number, bool IsInUse, string Text);
+public sealed record OldCopyProblem(string Tenant, long Number, bool IsInUse, string Text)
+{
+    /// <summary>It has records that the tenant's present cluster has lost.</summary>
+    public bool IsLastCopy { get; init; }
+}
 
 /// <summary>
 /// Procedures that watch what moves have left on a region's clusters, and delete it when the ledger says so. They delete only the topics that were copied, by their ids, and only
-/// if no client has used them since.
+/// if no client has used them since, and the tenant's cluster has their records. A copy on that very cluster is taken over instead.
 /// </summary>
 public sealed class OldCopies
 {
@@ -91,19 +95,33 @@ public sealed class OldCopies
         var (fenced, pause) = (new HashSet<Guid>(), RetryAfter);
         while (Find() is { } old)
         {
-            string? use = null;
-            var check = All.One(Check(tenant, old, fenced, why => use = why)) with { Cluster = old.Cluster, MayFail = true };
+            var (use, last) = ((string?)null, new LastCopy(_machine, tenant, old.Cluster, old.Topics, old));
+            var isOwn = _machine.Image.PlacementOf(_machine.Region, tenant.Name) == old.Cluster;
+            var work = isOwn ? TakeOver.Complete(_machine, tenant, old) : Check(tenant, old, last, fenced, why => use = why);
+            var check = All.One(work) with { Cluster = old.Cluster, MayFail = true };
             yield return check;
 
             // A cluster that is only kept may have been switched off.
-            var text = use ?? (old.IsGivenUp && check.Failure is { } failure ? $"the old copy of tenant {tenant} on {old.Cluster} is not deleted yet: {failure.Message}" : null);
+            var stuck = (old.IsGivenUp || isOwn) && check.Failure is { } failure
+                ? $"the old copy of tenant {tenant} on {old.Cluster} is not {(isOwn ? "taken over" : "deleted")} yet: {failure.Message}"
+                : null;
+            var text = last.WhyKept ?? use ?? stuck;
             var known = _problems.GetValueOrDefault(number);
             if (text is not null && known?.IsInUse != (use is not null))
             {
                 yield return new Log(text, IsWarning: true);
             }
 
-            _problems = text is not null ? _problems.SetItem(number, new(tenant.Name, number, use is not null, text)) : check.Failure is null ? _problems.Remove(number) : _problems;
+            if (text is not null)
+            {
+                var problem = new OldCopyProblem(tenant.Name, number, use is not null, text) { IsLastCopy = last.WhyKept is not null };
+                _problems = _problems.SetItem(number, problem);
+            }
+            else if (check.Failure is null)
+            {
+                _problems = _problems.Remove(number);
+            }
+
             yield return new Pause(pause) { Until = _ => !ReferenceEquals(Find(), old) };
             pause = old.IsGivenUp && use is null ? RetryAfter : 2 * pause < LongestPause ? 2 * pause : LongestPause;
         }
@@ -112,8 +130,10 @@ public sealed class OldCopies
         _running.Remove(number);
     }
 
-    private IEnumerable<RegionCall> Check(TenantId tenant, OldCopy old, HashSet<Guid> fenced, Action<string> inUse)
+    private IEnumerable<RegionCall> Check(TenantId tenant, OldCopy old, LastCopy last, HashSet<Guid> fenced, Action<string> inUse)
     {
+        bool IsCurrent() => _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.Contains(old) == true;
+
         // Federation's brokers then refuse writes, so nothing is acknowledged between the comparison and the deletion.
         yield return new All(old.Topics.Values.Where(topic => old.Kind == ClusterKind.Federation && !topic.IsMirror && !fenced.Contains(topic.SourceId)).Select(topic => Fence(topic, fenced)), AtOnce);
 
@@ -123,6 +143,13 @@ public sealed class OldCopies
         var (present, groups) = (new ClusterTopics(tenant, old.Cluster, old.Kind), new ReadGroups(tenant));
         yield return All.Calls([present.Read(), groups]);
         present.RequireLeaders();
+        var copies = present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name)?.SourceId == topic.Id).ToList();
+        yield return All.One(last.Check(present, copies));
+        if (last.WhyKept is not null)
+        {
+            yield break;
+        }
+
         var left = groups.Result.Where(group => IsLeft(group, old, present)).ToList();
         var readers = left.Where(group => GroupCopies.CommitsHere(group, _machine.Image)
             && (old.Groups.TryGetValue(group.Name, out var sum) ? GroupCopies.SumOf(group) > sum : group.Members.Count > 0)).Select(static group => group.Name).ToList();
@@ -133,15 +160,16 @@ public sealed class OldCopies
         {
             inUse(use);
         }
-        else if (old.IsGivenUp && _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.Contains(old) == true)
+        else if (old.IsGivenUp && IsCurrent())
         {
             yield return All.Calls(processes.Result.Count == 0 ? []
                 : [new Fail($"{string.Join(", ", processes.Result)} does not follow the control ledger: start it, or run `fed region forget {_machine.Region} NODE` if it will not return")]);
 
             // Topics come last: Apache Kafka needs half a minute to fail the deletion of a share group whose topic has just been deleted.
             yield return new All(left.Select(group => new[] { new DeleteGroup(group) { MayFail = old.AcceptsLoss } }), AtOnce);
-            yield return new All(present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name)?.SourceId == topic.Id).Select(topic => Delete(old.Cluster, topic)), AtOnce);
-            yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, _machine.Region, old.Number));
+            yield return new All(copies.TakeWhile(_ => IsCurrent()).Select(topic => Delete(old.Cluster, topic)), AtOnce);
+            yield return IsCurrent() ? new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, _machine.Region, old.Number))
+                : new Fail("the control ledger has changed meanwhile");
             yield return new Log($"the old copy of tenant {tenant} on {old.Cluster} is deleted: {old.Topics.Count} topic(s)");
         }
     }

@@ -57,6 +57,10 @@ public static class TenantMoveRules
             _ => Accept(new FederationRecord.TenantMoveAdvanced(cancel.Tenant, cancel.Region.Name, Cancelling, now.WallMs, 0, Reason: null)),
         },
         FederationCommand.AdvanceTenantMove advance => Advance(image, advance, now),
+        FederationCommand.TakeOverCopy take => TakeOverRules.Decide(image, take),
+        FederationCommand.DeleteOldCopy(var tenant, var name, _) when image.FindCluster(name) is { } own
+            && image.PlacementOf(own.Region, tenant) == name && image.OldCopyOn(own, tenant) is not null =>
+            Refuse(FederationError.Conflict, $"tenant {tenant} is on cluster {name}, and uses these topics"),
         FederationCommand.DeleteOldCopy delete => image.FindCluster(delete.Cluster) is not { } cluster ? Refuse(FederationError.NotFound, Unknown(image, delete.Cluster))
             : image.OldCopyOn(cluster, delete.Tenant) is not { } old ? Refuse(FederationError.NotFound, $"tenant {delete.Tenant} has left nothing on cluster {cluster.Name}")
             : Accept(new FederationRecord.OldCopyGivenUp(delete.Tenant, cluster.Region.Name, old.Number, delete.AcceptsLoss)),
@@ -83,12 +87,13 @@ public static class TenantMoveRules
             {
                 OldCopies = [.. known.OldCopies.Select(copy => copy.Number == given.Number ? copy with { IsGivenUp = true, AcceptsLoss = given.AcceptsLoss } : copy)],
             }),
+            (FederationRecord.CopyTakenOver taken, _) => TakeOverRules.Apply(image, known, taken),
             (FederationRecord.OldCopyDeleted deleted, _) => With(image, known with { OldCopies = known.OldCopies.RemoveAll(copy => copy.Number == deleted.Number) }),
             _ => image,
         };
     }
 
-    /// <summary>Forgets what is on a cluster that was removed, or given back to its owner. If it was the source of a move, the copies on the target are deleted.</summary>
+    /// <summary>Forgets what is on a cluster that was removed, or given back to its owner. Its moves are cancelled.</summary>
     internal static FederationImage Without(FederationImage image, string cluster) => image.MovedTenants.Values.Aggregate(image, (before, known) =>
     {
         var rest = known with { OldCopies = known.OldCopies.RemoveAll(copy => copy.Cluster == cluster) };
@@ -203,6 +208,6 @@ public static class TenantMoveRules
 
     private static MovedTenant Ended(MovedTenant known, TenantMove move) => known with { Move = null, Last = WithoutNotes(move) };
 
-    private static FederationImage With(FederationImage image, MovedTenant known) =>
+    internal static FederationImage With(FederationImage image, MovedTenant known) =>
         image with { MovedTenants = image.MovedTenants.SetItem(MovedTenant.KeyOf(known.Region, known.Tenant.Name), known) };
 }

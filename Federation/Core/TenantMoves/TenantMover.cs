@@ -221,8 +221,7 @@ public sealed class TenantMover
         for (var round = 0; round < 2 && work.Run.Move.IsPrepared; round++)
         {
             yield return work.Run.Wait(round * RetryAfter);
-            yield return All.One(work.Groups.DeleteAll());
-            yield return All.One(work.Topics.DeleteAll());
+            yield return All.One(work.Topics.DeleteAll(work.Groups));
         }
 
         yield return work.Run.GoTo(null);

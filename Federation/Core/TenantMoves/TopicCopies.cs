@@ -21,7 +21,6 @@ internal sealed class TopicCopies(MoveRun run, long number)
     // The mirror looks at a topic's partitions and settings again when it gets another object for it.
     private Dictionary<string, (MovedTopic Entry, SampledTopic Sample, FederatedTopic Topic)> _copied = [];
     private List<FederatedTopic> _topics = [];
-    private ImmutableSortedDictionary<string, string> _defaults = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
     private TopicTrial? _trial;
 
     /// <summary>The mirror's progress at the last <see cref="Follow"/>.</summary>
@@ -42,7 +41,6 @@ internal sealed class TopicCopies(MoveRun run, long number)
             _trial = defaults.Result[0];
         }
 
-        _defaults = run.Bug == MoveBug.DefaultsNotKept ? _defaults : MovePlan.DefaultsToKeep(source, _trial);
         var wanted = source.Topics.Values.Select(EntryOf).OfType<MovedTopic>().ToDictionary(static topic => topic.Name, StringComparer.Ordinal);
         var outdated = run.Move.Topics.Values.Where(topic => wanted.TryGetValue(topic.Name, out var same)
             ? !same.IsSameAs(topic) || (topic.KafkaId is { } id && target.Topics.GetValueOrDefault(topic.Name)?.Id != id) : run.Bug != MoveBug.DeletedTopicKept).ToList();
@@ -51,7 +49,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
         {
             Choose(source, except: [.. outdated.Select(static topic => topic.Name)]);
             yield return All.One(Follow());
-            yield return Delete(unwanted);
+            yield return All.One(Delete(target, unwanted, first: []));
             yield return run.Note(MoveNotes.None with { RemovedTopics = [.. outdated.Select(static topic => topic.Name)] });
         }
 
@@ -78,12 +76,12 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     public StopCopying Stop() => new(Name);
 
-    /// <summary>Deletes all copies.</summary>
-    public IEnumerable<RegionCall> DeleteAll()
+    /// <summary>Deletes all copies, and before them, their groups.</summary>
+    public IEnumerable<RegionCall> DeleteAll(GroupCopies groups)
     {
         var target = run.Target();
         yield return target.Read();
-        yield return Delete([.. target.Topics.Values.Where(IsOwn)]);
+        yield return All.One(Delete(target, [.. target.Topics.Values.Where(IsOwn)], groups.DeleteAll()));
     }
 
     /// <summary>The procedure that deletes a copy.</summary>
@@ -117,7 +115,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
     /// <param name="target">With the topics' settings.</param>
     public All Settle(ClusterTopics target) => new All(_copied.Values.Where(static copy => !copy.Entry.IsMirror).Select(copy =>
     {
-        var topic = copy.Topic with { Configs = _defaults.SetItems(copy.Sample.Settings) };
+        var topic = copy.Topic with { Configs = DefaultsOf(copy.Sample).SetItems(copy.Sample.Settings) };
         return target.Topics[topic.ClusterName].Settings.SequenceEqual(topic.Configs) ? [] : Settle(topic);
     }), 2 * TopicsAtOnce) { Cluster = run.To };
 
@@ -148,10 +146,22 @@ internal sealed class TopicCopies(MoveRun run, long number)
     private bool IsOwn(SampledTopic copy) => !run.IsToKafka
         || (run.Move.Topics.TryGetValue(copy.Name, out var entry) && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
 
+    /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
+    private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) =>
+        run.Bug == MoveBug.DefaultsNotKept ? sample.Defaults.Clear() : MovePlan.DefaultsToKeep(sample, _trial!);
+
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
 
-    private All Delete(List<SampledTopic> copies) =>
-        new(copies.Select(copy => Delete(run.To, copy, isSure: !run.IsToKafka || run.Move.Topics.GetValueOrDefault(copy.Name)?.KafkaId is not null)), TopicsAtOnce);
+    /// <param name="first">Runs once it is known that the copies are not needed.</param>
+    private IEnumerable<RegionCall> Delete(ClusterTopics target, List<SampledTopic> copies, IEnumerable<RegionCall> first)
+    {
+        var last = new LastCopy(run.Machine, run.Tenant, run.To, run.Move.Topics);
+        yield return All.One(last.Check(target, copies));
+        yield return last.WhyKept is { } why ? new Fail(why) : All.One(first);
+        bool IsSure(SampledTopic copy) => run.Move.Topics.GetValueOrDefault(copy.Name)?.KafkaId is not null || !run.IsToKafka;
+
+        yield return new All(copies.Select(copy => Delete(run.To, copy, IsSure(copy))), TopicsAtOnce);
+    }
 
     private IEnumerable<RegionCall> Create(MovedTopic entry, SampledTopic sample)
     {
@@ -178,7 +188,8 @@ internal sealed class TopicCopies(MoveRun run, long number)
         {
             var sample = source.Topics[entry.Name];
             var isSame = _copied.TryGetValue(entry.Name, out var last) && last.Entry.IsSameAs(entry) && last.Entry.KafkaId == entry.KafkaId
-                && last.Sample.Logs.Length == sample.Logs.Length && last.Sample.Settings.SequenceEqual(sample.Settings) && last.Topic.Configs.SequenceEqual(_defaults);
+                && last.Sample.Logs.Length == sample.Logs.Length && last.Sample.Settings.SequenceEqual(sample.Settings)
+                && last.Topic.Configs.SequenceEqual(DefaultsOf(sample));
             copied[entry.Name] = (entry, sample, isSame ? last.Topic : TopicOf(entry, sample));
         }
 
@@ -190,7 +201,8 @@ internal sealed class TopicCopies(MoveRun run, long number)
     private FederatedTopic TopicOf(MovedTopic entry, SampledTopic sample)
     {
         var home = entry.IsMirror ? run.Machine.Image.Topics.GetValueOrDefault(entry.Name)?.Home ?? Region : Region;
-        var topic = new FederatedTopic(run.Tenant, QualifiedName.Parse(entry.Name).Name, sample.Logs.Length, home, [], entry.FencingEpoch, _defaults) { HomeId = entry.Id };
+        var (name, kept) = (QualifiedName.Parse(entry.Name).Name, DefaultsOf(sample));
+        var topic = new FederatedTopic(run.Tenant, name, sample.Logs.Length, home, [], entry.FencingEpoch, kept) { HomeId = entry.Id };
         topic = entry.SourceId == entry.Id ? topic : topic.WithKafkaReplica(new(Name), new(new(Name), entry.SourceId, IsFilling: false));
         return entry.KafkaId is { } id ? topic.WithKafkaReplica(Region, new(Region, id, IsFilling: false)) : topic;
     }

@@ -21,6 +21,7 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     private LogDigest? _home;
     private LogDigest? _mirrorBounds;
     private long _commonEnd;
+    private long _homeFrom;
     private bool _listsBatches;
     private bool _listsRecords;
     private long _laterFrom;
@@ -87,11 +88,18 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     /// <summary>Whether the comparison has reached its end without finding a difference.</summary>
     public bool IsEqual => _step == Step.Done && Difference is null && Failure is null;
 
+    /// <summary>The mirror's log start, if the last answer has shown that the home has records before it; otherwise null.</summary>
+    internal long? LaterMirrorStart { get; private set; }
+
+    /// <summary>Retention does not explain <see cref="LaterMirrorStart"/>.</summary>
+    internal void LacksStart() => End(new(DifferenceKind.MissingInMirror, From = _homeFrom));
+
     /// <summary>Takes the answer to <see cref="Request"/>.</summary>
     public void Take(LogDigest answer)
     {
         var request = Request ?? throw new InvalidOperationException("the comparison has ended");
         ReadBytes += answer.ReadBytes;
+        LaterMirrorStart = null;
         MayPause = false;
         if (_step == Step.MirrorBounds)
         {
@@ -130,7 +138,9 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
 
     private void TakeBounds(LogDigest home, LogDigest mirror)
     {
-        From = Math.Max(From, Math.Max(home.Start, mirror.Start));
+        _homeFrom = Math.Max(From, home.Start);
+        LaterMirrorStart = mirror.Start > _homeFrom ? mirror.Start : null;
+        From = Math.Max(_homeFrom, mirror.Start);
         To = Math.Max(From, Math.Min(To, mirror.End));
         Behind = Math.Max(0, home.End - Math.Max(mirror.End, home.Start));
         _commonEnd = Math.Min(To, home.End);

@@ -14,5 +14,11 @@ internal static class DeadLetterSettings
             ? (ErrorCode.InvalidConfig, $"The dead-letter topic must be one of tenant {r.Tenant.Names.Tenant}, and its name must begin with '{DeadLetter.TopicPrefix}'.")
         : r.Access?.May(AclOperation.Write, AclResource.Topic, topic) == false
             ? (ErrorCode.TopicAuthorizationFailed, r.Refusal = $"{r.Connection.AclPrincipal} needs an ACL that allows Write on the dead-letter topic.")
-        : null;
+        : WhyElsewhere(r.Tenant, topic);
+
+    private static (ErrorCode Error, string Reason)? WhyElsewhere(Tenant tenant, string topic) =>
+        tenant.HomeOfCopy(tenant.Names.TopicToCluster(topic)) is not { } home ? null : (
+            ErrorCode.InvalidConfig,
+            $"The dead-letter topic {topic} has its home in region {home}. "
+                + "The group needs one whose home is the region in which it reads.");
 }

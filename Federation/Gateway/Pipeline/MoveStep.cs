@@ -51,7 +51,8 @@ internal sealed class MoveStep(IRequestStep next) : IRequestStep
             // In this order: the record that ends the hold also changes the cluster.
             if (!connection.Moves.IsHeld && !connection.HasMoved())
             {
-                answer = MovedProducers.Decide(connection.Moves.Arrival, r.Message!, r.Version) is not (var own, var error) ? await next.RunAsync(r).ConfigureAwait(false)
+                var decided = MovedProducers.Decide(connection.Moves.Arrival, r.Message!, r.Version, connection.Software);
+                answer = decided is not (var own, var error) ? await next.RunAsync(r).ConfigureAwait(false)
                     : own is null ? r.Api.Refuse(r, error, "the tenant has moved to another cluster: abort the transaction, and continue")
                     : r.Write(own);
             }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Threading.Channels;
 using Federation.Core.Links;
 using Federation.Core.Mirroring;
@@ -174,7 +175,7 @@ internal sealed class LinkStream : IDisposable
 
                 return new MirrorInput.TopicDescribed(
                     _number, topic.Handle, new Guid(topic.TopicId.Span, bigEndian: true), (int)Math.Min(topic.PartitionCount, int.MaxValue),
-                    System.Collections.Immutable.ImmutableSortedDictionary.CreateRange(StringComparer.Ordinal, topic.Configs));
+                    HomeDefaults.With(topic.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal), topic.Defaults));
             case FromSource.BodyOneofCase.Error:
                 var error = message.Error;
                 return new MirrorInput.SourceRefused(

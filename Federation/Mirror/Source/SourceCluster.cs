@@ -18,7 +18,6 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
     : IAsyncDisposable
 {
     // DescribeConfigs: what was set for the topic itself.
-    private const sbyte DynamicTopicConfig = 1;
     private const sbyte TopicResource = 2;
 
     private readonly Lock _gate = new();
@@ -169,7 +168,7 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
         var answer = await _queries.AskAsync<DescribeConfigsRequest, DescribeConfigsResponse>(request, short.MaxValue, CancellationToken.None).ConfigureAwait(false);
         return answer.Results.Where(r => r.ErrorCode == 0).ToDictionary(
             r => r.ResourceName,
-            r => r.Configs.Where(c => c is { ConfigSource: DynamicTopicConfig, Value: not null, IsSensitive: false }).ToImmutableSortedDictionary(c => c.Name, c => c.Value!, StringComparer.Ordinal),
+            HomeDefaults.Read,
             StringComparer.Ordinal);
     }
 }

@@ -207,7 +207,8 @@ internal sealed class SourceLoop : IAsyncDisposable
                     TopicId = ByteString.CopyFrom(topic.TopicId.ToByteArray(bigEndian: true)),
                     PartitionCount = (uint)topic.PartitionCount,
                 };
-                info.Configs.Add(topic.Configs);
+                info.Configs.Add(HomeDefaults.Without(topic.Configs));
+                info.Defaults.Add(HomeDefaults.In(topic.Configs));
                 Send(new() { Topic = info });
                 break;
             case SourceEffect.SendRefusal refusal:

@@ -148,6 +148,7 @@ internal sealed class ClusterPart : IRegionPart
         BrokerProblemKind.DeadLetters => FindingKind.DeadLettersBlocked.About(FindingSubject.Topic(problem.Topic!), problem.Text),
         BrokerProblemKind.Metadata => FindingKind.BrokerMetadata.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.Diverged => FindingKind.ReplicaDiverged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}: {problem.Text}"),
+        BrokerProblemKind.KeptRecords => FindingKind.RecordsKept.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.RemoteStore => FindingKind.RemoteStoreFailing.About(FindingSubject.Broker(broker), $"broker {broker}: {problem.Text}"),
         BrokerProblemKind.RemoteVersions => FindingKind.BucketKeepsDeleted.About(FindingSubject.OwnRegion, problem.Text),
         BrokerProblemKind.RemoteLog => FindingKind.RemoteLogDamaged.About(FindingSubject.Topic(problem.Topic!), $"broker {broker}, {problem.Topic}, {problem.Text}"),

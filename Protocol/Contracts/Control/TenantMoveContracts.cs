@@ -15,6 +15,9 @@ public sealed record MoveTenantBody
     /// <summary>Only check both clusters.</summary>
     public bool DryRun { get; init; }
 
+    /// <summary>Continue with the topics that the cluster has of the tenant, and copy and delete nothing.</summary>
+    public bool? TakeOver { get; init; }
+
     /// <summary>First delete the old copy that an earlier move has left on the target.</summary>
     public bool Replace { get; init; }
 
@@ -60,7 +63,7 @@ public sealed record TenantMoveResource(string Tenant, string Region, string Fro
 }
 
 /// <summary>The topics and groups that a tenant has left on a cluster.</summary>
-/// <param name="State">kept, deleting, or in-use if clients have used it since the switch.</param>
+/// <param name="State">kept, deleting, in-use if clients have used it since, or last-copy if the tenant's cluster lacks records.</param>
 public sealed record OldCopyResource(string Tenant, string Region, string Cluster, int Topics, string State)
 {
     public string? Problem { get; init; }

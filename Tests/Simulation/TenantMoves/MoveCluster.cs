@@ -166,6 +166,7 @@ internal sealed class MoveCluster : SimulatedProcess, IKafkaSender<object>
 
     private object Read(RegionCall call) => call switch
     {
+        RegionCall.ReadKind => Kind,
         TenantCall.ReadGroupSettings => new Dictionary<string, ImmutableSortedDictionary<string, string>>(),
         TenantCall.ReadTransactions => Transaction is null ? [] : new[] { Transaction },
         TenantCall.InitProducer init => Init(init.TransactionalId),

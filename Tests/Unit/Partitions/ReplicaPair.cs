@@ -42,6 +42,11 @@ internal sealed class ReplicaPair : IAsyncDisposable
     /// <summary>The replicas outside the ISR that have every committed record. Takes effect at the next election.</summary>
     public NodeList Eligible { get; set; }
 
+    /// <summary>See <see cref="PartitionImage.IsUnconfirmed"/>. Takes effect at the next election.</summary>
+    public bool IsUnconfirmed { get; set; }
+
+    public IEnumerable<string> KeptFolders(int nodeId) => _tables[nodeId - 1].KeptFolders;
+
     /// <summary>min.insync.replicas. Takes effect at the next election.</summary>
     public int MinInSync
     {
@@ -68,6 +73,7 @@ internal sealed class ReplicaPair : IAsyncDisposable
         _image = _image with
         {
             IsRecovering = isUnclean,
+            IsUnconfirmed = IsUnconfirmed,
             Leader = leader,
             InSync = NodeList.Of(inSync),
             Eligible = Eligible,
@@ -76,6 +82,13 @@ internal sealed class ReplicaPair : IAsyncDisposable
         };
         Put(1);
         Put(2);
+    }
+
+    /// <summary>Ends a reassignment that leaves only one replica.</summary>
+    public void ReassignTo(int nodeId)
+    {
+        _image = _image with { Replicas = [nodeId] };
+        Elect(nodeId, nodeId);
     }
 
     /// <summary>Deletes the topic on one broker.</summary>

@@ -92,6 +92,46 @@ public sealed class TenantMoveRulesTests
         Assert.Equal(own, fetch.Topics[0].Partitions[0].CurrentLeaderEpoch);
     }
 
+    [Fact]
+    public void The_tenant_of_a_lost_source_continues_with_the_copies_on_the_target()
+    {
+        Switch();
+        Assert.Null(Try(Advance(null)));
+        Assert.Null(Try(new FederationCommand.AddCluster("eu-3", "eu", ClusterKind.ApacheKafka, "third", ["other:9092"], null)));
+        Assert.Null(Try(Begin("eu-3")));
+        Assert.Null(Try(Advance(Copying) with { Notes = Notes }));
+        Assert.Null(Try(new FederationCommand.RemoveCluster("eu-2", AcceptsLoss: true)));
+        Assert.Equal("eu-3", _image.PlacementOf(Eu, "acme"));
+        Assert.Null(_image.MoveOf(Eu, "acme"));
+    }
+
+    [Fact]
+    public void The_tenant_of_a_lost_cluster_returns_to_its_old_copy_which_no_clean_up_deletes()
+    {
+        Switch();
+        Assert.Null(Try(Advance(null)));
+        Assert.Null(Try(new FederationCommand.AddCluster("eu-3", "eu", ClusterKind.ApacheKafka, "third", ["other:9092"], null)));
+        Assert.Null(Try(new FederationCommand.DrainCluster("eu", true)));
+        Assert.Null(Try(new FederationCommand.RemoveCluster("eu-2", AcceptsLoss: true)));
+        Assert.Equal("eu", _image.PlacementOf(Eu, "acme"));
+        Assert.Contains("uses these topics", Try(new FederationCommand.DeleteOldCopy("acme", "eu", true)), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("confluent-kafka-python", ErrorCode.None, ErrorCode.UnknownProducerId, ErrorCode.UnknownProducerId)]
+    [InlineData("apache-kafka-java", ErrorCode.UnknownProducerId, null, ErrorCode.None)]
+    public void A_former_producer_that_sends_offsets_gets_the_error_after_which_its_library_asks_for_an_id(
+        string library, ErrorCode add, ErrorCode? commit, ErrorCode abort)
+    {
+        Switch();
+        ErrorCode? Ask(Protocol.Wire.Codec.IWireMessage request) => MovedProducers.Decide(Arrival, request, 1, new(library, "2.8"))?.Error;
+
+        Assert.Equal(add, Ask(new AddOffsetsToTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 8 }));
+        Assert.Equal(commit, Ask(new TxnOffsetCommitRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 8 }));
+        Assert.Equal(abort, Ask(new EndTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 8 }));
+        Assert.Null(Ask(new AddOffsetsToTxnRequest { TransactionalId = "payments", ProducerId = 3, ProducerEpoch = 7 }));
+    }
+
     private static FederationCommand.BeginTenantMove Begin(string cluster) => new("acme", cluster, ClusterKind.ApacheKafka, ClusterKind.ApacheKafka, new());
 
     private FederationCommand.AdvanceTenantMove Advance(TenantMovePhase? phase) => new("acme", Eu, _image.MoveOf(Eu, "acme")!.Step, phase);

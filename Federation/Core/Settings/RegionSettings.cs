@@ -1,0 +1,27 @@
+using Federation.Core.RegionControl;
+using Kernel.Ids;
+
+namespace Federation.Core.Settings;
+
+/// <summary>The settings that a region's clusters have now. All names are qualified. It is sent to other regions as JSON.</summary>
+/// <param name="Clusters">The clusters that have answered.</param>
+/// <param name="Groups">The settings that groups have of their own.</param>
+/// <param name="Topics">The settings of the topics that were asked for, with their <see cref="Protocol.Wire.HomeDefaults"/>.</param>
+/// <param name="Readers">The groups of those topics' tenants that have settings.</param>
+public sealed record RegionSettings(
+    List<string> Clusters, List<GroupSetting> Groups, Dictionary<string, Dictionary<string, string>> Topics, List<ReadingGroup> Readers);
+
+/// <summary>One setting of a group.</summary>
+/// <param name="Value">Null if it was deleted.</param>
+/// <param name="IsCopy">The region has taken this value from another region.</param>
+public sealed record GroupSetting(string Group, string Name, string? Value, bool IsCopy = false);
+
+/// <summary>A group, and the topics for which it has offsets.</summary>
+public sealed record ReadingGroup(string Name, bool HasMembers, IReadOnlyList<string> Topics);
+
+/// <summary>Asks a region for its settings. Fails if the region has an older version.</summary>
+internal sealed record ReadRegionSettings(RegionId Region, IReadOnlyList<string> Topics) : RegionCall.Of<RegionSettings?>
+{
+    /// <summary>The result, in which no cluster has answered if the region has not.</summary>
+    public RegionSettings Known => Result ?? new([], [], [], []);
+}

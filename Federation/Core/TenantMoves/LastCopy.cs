@@ -1,0 +1,108 @@
+using System.Collections.Immutable;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Federation.Core.Tenancy.Accounts;
+using Kernel.Ids;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>
+/// Decides whether a tenant's topics on another cluster than its own may be deleted: only if its own cluster has their records now. Old
+/// copies, cancelled moves and outdated copies all ask this first. Create one for each question. Pure.
+/// </summary>
+/// <param name="cluster">The cluster with the copies.</param>
+/// <param name="entries">What the move has noted about them.</param>
+/// <param name="old">Null if they are on the target of a move.</param>
+internal sealed class LastCopy(
+    RegionMachine machine, TenantId tenant, string cluster, ImmutableSortedDictionary<string, MovedTopic> entries, OldCopy? old = null)
+{
+    /// <summary>Why the copies have to stay; null if they may be deleted. Valid once <see cref="Check"/> has ended.</summary>
+    public string? WhyKept { get; private set; }
+
+    /// <summary>The command with which a tenant continues on a cluster.</summary>
+    public static string HowToTakeOver(TenantId tenant, string cluster) => $"`fed tenant move {tenant} --to-cluster {cluster} --take-over`";
+
+    /// <summary>Reads the tenant's cluster, and fails if that does not answer.</summary>
+    /// <param name="all">The tenant's topics on the cluster with the copies.</param>
+    /// <param name="deleted">Those that are to be deleted.</param>
+    public IEnumerable<RegionCall> Check(ClusterTopics all, IEnumerable<SampledTopic> deleted)
+    {
+        var (own, needed) = (machine.Image.PlacementOf(machine.Region, tenant.Name), deleted.Where(IsNeeded).ToList());
+        if (needed.Count == 0 || machine.Image.Tenants.Find(tenant.Name) is { State: TenantState.Deleted })
+        {
+            yield break;
+        }
+
+        ClusterTopics present = null!;
+        var read = All.One(ClusterTopics.ReadComplete(tenant, own, topics => present = topics)) with { MayFail = true };
+        yield return read;
+        if (own == cluster || read.Failure is not null || own != machine.Image.PlacementOf(machine.Region, tenant.Name))
+        {
+            var why = read.Failure?.Message ?? "the tenant's cluster has changed";
+            yield return new Fail($"{cluster} may have the only copy of records: {why}. "
+                + $"If the other cluster is lost, {HowToTakeOver(tenant, cluster)} continues with this copy");
+        }
+
+        all.RequireLeaders();
+        if (Lacked(all, needed, present) is { Count: > 0 } lacked)
+        {
+            WhyKept = $"{cluster} has records of {MovePlan.NamedOn(machine.Image, cluster, lacked)} that {own}, the cluster of tenant "
+                + $"{tenant}, lacks. {HowToTakeOver(tenant, cluster)} continues with them. "
+                + $"If they are not needed, delete these topics with a Kafka client at a broker of {cluster}";
+        }
+    }
+
+    private List<string> Lacked(ClusterTopics all, List<SampledTopic> needed, ClusterTopics present)
+    {
+        // The ledger does not know whether a client has deleted a local topic, or the cluster has lost it. But a cluster that has lost its
+        // disks lacks the other topics too, or has copied them back from other regions.
+        var isIntact = all.Topics.Values.Any(copy => Has(present, copy) && !MayBeCopiedBack(copy));
+        bool IsDeleted(SampledTopic copy) => isIntact && Federated(copy) is null && Original(present, copy) is null;
+
+        return [.. needed.Where(copy => !Has(present, copy) && !IsDeleted(copy)).Select(static copy => copy.Name)];
+    }
+
+    /// <summary>Removals of mirrors and failovers have compared the region's replica themselves.</summary>
+    private bool IsNeeded(SampledTopic copy)
+    {
+        var (entry, topic) = (entries.GetValueOrDefault(copy.Name), Federated(copy));
+        var isEmpty = copy.IsComplete && Array.TrueForAll(copy.Logs, static log => log.Start == log.End);
+        var isRemoved = topic is null ? entry is { IsMirror: true } : !topic.IsIn(machine.Region);
+        var isForked = topic?.Forks.Any(fork =>
+            fork.Region == machine.Region && fork.Ranges.Count > 0 && fork.FencingEpoch > entry?.FencingEpoch) == true;
+        return !isEmpty && !isRemoved && !isForked;
+    }
+
+    private bool Has(ClusterTopics present, SampledTopic copy)
+    {
+        if (Original(present, copy) is not { } original)
+        {
+            return false;
+        }
+
+        // What clients have written to an old copy after the switch is reported separately. A mirror's home has its open transactions.
+        var entry = entries.GetValueOrDefault(copy.Name);
+        var later = old is not null && entry is { IsMirror: false } ? Math.Max(0, copy.EndSum - entry.EndSum) : 0;
+        var ends = copy.Logs.Select(log => entry is { IsMirror: true } ? log.Stable : log.End);
+        return ends.Select((end, i) => Math.Max(0, end - original.Logs.ElementAtOrDefault(i).End)).Sum() <= later;
+    }
+
+    /// <summary>The same topic on the tenant's cluster, and not a later one with its name.</summary>
+    private SampledTopic? Original(ClusterTopics present, SampledTopic copy)
+    {
+        var (entry, named) = (entries.GetValueOrDefault(copy.Name), present.Topics.GetValueOrDefault(copy.Name));
+        var noted = old is null ? entry?.SourceId : entry?.KafkaId ?? entry?.Id;
+
+        // A further move through Apache Kafka gives a local topic an id that the ledger does not keep.
+        var hasMovedOn = machine.Image.MovesOf(machine.Region, tenant.Name)?.Last?.Number > old?.Number;
+        var isSame = named?.Id == (Federated(copy)?.IdIn(machine.Region) ?? noted ?? copy.Id);
+        return isSame || (hasMovedOn && Federated(copy) is null && named?.EndSum >= entry?.EndSum) ? named : null;
+    }
+
+    private bool MayBeCopiedBack(SampledTopic copy) => Federated(copy) is { } topic
+        && (topic.Home != machine.Region || topic.FencingEpoch != entries.GetValueOrDefault(copy.Name)?.FencingEpoch);
+
+    private FederatedTopic? Federated(SampledTopic copy) => machine.Image.Topics.GetValueOrDefault(copy.Name) is { } topic
+        && topic.HomeId == (entries.GetValueOrDefault(copy.Name)?.Id ?? copy.Id) ? topic : null;
+}

@@ -1,0 +1,82 @@
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Federation.Core.Removal;
+using Kernel.Ids;
+using Protocol.Wire;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>The procedures with which a tenant continues with what another cluster has of it. They copy and delete nothing. Pure.</summary>
+internal static class TakeOver
+{
+    private const int TopicsAtOnce = 8;
+
+    /// <summary>Compares both clusters. Only the one that takes over has to answer.</summary>
+    public static IEnumerable<RegionCall> Plan(TenantId tenant, string from, string to, Action<MoveOutlook> result)
+    {
+        (ClusterTopics? source, ClusterTopics target) = (null, null!);
+        var own = All.One(ClusterTopics.ReadComplete(tenant, from, topics => source = topics)) with { MayFail = true };
+        yield return All.Calls([own, All.One(ClusterTopics.ReadComplete(tenant, to, topics => target = topics))]);
+        var (refusal, notes) = ((string?)null, new List<string>());
+        if (target.Topics.Count == 0)
+        {
+            refusal = $"{to} has no topics of tenant {tenant}";
+        }
+        else if (source is null)
+        {
+            notes.Add($"{from} does not answer. What only it has stays there, and is missing for the tenant: {own.Failure?.Message}");
+        }
+        else if (Ahead(source, target) is { Count: > 0 } left)
+        {
+            notes.Add($"{from} has further records of {MovePlan.Named(left)}. They stay there, and are missing for the tenant");
+            refusal = Ahead(target, source).Count > 0 ? null : $"{from} has all that {to} has, and more. Move without --take-over";
+        }
+
+        var records = target.Topics.Values.SelectMany(static topic => topic.Logs).Sum(static log => log.End - log.Start);
+        result(new(source?.Kind ?? default, target.Kind, target.Topics.Count, records, refusal, notes));
+    }
+
+    /// <summary>
+    /// Lets the local topics accept writes, and has the ledger forget the copy. <see cref="ReplicaChecks"/> repairs the federated ones,
+    /// which first copy from their mirrors what they lack.
+    /// </summary>
+    public static IEnumerable<RegionCall> Complete(RegionMachine machine, TenantId tenant, OldCopy copy)
+    {
+        if (copy.Kind == ClusterKind.Federation)
+        {
+            var present = new ClusterTopics(tenant, copy.Cluster, copy.Kind);
+            yield return present.Read();
+            var local = RegionRemovalRules.AllLocalTopics(machine.Image, machine.Region, tenant.Name, present.Topics.Keys);
+            var read = new ReadReplicas(null, [.. local.Select(name => present.Topics[name].Id)]);
+            yield return read;
+            yield return new All((read.Result ?? []).Where(replica => replica.Source == machine.Region.Name).Select(Promote), TopicsAtOnce);
+        }
+
+        yield return new Execute(new FederationCommand.NoteOldCopyDeleted(tenant.Name, machine.Region, copy.Number));
+        yield return new Log($"tenant {tenant} continues with its topics on {copy.Cluster}");
+    }
+
+    /// <summary>As after a failover, brokers abort open transactions, and accept gaps in the sequences of producers.</summary>
+    private static IEnumerable<RegionCall> Promote(ReplicaState replica)
+    {
+        var epoch = replica.FencingEpoch + 1;
+        var alter = new AlterHome(replica.TopicId, new(null, epoch, HomeStep.Promoted, []) { LastFailover = epoch }, []);
+        yield return alter;
+        if (alter.Result.Error is not (ErrorCode.None or ErrorCode.UnknownTopicId))
+        {
+            yield return new Fail($"a topic does not accept writes: {alter.Result.Message ?? $"{alter.Result.Error}"}");
+        }
+    }
+
+    /// <summary>The topics of which one cluster has records that the other lacks. Only Apache Kafka gives a copy another id.</summary>
+    private static List<string> Ahead(ClusterTopics one, ClusterTopics other)
+    {
+        var haveSameIds = one.Kind == ClusterKind.Federation && other.Kind == ClusterKind.Federation;
+        SampledLog[] LogsOf(SampledTopic topic) =>
+            other.Topics.GetValueOrDefault(topic.Name) is { } same && (same.Id == topic.Id || !haveSameIds) ? same.Logs : [];
+
+        var ahead = one.Topics.Values.Where(topic => topic.Logs.Where((log, i) => log.End > LogsOf(topic).ElementAtOrDefault(i).End).Any());
+        return [.. ahead.Select(static topic => topic.Name)];
+    }
+}

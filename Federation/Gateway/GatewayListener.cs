@@ -118,8 +118,9 @@ internal sealed class GatewayListener
         }
     }
 
-    /// <summary>Closes the connections whose tenant has got another cluster.</summary>
-    public void CloseMoved() => _server.CloseWhere(static handler => (handler as TenantConnection ?? (handler as SignInConnection)?.Inner)?.HasMoved() == true);
+    /// <summary>Closes the connections whose tenant has got another cluster, or whose producer hangs since then.</summary>
+    public void CloseMoved() => _server.CloseWhere(static handler =>
+        (handler as TenantConnection ?? (handler as SignInConnection)?.Inner) is { } one && (one.HasMoved() || one.Producer.IsStalled));
 
     public Task StopAsync(TimeSpan drain) => _server.StopAsync(drain);
 

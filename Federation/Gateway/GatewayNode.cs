@@ -26,7 +26,7 @@ public sealed class GatewayNode : IAsyncDisposable
     {
         Options = options;
         var metrics = new GatewayMetrics();
-        _services = new GatewayServices(options, metrics, new GatewayClusters(options, metrics));
+        _services = new GatewayServices(options, metrics, new GatewayClusters(options, metrics)) { CloseMoved = OnClustersChanged };
     }
 
     public GatewayOptions Options { get; }

@@ -25,6 +25,9 @@ internal sealed class GatewayServices(GatewayOptions options, GatewayMetrics met
 
     public GatewayOptions Options => options;
 
+    /// <summary>Has all listeners run <see cref="GatewayListener.CloseMoved"/>.</summary>
+    public Action CloseMoved { get; init; } = static () => { };
+
     /// <summary>Verifies bearer tokens; null: clients cannot sign in with them.</summary>
     public TokenVerifier? Tokens { get; } = options.Tokens is { } tokens ? TokenVerifier.Open(tokens, options.Clock, options.Logger) : null;
 

@@ -33,7 +33,7 @@ public sealed class LastCopyTests
             await Task.WhenAll(topics.Select(topic => WriteAsync(tenant.Client("eu"), topic, 100)));
         }
 
-        await MoveWithTransactionsAsync(federation, moved);
+        await Task.Run(() => MoveWithTransactionsAsync(federation, moved)).WaitAsync(Wait.Limit);
         await WriteAsync(moved.Client("eu"), "mirrored", 5);
         await UntilEndAsync(federation["us"].Brokers, $"{moved.Name}.mirrored", 105);
 
@@ -84,8 +84,12 @@ public sealed class LastCopyTests
         Task UntilAsync(Func<PartitionMetadata, bool> holds) => Wait.UntilClientSeesAsync(
             () => admin.GetMetadata("demo.t", TimeSpan.FromSeconds(5)).Topics[0].Partitions.Any(holds), () => federation.Output);
 
-        await admin.CreateTopicsAsync(
-            [new() { Name = "demo.t", ReplicasAssignments = new() { [0] = [2, 3] }, Configs = new() { ["min.insync.replicas"] = "2" } }]);
+        var topic = new TopicSpecification
+        {
+            Name = "demo.t", NumPartitions = 1, ReplicasAssignments = new() { [0] = [2, 3] },
+            Configs = new() { ["min.insync.replicas"] = "2" },
+        };
+        await admin.CreateTopicsAsync([topic]);
         await WriteAsync(new() { BootstrapServers = first }, "demo.t", 5);
         await old.StopAsync();
         var disk = old.SaveDisk();

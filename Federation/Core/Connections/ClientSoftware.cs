@@ -15,7 +15,7 @@ public sealed record ClientSoftware(string Name, string Version)
     public bool AcceptsAliases => Name is "apache-kafka-java" or "sarama";
 
     /// <summary>Whether the client is librdkafka or is built on it. Such libraries say so in their name or their version.</summary>
-    internal bool IsLibrdkafka => Name.StartsWith("confluent-kafka-", StringComparison.Ordinal)
+    public bool IsLibrdkafka() => Name.StartsWith("confluent-kafka-", StringComparison.Ordinal)
         || Name.Contains("rdkafka", StringComparison.Ordinal) || Version.Contains("rdkafka", StringComparison.Ordinal);
 
     /// <summary>

@@ -41,7 +41,7 @@ public static class MovedProducers
     public static (IWireMessage? Answer, ErrorCode Error)? Decide(
         Arrival arrival, IWireMessage request, short version, ClientSoftware client) => request switch
     {
-        _ when arrival.Ids.IsEmpty || !client.IsLibrdkafka => Decide(arrival, request, version),
+        _ when arrival.Ids.IsEmpty || !client.IsLibrdkafka() => Decide(arrival, request, version),
         AddOffsetsToTxnRequest add when Find(arrival, add.TransactionalId, add.ProducerId, add.ProducerEpoch) is not null =>
             (new AddOffsetsToTxnResponse(), ErrorCode.None),
         TxnOffsetCommitRequest commit when version < FirstAbortableCommit

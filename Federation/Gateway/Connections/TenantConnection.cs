@@ -86,6 +86,8 @@ internal sealed class TenantConnection(
     /// <summary>The tenant's moves between clusters. They are read after <see cref="Cluster"/>, so they are not older.</summary>
     public ConnectionMoves Moves { get; } = new(services.Options, tenant.Names.Tenant.Name);
 
+    public StalledProducer Producer { get; } = new(services.Options.Clock.Provider, services.CloseMoved);
+
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
     public HomeClusters Homes => services.Homes;
 

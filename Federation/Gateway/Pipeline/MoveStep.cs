@@ -52,6 +52,11 @@ internal sealed class MoveStep(IRequestStep next) : IRequestStep
             if (!connection.Moves.IsHeld && !connection.HasMoved())
             {
                 var decided = MovedProducers.Decide(connection.Moves.Arrival, r.Message!, r.Version, connection.Software);
+                if (!connection.Moves.Arrival.Ids.IsEmpty && r.Key != ApiKey.Produce && connection.Software.IsLibrdkafka())
+                {
+                    _ = connection.Producer.WatchAsync(r.Key, isFormer: decided is not null, r.Closed);
+                }
+
                 answer = decided is not (var own, var error) ? await next.RunAsync(r).ConfigureAwait(false)
                     : own is null ? r.Api.Refuse(r, error, "the tenant has moved to another cluster: abort the transaction, and continue")
                     : r.Write(own);

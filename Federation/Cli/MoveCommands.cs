@@ -62,7 +62,8 @@ internal static class MoveCommands
     public static Command BuildDrain()
     {
         var region = new Argument<string>("region") { Description = "The region to move all homes out of", CustomParser = RegionNames.Read };
-        return new Command("drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
+        return new Command(
+            "drain", "Moves the homes of all topics out of a region, for maintenance. Topics without a mirror in another region stay")
             { region, To }.WithMoveOptions()
             .Does((client, parsed, format, cancel) => MoveAsync(
                 client,

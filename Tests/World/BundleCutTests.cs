@@ -42,7 +42,8 @@ public sealed class BundleCutTests
         }
 
         await Wait.UntilAsync(
-            () => Task.FromResult(BatchEnds(SegmentOf(regions, Debits)).Count >= 11 && BatchEnds(SegmentOf(regions, Credits)).Count >= 10), () => regions.Output);
+            () => Task.FromResult(BatchEnds(SegmentOf(regions, Debits)).Count >= 11 && BatchEnds(SegmentOf(regions, Credits)).Count >= 10),
+            () => regions.Output);
         await Replicas.FollowAsync(regions.Gateway("eu"), regions.Gateway("us"), Orders, partitions: 1, () => regions.Output);
         await regions["eu"].KillAsync();
         await regions["us"].KillAsync();

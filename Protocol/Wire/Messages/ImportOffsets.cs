@@ -4,7 +4,8 @@ namespace Protocol.Wire.Messages;
 
 /// <summary>
 /// Private API of our broker: stores offsets that consumer groups committed in another region, with the time of the commit. An offset is stored only if its
-/// group does not consume in this cluster and the stored offset is older. If the local log is shorter than the offset, the log's end is stored. Requests may be
+/// group does not consume in this cluster and the stored offset is older.
+/// If the local log is shorter than the offset, the log's end is stored. Requests may be
 /// repeated. A group without offsets in the request means that the group has members in the other region: this cluster then restarts the retention time of the
 /// group's stored offsets.
 /// </summary>

@@ -21,13 +21,20 @@ internal static class DeadLetterCommands
     };
 
     public static Command Build() =>
-        new("dlq", "Dead letters of share groups, `fed group park`, Kafka Connect, Kafka Streams, Spring and Quarkus") { List(), Show(), Replay() };
+        new("dlq", "Dead letters of share groups, `fed group park`, Kafka Connect, Kafka Streams, Spring and Quarkus")
+        {
+            List(), Show(), Replay(),
+        };
 
     private static Command List()
     {
         var topic = new Argument<string?>("topic") { Description = "The dead-letter topic. Without it: the topics that have dlq or dlt in their names", Arity = ArgumentArity.ZeroOrOne };
         var limit = new Option<int?>("--limit") { Description = $"The most dead letters to show (default: {DefaultLimit})", CustomParser = NumberOption.ReadIfSaid };
-        return new Command("list", "The dead letters in a topic, with their origins and reasons") { topic, Tenant, Region, Group, From, limit, Reason }.Does(async (client, parsed, format, cancel) =>
+        var list = new Command("list", "The dead letters in a topic, with their origins and reasons")
+        {
+            topic, Tenant, Region, Group, From, limit, Reason,
+        };
+        return list.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(topic) is not { } name)
             {
@@ -53,7 +60,8 @@ internal static class DeadLetterCommands
     {
         var (topic, position) = (TopicArgument(), new Argument<string>("position") { Description = "PARTITION:OFFSET in this topic" });
         var raw = new Option<bool>("--raw") { Description = "Write only the value's bytes, unchanged, to a file or a pipe" };
-        return new Command("show", "One dead letter, with its key, value and headers") { topic, position, Tenant, Region, raw, Reason }.Does(async (client, parsed, format, cancel) =>
+        var show = new Command("show", "One dead letter, with its key, value and headers") { topic, position, Tenant, Region, raw, Reason };
+        return show.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(raw) && !Console.IsOutputRedirected)
             {

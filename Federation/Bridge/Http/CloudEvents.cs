@@ -84,7 +84,9 @@ internal static class CloudEvents
 
     private static void AddBatch(JsonBody document, OutgoingRecord common, RecordList records)
     {
-        var events = document.Root.ValueKind == JsonValueKind.Array ? document.Root : throw JsonInput.Expected("a batch of events", "an array", document.Root);
+        var events = document.Root.ValueKind == JsonValueKind.Array
+            ? document.Root
+            : throw JsonInput.Expected("a batch of events", "an array", document.Root);
         Write.CheckCount(Math.Max(1, events.GetArrayLength()));
         foreach (var one in document.Records(events))
         {

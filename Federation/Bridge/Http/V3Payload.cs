@@ -76,7 +76,10 @@ internal sealed record V3Payload(string Part)
                 "schema_version" => payload with { SchemaVersion = JsonInput.Int32(member, $"{part}.schema_version") },
                 "subject" => payload with { Subject = JsonInput.Text(member, $"{part}.subject") },
                 "subject_name_strategy" => payload with { Strategy = JsonInput.Text(member, $"{part}.subject_name_strategy") },
-                _ => throw JsonInput.Unknown(name, "type, data, notation, schema, schema_id, schema_version, subject and subject_name_strategy", StatusCodes.Status400BadRequest).At(part),
+                _ => throw JsonInput.Unknown(
+                    name,
+                    "type, data, notation, schema, schema_id, schema_version, subject and subject_name_strategy",
+                    StatusCodes.Status400BadRequest).At(part),
             };
         }
 

@@ -39,7 +39,8 @@ internal sealed class V3Stream(HttpCall call, V3Records records, Sessions.Allowa
 
         using var reportMemory = call.Session.NewAllowance();
         await new V3Stream(call, records, reportMemory)
-            .RunAsync(whole is null ? call.Context.Request.BodyReader : PipeReader.Create(new ReadOnlySequence<byte>(whole.Bytes))).ConfigureAwait(false);
+            .RunAsync(whole is null ? call.Context.Request.BodyReader : PipeReader.Create(new ReadOnlySequence<byte>(whole.Bytes)))
+            .ConfigureAwait(false);
     }
 
     private async Task RunAsync(PipeReader body)

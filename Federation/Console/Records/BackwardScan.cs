@@ -55,7 +55,8 @@ internal sealed class BackwardScan(ApiClient api, string topic, Func<ReadRecord,
             size = Math.Min(size, range.End - range.Start);
             var from = range.End - size;
             var page = await api.GetAsync<ReadPage>(
-                $"/kafka/topics/{topic}/records?format=json&dates=iso&until=end&partition={range.Partition}&from={from}&limit={Math.Min(size, SearchedPerStep)}&max_bytes={maxBytes}")
+                $"/kafka/topics/{topic}/records?format=json&dates=iso&until=end&partition={range.Partition}&from={from}&limit={
+                    Math.Min(size, SearchedPerStep)}&max_bytes={maxBytes}")
                 .ConfigureAwait(false);
             if (page is { Done: false, Records: [.., var last] } && last.Offset < range.End - 1)
             {

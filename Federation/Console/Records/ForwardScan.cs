@@ -35,5 +35,7 @@ internal sealed class ForwardScan(ApiClient api, string topic, string? partition
     private List<ReadRecord> MatchesOf(ReadPage page) => [.. page.Records.Where(filter ?? (static _ => true))];
 
     private Task<ReadPage> ReadAsync(string from, int limit, string? until) =>
-        api.GetAsync<ReadPage>($"/kafka/topics/{topic}/records?format=json&dates=iso&from={from}&partition={partitions}&until={until}&limit={limit}&max_bytes={BytesPerStep}");
+        api.GetAsync<ReadPage>(
+            $"/kafka/topics/{topic}/records?format=json&dates=iso&from={from}&partition={partitions}&until={until}&limit={
+                limit}&max_bytes={BytesPerStep}");
 }

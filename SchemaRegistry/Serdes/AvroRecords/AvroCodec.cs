@@ -46,24 +46,36 @@ internal sealed class AvroCodec(AvroType root) : IRecordCodec
 
     public FieldShape ShapeOf(string? field, string? message, Conversion at)
     {
-        var types = Alternatives(Chosen(message, at)).ToList();
+        List<AvroType> declared = [Chosen(message, at)];
         if (field is not null)
         {
-            var fields = types.Select(type => (type as AvroRecord)?.Field(field)?.Type ?? (type as AvroMap)?.Values);
-            types = [.. fields.OfType<AvroType>().SelectMany(Alternatives)];
+            var fields = Alternatives(declared[0]).Select(type => (type as AvroRecord)?.Field(field)?.Type ?? (type as AvroMap)?.Values);
+            declared = [.. fields.OfType<AvroType>()];
         }
 
-        var values = types.FindAll(static type => type.Kind != AvroKind.Null);
-        var (time, unit) = values.Select(AvroLogicalValues.TimeOf).Distinct().ToList() is [var only] ? only : default;
+        var types = declared.SelectMany(Alternatives).ToList();
+        var numbers = types.FindAll(static type => KindsOf(type) == JsonKinds.Number);
+        var hasOthers = types.Exists(static type => KindsOf(type) is not (JsonKinds.Number or JsonKinds.Null));
+
+        // If the records of a union give the field different types, no branch can be named.
+        var canChooseTime = !hasOthers || declared.TrueForAll(static type => type is AvroUnion);
+        var (time, unit) = canChooseTime && numbers.Select(AvroLogicalValues.TimeOf).Distinct().ToList() is [var only] ? only : default;
         return new(types.Count == 0 ? JsonKinds.Any : types.Aggregate(JsonKinds.None, static (kinds, type) => kinds | KindsOf(type)))
         {
-            IsWhole = values.TrueForAll(static type => type.Kind is AvroKind.Int or AvroKind.Long), Time = time, NanosPerUnit = unit,
+            IsWhole = numbers.Count > 0 && numbers.TrueForAll(IsWhole),
+            IsDecimal = numbers.Exists(static type => AvroLogicalValues.DecimalOf(type) is not null),
+            Time = time,
+            NanosPerUnit = unit,
+            TimeBranch = time != TimeKind.None && hasOthers ? NameOf(numbers[0]) : null,
         };
     }
 
     public IEnumerable<string> FieldsOf(string? message, Conversion at) =>
         Alternatives(Chosen(message, at)).OfType<AvroRecord>()
             .SelectMany(static record => record.Fields).Select(static field => field.Name);
+
+    private static bool IsWhole(AvroType type) =>
+        type.Kind is AvroKind.Int or AvroKind.Long || AvroLogicalValues.DecimalOf(type) is { Scale: 0 };
 
     private static IEnumerable<AvroType> Alternatives(AvroType type) => type is AvroUnion union ? BranchesOf(union) : [type];
 

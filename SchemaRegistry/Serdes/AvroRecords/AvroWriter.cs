@@ -87,6 +87,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
                 _encoder.WriteDouble(number);
                 break;
             case ({ Kind: AvroKind.String }, JsonValueKind.String):
+                CheckUuid(type, json);
                 _encoder.WriteString(json.GetString());
                 break;
             case ({ Kind: AvroKind.Bytes }, _) when BytesOf(type, json, isNamed) is { } value:
@@ -160,6 +161,20 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
                 var (stored, meant) = (IsoTime.Format((Int128)number * unit, kind), IsoTime.Format((Int128)number * larger, kind));
                 throw at.Error($"as a {AvroLogicalType.Of(type)?.Name}, {number} is \"{stored}\". Write that, or \"{meant}\". {hint}");
             }
+        }
+    }
+
+    /// <summary>Refuses a person's text for a UUID that is none, because readers that convert it would fail.</summary>
+    private void CheckUuid(AvroType type, JsonElement json)
+    {
+        if (at.Notation is not { Hint: var hint } || _isDefault || AvroLogicalType.Of(type)?.Name != "uuid")
+        {
+            return;
+        }
+
+        if (!json.TryGetGuid(out _))
+        {
+            throw at.Expected("a UUID such as 123e4567-e89b-12d3-a456-426614174000", json, hint);
         }
     }
 

@@ -88,7 +88,7 @@ internal sealed class JsonRules
                 ?? throw at.Limit($"the pattern {Conversion.Excerpt(pattern)} needs more work than is allowed");
         }
 
-        // Schemas for Java and Python use more than ECMA-262 has, such as (?i) and \z. The platform matches these in linear time.
+        // Schemas for Java and Python use more than ECMA-262 has, such as (?x). The platform matches these in linear time.
         var mayCompile = pattern.Length <= Limits.MaxSchemaJsonPatternChars && _patterns.Count < Limits.MaxSchemaJsonPatterns;
         at.Spend(text.Length / 4);
         return (mayCompile ? _patterns.GetOrAdd(pattern, Compile) : _patterns.GetValueOrDefault(pattern))?.IsMatch(text)

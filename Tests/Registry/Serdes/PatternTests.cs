@@ -22,6 +22,16 @@ public class PatternTests
     [InlineData(@"^(?!.*(.)\1)", "abab", "abba")]
     [InlineData("^{a}]$", "{a}]", "a")]
     [InlineData(@"(?i)\Aab\z", "AB", "abc")]
+    [InlineData(@"(?i)^\d{3}$", "123", "１２３")]
+    [InlineData(@"\A\w+\Z", "a\n", "é")]
+    [InlineData("(?i)^(?!x)[a-zé]{1,2048}$", "aBÉ", "Xa")]
+    [InlineData("(?i)^[^a]$", "b", "A")]
+    [InlineData("^(?i:a(?-i:b)c)d$", "AbCd", "AbCD")]
+    [InlineData("^((?i)a(?-i)b)$", "Ab", "AB")]
+    [InlineData("^((?i)a)b$", "Ab", "AB")]
+    [InlineData(@"(?ms)^a.\d$", "x\na\n1\ny", "xa\n1")]
+    [InlineData(@"^(?P<n>\d)$", "1", "１")]
+    [InlineData("(?x)^a b$", "ab", "a b")]
     public void A_pattern_accepts_and_refuses(string pattern, string valid, string invalid) =>
         Assert.Equal((true, false), (Matches(pattern, valid), Matches(pattern, invalid)));
 

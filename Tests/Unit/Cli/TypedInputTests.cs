@@ -16,6 +16,9 @@ public sealed class TypedInputTests
     private const string Instant = """{"type":"long","logicalType":"timestamp-millis"}""";
     private const string Local = """{"type":"long","logicalType":"local-timestamp-nanos"}""";
     private const string Time = """{"type":"int","logicalType":"time-millis"}""";
+    private const string DayOrText = """["null",{"type":"int","logicalType":"date"},"string"]""";
+    private const string RealOrText = """["double","string"]""";
+    private const string Uuid = """["null",{"type":"string","logicalType":"uuid"}]""";
     private const string Whole = "\"long\"";
     private const string Real = "\"double\"";
 
@@ -38,6 +41,15 @@ public sealed class TypedInputTests
     [InlineData(Instant, "46085.5416666667|2026-03-04 1:00 PM", "--dates excel --time-zone Europe/Oslo", "1772625600000")]
     [InlineData(Local, "1970-01-01 00:00:01.123456789", "", "1123456789")]
     [InlineData(Time, "0:01|12:01:00 AM", "", "60000")]
+    [InlineData(DayOrText, "20260304|2026-03-04|4 Mar 2026", "", """{"int":20516}""")]
+    [InlineData(DayOrText, "46085", "--dates excel", """{"int":20516}""")]
+    [InlineData(DayOrText, "week 9", "--dates excel", """{"string":"week 9"}""")]
+    [InlineData(RealOrText, "1.234|1234,0|1234", "--decimal-mark ,", """{"double":1234}""")]
+    [InlineData(RealOrText, "00501", "--decimal-mark ,", """{"string":"00501"}""")]
+    [InlineData(RealOrText, "10.100.100.100", "", """{"string":"10.100.100.100"}""")]
+    [InlineData("""["long","boolean"]""", "1.000", "--decimal-mark ,", """{"long":1000}""")]
+    [InlineData(Uuid, "123E4567-e89b-12d3-a456-426614174000", "", "\"123E4567-e89b-12d3-a456-426614174000\"")]
+    [InlineData(Uuid, "N/A", "--null N/A", "null")]
     public void A_cell_has_the_value_that_was_meant(string type, string cells, string options, string value) =>
         Assert.Equal(cells.Split('|').Select(_ => $$"""={"v":{{value}}}"""), Cells(type, cells, options));
 
@@ -61,6 +73,12 @@ public sealed class TypedInputTests
     [InlineData(Time, "1030", "", "--dates")]
     [InlineData(Day, "1", "--dates w=days", "there is no column w")]
     [InlineData(Whole, "1", "--dates days", "no date or time")]
+    [InlineData(Money, "1.23457E+15", "", "spreadsheet")]
+    [InlineData("""["long","string"]""", "1.23457E+15", "", "spreadsheet")]
+    [InlineData(RealOrText, "1.234", "", "--decimal-mark")]
+    [InlineData(DayOrText, "46085", "", "--dates v=excel")]
+    [InlineData(DayOrText, "04.03.2026", "", "--dates dmy")]
+    [InlineData(Uuid, "N/A", "", "a UUID")]
     public void A_doubtful_cell_is_refused_with_what_decides(string type, string cells, string options, string cause) =>
         Assert.Contains(cause, Assert.Throws<CliException>(() => Cells(type, cells, options)).Message, StringComparison.Ordinal);
 
@@ -73,6 +91,8 @@ public sealed class TypedInputTests
     [InlineData(Day, "a.csv", "V\n20260304", "--key-field v", """2026-03-04={"v":20516}""")]
     [InlineData("\"string\"", "a.csv", "V\n1.0", "--key-field V", """1.0={"v":"1.0"}""")]
     [InlineData(Whole, "a.csv", "v,id\n1,007", "--key-field id --skip-columns id", """007={"v":1}""")]
+    [InlineData(DayOrText, "a.csv", "v\n20260304", "--key-field v", """2026-03-04={"v":{"int":20516}}""")]
+    [InlineData(Uuid, "a.json", """{"v":{"string":"x"}}""", "--avro-json", """={"v":"x"}""")]
     public void Key_and_value_agree(string type, string file, string text, string options, string record) =>
         Assert.Equal([record], Read(RecordOf(type), file, text, options));
 
@@ -99,7 +119,8 @@ public sealed class TypedInputTests
         """, "--schema latest --message B", """{"B":{"soldAt":60000}}""")]
     public void Each_language_gives_columns_their_names_and_times(SchemaType type, string schema, string options, string value) =>
         Assert.Equal(
-            [$"={value}"], Read(RecordSchema.Parse(1, type, SchemaSource.Of(schema)), "a.csv", "Sold At\n60", $"--dates seconds {options}"));
+            [$"={value}"],
+            Read(RecordSchema.Parse(1, type, SchemaSource.Of(schema)), "a.csv", "Sold At\n60", $"--dates seconds {options}"));
 
     [Theory]
     [InlineData(Whole, "a.csv", "v,Remarks\n1,x", "--skip-columns")]
@@ -111,6 +132,15 @@ public sealed class TypedInputTests
         Assert.Contains(remedy, Assert.Throws<CliException>(() => Read(RecordOf(type), file, text, "")).Message, StringComparison.Ordinal);
 
     [Fact]
+    public void The_decimal_mark_applies_where_a_JSON_Schema_takes_numbers_and_strings()
+    {
+        var source = SchemaSource.Of("""{"properties":{"v":{"anyOf":[{"type":"number"},{"type":"string"}]}}}""");
+        Assert.Equal(
+            ["""={"v":1234,"other":"1.234"}"""],
+            Read(RecordSchema.Parse(1, SchemaType.Json, source), "a.csv", "v;other\n1.234;1.234", "--decimal-mark ,"));
+    }
+
+    [Fact]
     public void A_random_cell_gives_a_record_or_an_error_for_the_user()
     {
         var random = new Random(RandomSeed.Choose());
@@ -120,7 +150,7 @@ public sealed class TypedInputTests
         for (var run = 0; run < 1500; run++)
         {
             var cell = string.Concat(random.GetItems(pieces, random.Next(1, 5)));
-            var type = random.GetItems([Money, Day, Instant, Local, Time, Whole], 1)[0];
+            var type = random.GetItems([Money, Day, Instant, Local, Time, Whole, DayOrText, RealOrText], 1)[0];
             var error = Record.Exception(() => Cells(type, cell, options[run % options.Length]));
             Assert.True(error is null or CliException, $"{cell} as {type}: {error}");
         }

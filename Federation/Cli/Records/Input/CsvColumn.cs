@@ -35,7 +35,7 @@ internal sealed class CsvColumn
     public JsonElement? Read(string cell)
     {
         var (text, kinds) = (cell.Trim(), _shape.Kinds);
-        var isText = kinds.HasFlag(JsonKinds.String) && !HasTimes;
+        var isText = kinds.HasFlag(JsonKinds.String) && (!HasTimes || _shape.TimeBranch is not null);
         var isMarkedEmpty = _settings.Nulls.Contains(text) && (!isText || kinds.HasFlag(JsonKinds.Null));
         if (isMarkedEmpty || (text.Length == 0 && !isText))
         {
@@ -44,6 +44,19 @@ internal sealed class CsvColumn
 
         try
         {
+            if (_shape.TimeBranch is { } branch && _times!.Recognizes(text))
+            {
+                // Without its name, a date would take the branch for strings.
+                return JsonElement.Parse($"{{\"{branch}\":{TextValues.JsonOf(_times.Read(text), JsonKinds.Number).GetRawText()}}}");
+            }
+
+            var takesNumbersAndMore = kinds != JsonKinds.Any && kinds.HasFlag(JsonKinds.Number)
+                && (kinds & ~JsonKinds.Null) != JsonKinds.Number;
+            if (takesNumbersAndMore)
+            {
+                return TextValues.JsonOf(_numbers.Recognizes(text) ? NumberOf(text) : cell, kinds);
+            }
+
             return TextValues.JsonOf(isText ? cell : Normalized(text), kinds);
         }
         catch (FormatException e)
@@ -55,6 +68,15 @@ internal sealed class CsvColumn
             throw new FormatException($"column {Name} is not JSON: {JsonProblem.Of(e)}");
         }
     }
+
+    /// <summary>A result of <see cref="Read"/> as the text of a key.</summary>
+    public string TextOf(JsonElement? value) => value?.ValueKind switch
+    {
+        null or JsonValueKind.Null => "",
+        JsonValueKind.String => value.Value.GetString()!,
+        JsonValueKind.Object when _shape.TimeBranch is { } branch && value.Value.TryGetProperty(branch, out var time) => TextOf(time),
+        _ => value.Value.GetRawText(),
+    };
 
     private string Normalized(string text) => _times?.Read(text) ?? (_shape.Kinds & ~JsonKinds.Null) switch
     {
@@ -82,13 +104,12 @@ internal sealed class CsvColumn
         }
 
         var number = _numbers.Read(text) ?? throw new FormatException($"is not a number such as 1234.5, without a unit. {NullHint}");
-        if (!_shape.IsWhole)
+        if (_shape.IsWhole || _shape.IsDecimal)
         {
-            return number;
+            NumberCells.CheckUnrounded(number);
         }
 
-        NumberCells.CheckUnrounded(number);
-        if (number.Split('.') is [var whole, var fraction] && fraction.All(char.IsAsciiDigit))
+        if (_shape.IsWhole && number.Split('.') is [var whole, var fraction] && fraction.All(char.IsAsciiDigit))
         {
             return fraction.All(static digit => digit == '0') ? whole : throw new FormatException("is not a whole number");
         }

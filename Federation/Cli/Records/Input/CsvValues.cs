@@ -76,7 +76,7 @@ internal sealed class CsvValues
 
                 if (index == _keyIndex)
                 {
-                    key = TextOf(_typedKey is null ? value : _typedKey.Read(cells[index]));
+                    key = _typedKey is null ? column.TextOf(value) : _typedKey.TextOf(_typedKey.Read(cells[index]));
                 }
             }
 
@@ -103,13 +103,6 @@ internal sealed class CsvValues
         var isEmpty = index >= 0 && string.IsNullOrWhiteSpace(cells[index]);
         return isEmpty ? $"{error.Message}. The cell is empty; if the row has totals or a note, remove it" : error.Message;
     }
-
-    private static string TextOf(JsonElement? value) => value?.ValueKind switch
-    {
-        null or JsonValueKind.Null => "",
-        JsonValueKind.String => value.Value.GetString()!,
-        _ => value.Value.GetRawText(),
-    };
 
     private static CliException NoColumn(string name, string[] header) => new(
         $"there is no column {name}{Spelling.Hint(name, header)}"

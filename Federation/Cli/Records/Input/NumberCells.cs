@@ -12,6 +12,7 @@ namespace Federation.Cli.Records.Input;
 /// <param name="assumesPoint">Whether 1.234 is a fraction if nothing says otherwise.</param>
 internal sealed partial class NumberCells(char? mark, bool assumesPoint)
 {
+    private readonly bool _isMarkNamed = mark is not null;
     private char? _mark = mark;
 
     /// <summary>Throws if a spreadsheet has shortened a long whole number, as to 1.23457E+15.</summary>
@@ -23,6 +24,10 @@ internal sealed partial class NumberCells(char? mark, bool assumesPoint)
             throw new FormatException("has probably lost digits in a spreadsheet. Format the column as text, and save the file again");
         }
     }
+
+    /// <summary>Whether a cell is a number, in a column that also takes text. 00501 and +4712345 are not.</summary>
+    public bool Recognizes(string text) =>
+        JsonNumbers.IsNumber(text) || (_isMarkNamed && text.AsSpan().ContainsAny('.', ',') && Read(text) is not null);
 
     /// <summary>The number in JSON's notation; null if the text is none.</summary>
     public string? Read(string text)

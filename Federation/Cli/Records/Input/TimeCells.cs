@@ -24,6 +24,9 @@ internal sealed class TimeCells(string column, FieldShape shape, string? form, T
 
     public static string[] Forms { get; } = ["dmy", "mdy", .. Units.Keys];
 
+    /// <summary>Whether a text is a number, a date or a time, and not some other text.</summary>
+    public bool Recognizes(string text) => numbers.Recognizes(text) || (text.Length > 0 && DateText.Parse(text, form) is not null);
+
     /// <summary>The time in ISO 8601, or as a number in the schema's unit.</summary>
     public string Read(string text)
     {

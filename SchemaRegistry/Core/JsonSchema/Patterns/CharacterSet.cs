@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace SchemaRegistry.Core.JsonSchema.Patterns;
 
@@ -22,6 +23,8 @@ internal sealed record CharacterSet(Func<int, bool> Has, int Cost = 1, int? Only
         """.Split(',', StringSplitOptions.TrimEntries).Select(static names => names.Split(' ')),
     ];
 
+    public static CharacterSet Any { get; } = Between(0, int.MaxValue);
+
     public static CharacterSet Digit { get; } = Between('0', '9');
 
     public static CharacterSet Word { get; } = new(static c => c == '_' || (c < 0x80 && char.IsAsciiLetterOrDigit((char)c)));
@@ -43,7 +46,7 @@ internal sealed record CharacterSet(Func<int, bool> Has, int Cost = 1, int? Only
         var isMember = Array.ConvertAll(Categories, names => names.Contains(category));
         return name switch
         {
-            "Any" => Between(0, int.MaxValue),
+            "Any" => Any,
             "ASCII" => Between(0, 0x7F),
             _ when isMember.Contains(true) => new(c => isMember[(int)CharUnicodeInfo.GetUnicodeCategory(c)]),
             _ => throw new FormatException(@"\p takes only general categories, such as L or Nd"),
@@ -51,6 +54,9 @@ internal sealed record CharacterSet(Func<int, bool> Has, int Cost = 1, int? Only
     }
 
     public CharacterSet Inverse() => new(c => !Has(c), Cost);
+
+    public CharacterSet InAnyCase() =>
+        new(c => Has(c) || Has(Rune.ToLowerInvariant(new(c)).Value) || Has(Rune.ToUpperInvariant(new(c)).Value), 3 * Cost);
 
     private static bool IsInAny(List<CharacterSet> sets, int c)
     {

@@ -4,7 +4,8 @@ namespace SchemaRegistry.Core.JsonSchema.Patterns;
 
 /// <summary>
 /// Turns a pattern of ECMA-262 into an automaton. A character is a code point, as with the flag u. As without it, any punctuation may
-/// be escaped, and brackets that begin nothing are characters. Create one for each pattern. Throws <see cref="FormatException"/>.
+/// be escaped, and brackets that begin nothing are characters. It also reads what schemas for Java and Python often have: (?i), (?m),
+/// (?s), \A, \z, \Z and groups that are named with P. Create one for each pattern. Throws <see cref="FormatException"/>.
 /// </summary>
 internal sealed class PatternParser(string pattern)
 {
@@ -81,25 +82,43 @@ internal sealed class PatternParser(string pattern)
 
     private Part Atom(Scope scope) => _text switch
     {
-        _ when _text.Take("^") => Anchor(static (_, at) => at == 0),
-        _ when _text.Take("$") => Anchor(static (text, at) => at == text.Length),
+        { Flags.IsMultiline: true } when _text.Take("^") => Anchor(static (text, at) => at == 0 || !CharacterSet.Dot.Has(text[at - 1])),
+        { Flags.IsMultiline: true } when _text.Take("$") =>
+            Anchor(static (text, at) => at == text.Length || !CharacterSet.Dot.Has(text[at])),
+        _ when _text.Take(@"\Z") => Anchor(static (text, at) => text.AsSpan(at) is "" or "\n"),
+        _ when _text.Take("^") || _text.Take(@"\A") => Anchor(static (_, at) => at == 0),
+        _ when _text.Take("$") || _text.Take(@"\z") => Anchor(static (text, at) => at == text.Length),
         _ when _text.Take(@"\b") => Anchor(IsBoundary),
         _ when _text.Take(@"\B") => Anchor(static (text, at) => !IsBoundary(text, at)),
         _ when _text.Take(@"\k<") => BackReference(_text.Until('>'), scope),
         { Rest: ['\\', >= '1' and <= '9', ..] } when _text.Take(@"\") => BackReference($"{_text.Number()}", scope),
-        _ when _text.Take("(?:") => Body(scope),
         _ when _text.Take("(?=") => LookAround(new(scope, isBehind: false), isNegative: false),
         _ when _text.Take("(?!") => LookAround(new(scope, isBehind: false), isNegative: true),
         _ when _text.Take("(?<=") => LookAround(new(scope, isBehind: true), isNegative: false),
         _ when _text.Take("(?<!") => LookAround(new(scope, isBehind: true), isNegative: true),
-        _ when _text.Take("(?<") => Group(_text.Until('>'), scope),
-        _ when _text.Take("(?") => throw new FormatException("flags and atomic groups are not supported"),
+        _ when _text.Take("(?<") || _text.Take("(?P<") => Group(_text.Until('>'), scope),
+        _ when _text.Take("(?") => WithFlags(scope),
         _ when _text.Take("(") => Group(null, scope),
         _ when _text.Quantifier() is not null => throw new FormatException("a quantifier has nothing to repeat"),
         _ => Character(_text.Set()),
     };
 
     private static Part Character(CharacterSet set) => (next, _) => new PatternState.Character(set, next);
+
+    /// <summary>A group such as (?:a) or (?i:a), or flags such as (?i), which apply until the group around them ends.</summary>
+    private Part WithFlags(Scope scope)
+    {
+        var (outer, isEmpty) = (_text.Flags, _text.Rest is [')', ..]);
+        _text.TakeFlags();
+        if (!isEmpty && _text.Take(")"))
+        {
+            return _text.Quantifier() is null ? static (next, _) => next : throw new FormatException("a quantifier has nothing to repeat");
+        }
+
+        var body = _text.Take(":") ? Body(scope) : throw new FormatException("atomic groups, and flags but i, m and s, are not supported");
+        _text.Flags = outer;
+        return body;
+    }
 
     private Part Body(Scope scope)
     {
@@ -108,7 +127,8 @@ internal sealed class PatternParser(string pattern)
             throw new FormatException($"its groups are nested more than {Limits.MaxEcmaPatternDepth} levels deep");
         }
 
-        var body = Alternatives(scope);
+        var (outer, body) = (_text.Flags, Alternatives(scope));
+        _text.Flags = outer;
         _depth--;
         return _text.Take(")") ? body : throw new FormatException("a ) is missing");
     }
@@ -138,6 +158,11 @@ internal sealed class PatternParser(string pattern)
         if (++_references > Limits.MaxEcmaPatternReferences)
         {
             throw new FormatException($"it has more than {Limits.MaxEcmaPatternReferences} back-references");
+        }
+
+        if (_text.Flags.IgnoresCase)
+        {
+            throw new FormatException("a back-reference cannot ignore letter case");
         }
 
         _referenced.Add(name);

@@ -10,6 +10,25 @@ internal sealed class PatternReader(string pattern)
 
     public ReadOnlySpan<char> Rest => pattern.AsSpan(_at);
 
+    /// <summary>The flags i, m and s at this position.</summary>
+    public (bool IgnoresCase, bool IsMultiline, bool DotTakesAll) Flags { get; set; }
+
+    /// <summary>Reads and applies changes of flags, such as i or s-m.</summary>
+    public void TakeFlags()
+    {
+        for (var isOn = true; Rest is [('i' or 'm' or 's' or '-') and var letter, ..]; _at++)
+        {
+            isOn &= letter != '-';
+            Flags = letter switch
+            {
+                'i' => Flags with { IgnoresCase = isOn },
+                'm' => Flags with { IsMultiline = isOn },
+                's' => Flags with { DotTakesAll = isOn },
+                _ => Flags,
+            };
+        }
+    }
+
     public bool Take(string text)
     {
         var isNext = Rest.StartsWith(text, StringComparison.Ordinal);
@@ -58,9 +77,14 @@ internal sealed class PatternReader(string pattern)
 
     public CharacterSet Set()
     {
+        if (Take("."))
+        {
+            return Flags.DotTakesAll ? CharacterSet.Any : CharacterSet.Dot;
+        }
+
         if (!Take("["))
         {
-            return Take(".") ? CharacterSet.Dot : Single();
+            return WithCases(Single());
         }
 
         var (isInverse, sets) = (Take("^"), new List<CharacterSet>());
@@ -78,8 +102,11 @@ internal sealed class PatternReader(string pattern)
             }
         }
 
-        return isInverse ? CharacterSet.AnyOf(sets).Inverse() : CharacterSet.AnyOf(sets);
+        var listed = WithCases(CharacterSet.AnyOf(sets));
+        return isInverse ? listed.Inverse() : listed;
     }
+
+    private CharacterSet WithCases(CharacterSet set) => Flags.IgnoresCase ? set.InAnyCase() : set;
 
     private static int Hex(ReadOnlySpan<char> digits) =>
         uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) && code <= 0x10FFFF

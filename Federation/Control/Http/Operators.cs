@@ -73,7 +73,9 @@ public sealed partial class Operators
         }
     }
 
-    /// <summary>Whether some operator manages only named tenants, or would without a mistake in the file.</summary>
+    /// <summary>
+    /// Whether the file has had a line for an operator of tenants since the start. Removing that line must not open what it has closed.
+    /// </summary>
     public bool HasTenantOperators => Newest().NamesTenants;
 
     /// <summary>What is wrong with the file; null if all of it is in use.</summary>
@@ -105,7 +107,8 @@ public sealed partial class Operators
             {
                 if (_path is not null && FileState.Of(_path) is var state && state != _state)
                 {
-                    (_content, _state) = (Read(_path), state);
+                    var read = Read(_path);
+                    (_content, _state) = (read with { NamesTenants = read.NamesTenants || before.NamesTenants }, state);
                 }
 
                 _readableAt = _clock.Monotonic;

@@ -42,6 +42,15 @@ public sealed class ReloadedFilesTests : IDisposable
         Assert.NotNull(operators.Find("a"));
     }
 
+    [Fact]
+    public void An_emptied_file_does_not_open_the_metrics()
+    {
+        File.WriteAllText(Watched, $"bob viewer {Operators.HashOf("b")} acme\n");
+        var operators = new Operators(Watched, "root", _log, new Clock(_time));
+        File.WriteAllText(Watched, "");
+        Assert.Equal((null, true), (operators.Find("b"), operators.HasTenantOperators));
+    }
+
     [Theory]
     [InlineData("""{"tenants":[{"name":"Wrong"},{"name":"acme","tokens":[KEPT]}]}""", 200)]
     [InlineData("""{"tenants":[{"name":"acme","tokens":[{"sha256":"short"},KEPT]}]}""", 200)]

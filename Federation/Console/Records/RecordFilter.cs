@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using Federation.WebConsole.Api;
 using Kernel;
@@ -13,7 +14,8 @@ internal static partial class RecordFilter
     /// <summary>Returns null if there is nothing to search for. Throws <see cref="ApiException"/>.</summary>
     public static Func<ReadRecord, bool>? Parse(string? search)
     {
-        var text = search?.Trim() ?? "";
+        // JSON cannot look for a name with half of a surrogate pair.
+        var text = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(search?.Trim() ?? ""));
         if (text.Length > Limits.MaxConsoleSearchChars)
         {
             throw ApiException.Invalid($"a search has at most {Limits.MaxConsoleSearchChars} characters");

@@ -59,6 +59,9 @@ public sealed class RecordSearchTests
         Assert.Equal(isFound, RecordFilter.Parse(search)!(new(0, 0, 0, [new("id", ValueBase64: "/w==")], ValueBase64: "//4AYWJj")));
 
     [Fact]
+    public void A_field_with_half_of_a_character_is_in_no_record() => Assert.False(RecordFilter.Parse("value.\ud800 > 1")!(Order));
+
+    [Fact]
     public void Any_search_works_or_is_refused() => AnyOf("key", "value", "header", ".", "id", "=", "!", "<", ">", "\"", " ", "1e999", "\ud800", "\n", new string('x', 300))
         .Array[0, 8].Sample(static parts => Assert.True(Record.Exception(() => { RecordFilter.Parse(string.Concat(parts))?.Invoke(Order); }) is null or ApiException), iter: 2000);
 

@@ -37,8 +37,7 @@ public sealed partial class HelpTests
     public void Commands_in_documents_can_run()
     {
         var root = Root();
-        var manual = Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories)
-            .Where(static page => Path.GetFileName(page) != "tour.md");
+        var manual = Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories);
         string[] documents = [Path.Combine(root, "README.md"), Path.Combine(root, "CONTRIBUTING.md"), .. manual];
         var commands = documents.SelectMany(static document => ShellBlock().Matches(File.ReadAllText(document))).SelectMany(static block => Command().Matches(block.Value))
             .Select(static match => match.Value).ToList();

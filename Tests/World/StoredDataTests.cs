@@ -96,7 +96,7 @@ public sealed class StoredDataTests
 
     /// <summary>Writes an archive and its text to the source folder, from where the next build takes them.</summary>
     [Theory(Explicit = true)]
-    [InlineData("format-9-clusters", "clusters 2")]
+    [InlineData("format-10", "")]
     public async Task A_federation_is_stored(string format, string size)
     {
         await using var federation = NewFederation(size, "--set", "log.cleaner.backoff.ms=100");

@@ -13,6 +13,7 @@ namespace Federation.Bridge.Rpc;
 internal sealed class CountedBody(PipeReader inner, Session session) : PipeReader, IRequestBodyPipeFeature, IDisposable
 {
     private const int PrefixBytes = 5;
+    private const int OrdinaryBytes = 1024 * 1024;
     private const int MaxGzipRatio = 1032;
 
     /// <summary>See <see cref="MessageLimits"/>, which limits the number of objects.</summary>
@@ -116,7 +117,8 @@ internal sealed class CountedBody(PipeReader inner, Session session) : PipeReade
     {
         lock (_gate)
         {
-            return _isDisposed || _memory.TryResize(bytes);
+            // Parsing reserves for the worst case, for a moment. That must not end the tenant's streams of ordinary messages.
+            return _isDisposed || _memory.TryResize(bytes) || (bytes <= OrdinaryBytes && _memory.TryGrow(bytes));
         }
     }
 }

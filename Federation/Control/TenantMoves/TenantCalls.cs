@@ -54,7 +54,6 @@ internal sealed class TenantCalls : IAsyncDisposable
                     .ConfigureAwait(false),
                 DeleteGroup delete => await ChangeAsync(delete.Group.Name, group => DeleteAsync(group, delete.Group, cancel), cancel).ConfigureAwait(false),
                 ReadGroupSettings read => await ReadAsync(read, cancel).ConfigureAwait(false),
-                AlterGroup alter => await AlterAsync(alter, cancel).ConfigureAwait(false),
                 ReadTransactions read => await ReadAsync(read, cancel).ConfigureAwait(false),
                 InitProducer init => await InitAsync(init, cancel).ConfigureAwait(false),
                 ReadProducers read => await ReadAsync(read, cancel).ConfigureAwait(false),
@@ -156,21 +155,6 @@ internal sealed class TenantCalls : IAsyncDisposable
         }
 
         return settings;
-    }
-
-    private async Task<string?> AlterAsync(AlterGroup alter, CancellationToken cancel)
-    {
-        // 0 sets a value, and 1 deletes it.
-        var request = new IncrementalAlterConfigsRequest { ValidateOnly = alter.ValidateOnly, Resources = [new() { ResourceType = ResourceTypes.Group, ResourceName = alter.Group }] };
-        request.Resources[0].Configs.Add(new() { Name = alter.Setting, Value = alter.NewValue, ConfigOperation = (sbyte)(alter.NewValue is null ? 1 : 0) });
-        var result = (await AskAsync<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse>(null, request, 1, cancel).ConfigureAwait(false)).Responses[0];
-        if ((ErrorCode)result.ErrorCode is ErrorCode.InvalidConfig or ErrorCode.InvalidRequest or ErrorCode.PolicyViolation)
-        {
-            return result.ErrorMessage ?? $"{(ErrorCode)result.ErrorCode}";
-        }
-
-        Require(result.ErrorCode, $"the settings of group {alter.Group} cannot be changed");
-        return null;
     }
 
     private async Task<object> ReadAsync(ReadTransactions read, CancellationToken cancel)

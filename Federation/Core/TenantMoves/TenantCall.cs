@@ -8,7 +8,7 @@ using Kernel.Ids;
 namespace Federation.Core.TenantMoves;
 
 /// <summary>The calls of a tenant's move. Except for the first two, each goes to the cluster that <see cref="RegionCall.Cluster"/> names. All names are qualified.</summary>
-public static class TenantCall
+public static partial class TenantCall
 {
     /// <summary>The cluster to which a call of a move goes; null if it is about the ledger, the region or another region.</summary>
     public static string? ClusterOf(RegionCall request) =>
@@ -33,9 +33,6 @@ public static class TenantCall
 
     /// <summary>Reads the settings that a tenant's groups have of their own, by group.</summary>
     public sealed record ReadGroupSettings(TenantId Tenant) : RegionCall.Of<IReadOnlyDictionary<string, ImmutableSortedDictionary<string, string>>>;
-
-    /// <summary>Sets one setting of a group, or with null, removes it. The result is the cluster's refusal, or null.</summary>
-    public sealed record AlterGroup(string Group, string Setting, string? NewValue, bool ValidateOnly = false) : RegionCall.Of<string?>;
 
     /// <summary>Reads all transactional ids of a tenant. Fails if some may be missing.</summary>
     public sealed record ReadTransactions(TenantId Tenant) : RegionCall.Of<IReadOnlyList<TransactionSample>>;

@@ -77,7 +77,9 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
                 }).ConfigureAwait(false);
                 var members = described.ToLookup(static member => member.Group, static member => member.Member, StringComparer.Ordinal);
                 groups.AddRange(part.Select(
-                    group => new GroupSample(group.GroupId, ofType.Key, group.GroupState, [.. members[group.GroupId]], new Dictionary<TopicPartition, SampledOffset>())
+                    group => new GroupSample(
+                        group.GroupId, ofType.Key, group.GroupState, [.. members[group.GroupId]],
+                        new Dictionary<TopicPartition, SampledOffset>())
                     {
                         ExpiredMembers = group.ExpiredMembers,
                     }));
@@ -143,7 +145,8 @@ internal sealed class ClusterGroups(ClusterClient calls, DnsEndPoint coordinator
         return
         [
             .. reply.Message.Groups.Where(group => IsRead(group.GroupId, group.ErrorCode)).SelectMany(static group => group.Members.Select(
-                member => (group.GroupId, new GroupMember(member.MemberId, InstanceId: null, member.ClientId, GroupType.Share, Assigned: null)
+                member => (group.GroupId, new GroupMember(
+                    member.MemberId, InstanceId: null, member.ClientId, GroupType.Share, Assigned: null)
                 {
                     Subscribed = member.SubscribedTopicNames,
                 }))),

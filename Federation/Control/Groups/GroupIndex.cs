@@ -24,7 +24,8 @@ internal sealed class GroupIndex(GroupList list)
     /// <param name="topic">Null for all its topics.</param>
     public static LagResource? LagOf(GroupResource group, string? topic = null) => group.Regions.Where(place => place.Members > 0 || group.Regions.All(static other => other.Members == 0))
         .Select(place => topic is null ? place.Details?.Lag
-            : place.AllPartitions().Where(at => at.Topic == topic).Select(static at => at.Lag).OfType<LagResource>().ToList() is [_, ..] known ? GroupResources.Sum(known) : null)
+            : place.AllPartitions().Where(at => at.Topic == topic).Select(static at => at.Lag).OfType<LagResource>().ToList()
+                is [_, ..] known ? GroupResources.Sum(known) : null)
         .OfType<LagResource>().MaxBy(static lag => lag.LagRecords);
 
     /// <summary>The groups that read a topic of their tenant with one of these names, in the same order.</summary>

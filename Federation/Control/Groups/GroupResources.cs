@@ -33,7 +33,8 @@ internal static class GroupResources
                     Positions = [.. byCommit[true]],
                     Details = new(
                         NameOf(group.Type), [.. group.Topics.Select(NameOf)], isCurrent && isKnown && group.Partitions.Count + group.CrashLoops.Count > 0 ? Describe(group.Total) : null,
-                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))])
+                        [.. group.CrashLoops.Select(static loop => new SuspectOffsets(
+                            NameOf(loop.Partition.Topic), loop.Partition.Partition, loop.From, loop.To, loop.Members))])
                     {
                         Uncommitted = isCurrent && byCommit.Contains(false) ? [.. byCommit[false]] : null,
                     },

@@ -87,7 +87,9 @@ internal sealed class GroupSampler(ClusterAddress address, IFederationView ledge
         wanted.UnionWith(groups.SelectMany(static group => group.Offsets.Keys));
         var bounds = await cluster.BoundsAsync(wanted, cancel).ConfigureAwait(false);
         var sampledAt = clock.Monotonic;
-        var behind = groups.SelectMany(static group => group.Offsets).Where(at => bounds.GetValueOrDefault(at.Key)?.End > Math.Max(0, at.Value.Offset)).Select(static at => at.Key.Topic).Distinct();
+        var behind = groups.SelectMany(static group => group.Offsets)
+            .Where(at => bounds.GetValueOrDefault(at.Key)?.End > Math.Max(0, at.Value.Offset))
+            .Select(static at => at.Key.Topic).Distinct();
         var cleanup = await cluster.CleanupAsync(behind, cancel).ConfigureAwait(false);
         var logs = bounds.ToDictionary(
             static log => log.Key,

@@ -101,7 +101,8 @@ internal static class GroupEndpoints
 
         var lags = (places.FindAll(static place => place.Members > 0) is [_, ..] active ? active : places)
             .Select(place => topic is null ? place.Details?.Lag
-                : place.AllPartitions().Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null) ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
+                : place.AllPartitions().Where(IsWanted).Select(static at => at.Lag).ToList() is var parts && !parts.Contains(null)
+                    ? GroupResources.Sum(parts.OfType<LagResource>()) : null);
         return lags.OfType<LagResource>().MaxBy(static lag => lag.LagRecords) ?? throw RefusedException.Unavailable(
             $"the lag of group {group.Name} is unknown: a partition has no leader, the region has an older version, or it is not the home of the group's bundle");
     }

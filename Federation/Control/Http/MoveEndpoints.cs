@@ -43,9 +43,11 @@ internal static class MoveEndpoints
             CancelAsync(moves, tenant ?? TenantId.Development.Name, topic, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
             CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
-        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(control, caller, tenant, fork, discard: false, cancel))
+        app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
+            SettleAsync(control, caller, tenant, fork, discard: false, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
-        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) => SettleAsync(control, caller, tenant, fork, discard: true, cancel))
+        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
+            SettleAsync(control, caller, tenant, fork, discard: true, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
     }
 
@@ -69,7 +71,8 @@ internal static class MoveEndpoints
     }
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
-    private static async Task<IResult> SettleAsync(ControlNode control, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
+    private static async Task<IResult> SettleAsync(
+        ControlNode control, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
     {
         // `fed moves` prints the forks of all tenants, so their names work without the tenant.
         var forks = control.Forks;

@@ -90,11 +90,13 @@ internal sealed class LogDigester(ClusterAddress cluster, Clock clock) : IAsyncD
         var reply = await calls.FetchAsync(leader, fetch, cancel).ConfigureAwait(false);
         if (reply.Responses is not [{ Partitions: [var fetched] }])
         {
-            throw new IOException($"the broker returns no records: {(reply.ThrottleTimeMs > 0 ? "it throttles" : (ErrorCode)reply.ErrorCode)}");
+            throw new IOException(
+                $"the broker returns no records: {(reply.ThrottleTimeMs > 0 ? "it throttles" : (ErrorCode)reply.ErrorCode)}");
         }
 
         // An empty answer means a gap up to the end only if the broker had something to return.
-        if (fetched.ErrorCode != 0 || (fetched.Records.LengthBytes == 0 && (reply.ThrottleTimeMs > 0 || fetched.LastStableOffset <= digest.Next)))
+        if (fetched.ErrorCode != 0
+            || (fetched.Records.LengthBytes == 0 && (reply.ThrottleTimeMs > 0 || fetched.LastStableOffset <= digest.Next)))
         {
             throw new IOException($"offset {digest.Next} cannot be read: {(fetched.ErrorCode == 0 ? "the broker returns no records" : (ErrorCode)fetched.ErrorCode)}");
         }

@@ -34,7 +34,9 @@ public readonly record struct SampledOffset(long Offset, long Lag = -1)
 
 /// <summary>A group as its coordinator describes it at one moment. Names are the cluster's.</summary>
 /// <param name="State">Kafka's name for it: Stable, Empty and so on.</param>
-public sealed record GroupSample(string Name, GroupType Type, string State, IReadOnlyList<GroupMember> Members, IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets)
+public sealed record GroupSample(
+    string Name, GroupType Type, string State, IReadOnlyList<GroupMember> Members,
+    IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets)
 {
     /// <summary>How many members the coordinator has removed after a timeout; -1 if it does not say, as in Apache Kafka.</summary>
     public int ExpiredMembers { get; init; } = -1;

@@ -93,7 +93,8 @@ internal sealed class ListenerReader
         };
 
         ListenerOptions? IfNamed(string name, int port, Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
-            section.Section(name) is var listener && (section.Names.Contains(name) || listener.Text("bind") is not null) ? Read(listener, name, port, Forwarded(secure)) : null;
+            section.Section(name) is var listener && (section.Names.Contains(name) || listener.Text("bind") is not null)
+                ? Read(listener, name, port, Forwarded(secure)) : null;
 
         static Func<ConfigNode, ListenerOptions, ListenerOptions> Forwarded(Func<ConfigNode, ListenerOptions, ListenerOptions> secure) =>
             (node, listener) => secure(node, listener) with { ProxyNetworks = [.. ProxyReader.ReadNetworks(node)] };

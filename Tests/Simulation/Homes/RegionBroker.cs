@@ -146,7 +146,7 @@ internal sealed class RegionBroker(HomeSimulation world, int region, int address
     /// <summary>See <see cref="DescribeHomesApi"/>.</summary>
     public IReadOnlyList<ReplicaState> Describe(IReadOnlyList<Guid> topics) => ReplicaReader.Join([DescribeHomesApi.Describe(_metadata.Image, Partitions, topics)]);
 
-    /// <summary>Committed batches from an offset on, as <see cref="TopicLogs"/> returns them; null if the broker lacks the partition.</summary>
+    /// <summary>Committed batches from an offset on, as <see cref="TopicLogs"/> returns them; null without the partition.</summary>
     public (byte[] Records, long From)? Read(string topic, int partition, long offset, int maxBytes)
     {
         if (Partitions.FindTopic(topic)?.Find(partition) is not { } log)

@@ -59,7 +59,8 @@ internal sealed class WatchedCluster(int partitions = 1)
             each?.Invoke();
             var sample = new GroupSample(
                 Group, Type, "Stable", [.. Members.Select(member => new GroupMember(member.Key, null, "app", Type, member.Value?.Select(Partition).ToList()))],
-                Committed.Index().Where(static at => at.Item >= 0).ToDictionary(static at => Partition(at.Index), at => new SampledOffset(at.Item, ShareLag)))
+                Committed.Index().Where(static at => at.Item >= 0)
+                    .ToDictionary(static at => Partition(at.Index), at => new SampledOffset(at.Item, ShareLag)))
             {
                 ExpiredMembers = ExpiredMembers,
             };

@@ -7,7 +7,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Moves;
 using Federation.Core.Consumers;
 using Federation.Core.RegionControl;
-using Federation.Core.Tenancy;
+using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Hosting;
 using Kernel.Ids;
@@ -23,7 +23,6 @@ namespace Federation.Control.TenantMoves;
 internal sealed class TenantCalls : IAsyncDisposable
 {
     private const int PerRequest = 100;
-    private const sbyte GroupSetting = 8;
     private const int MaxAttempts = 100;
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
@@ -134,27 +133,13 @@ internal sealed class TenantCalls : IAsyncDisposable
         return null;
     }
 
-    /// <summary>Groups have no settings on brokers that cannot list them.</summary>
     private async Task<object> ReadAsync(ReadGroupSettings read, CancellationToken cancel)
     {
-        var settings = new Dictionary<string, ImmutableSortedDictionary<string, string>>(StringComparer.Ordinal);
-        var versions = await AskAsync<ApiVersionsRequest, ApiVersionsResponse>(null, new(), 0, cancel).ConfigureAwait(false);
-        var listed = !versions.ApiKeys.Exists(static api => api is { ApiKey: (short)ApiKey.ListConfigResources, MaxVersion: >= 1 }) ? new()
-            : await AskAsync<ListConfigResourcesRequest, ListConfigResourcesResponse>(null, new() { ResourceTypes = [ResourceTypes.Group] }, 1, cancel).ConfigureAwait(false);
-        Require(listed.ErrorCode, "the settings of groups are not listed");
-        foreach (var some in listed.ConfigResources.Where(group => QualifiedName.IsOf(group.ResourceName, read.Tenant)).Chunk(PerRequest))
-        {
-            var request = new DescribeConfigsRequest();
-            Array.ForEach(some, group => request.Resources.Add(new() { ResourceType = ResourceTypes.Group, ResourceName = group.ResourceName, ConfigurationKeys = null }));
-            foreach (var group in (await AskAsync<DescribeConfigsRequest, DescribeConfigsResponse>(null, request, 4, cancel).ConfigureAwait(false)).Results)
-            {
-                Require(group.ErrorCode, $"the settings of group {group.ResourceName} cannot be read");
-                settings[group.ResourceName] = group.Configs.Where(static setting => setting is { ConfigSource: GroupSetting, Value: not null })
-                    .ToImmutableSortedDictionary(static setting => setting.Name, static setting => setting.Value!, StringComparer.Ordinal);
-            }
-        }
-
-        return settings;
+        List<GroupSetting> all = [];
+        await _client.RunAsync<object>((_, _) => GroupSettings.Read(all), cancel).ConfigureAwait(false);
+        return all.Where(setting => QualifiedName.IsOf(setting.Group, read.Tenant)).GroupBy(static setting => setting.Group).ToDictionary(
+            static group => group.Key,
+            static group => group.ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal));
     }
 
     private async Task<object> ReadAsync(ReadTransactions read, CancellationToken cancel)

@@ -28,8 +28,10 @@ public class UnreadAnswerTests
             threads: 1);
         using var peer = new RawPeer(server.Server, receiveBufferBytes: 4096);
         peer.Send(Enumerable.Range(1, Requests).SelectMany(n => Frames.Bytes(n)).ToArray());
+        const int Held = (int)(Limits.MaxUnsentAnswerBytesPerConnection / AnswerBytes);
+        await Wait.UntilAsync(() => Volatile.Read(ref handled) >= Held);
 
-        // The loop answers another connection after it has done what it could for the first.
+        // Each answer to another connection takes a round of the loop, in which it could read more from the first.
         using var other = new RawPeer(server.Server);
         for (var i = 0; i < 10; i++)
         {
@@ -38,7 +40,6 @@ public class UnreadAnswerTests
         }
 
         // The kernel takes some megabytes, too, which are sent as far as anybody knows.
-        const int Held = (int)(Limits.MaxUnsentAnswerBytesPerConnection / AnswerBytes);
         Assert.InRange(handled, Held, 2 * Held);
         for (var n = 1; n <= Requests; n++)
         {

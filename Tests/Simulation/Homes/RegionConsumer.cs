@@ -70,13 +70,14 @@ internal sealed class RegionConsumer(SimulatedTopic topic, RegionBroker broker)
         return log;
     }
 
-    /// <summary>The regions have agreed. So the consumer has exactly the batches that the log has.</summary>
+    /// <summary>The regions have agreed. So the consumer has exactly the records that the log has.</summary>
     public void Settled()
     {
         if (Fetch() is { } log)
         {
             var start = Math.Max(_from, log.LogStartOffset);
-            var (stored, read) = (BatchesOf(ClusterChecks.ReadCommitted(log)).FindAll(batch => batch.Offset >= start), _read.FindAll(batch => batch.Offset >= start));
+            var stored = BatchesOf(ClusterChecks.ReadCommitted(log), withEmpty: false).FindAll(batch => batch.Offset >= start);
+            var read = _read.FindAll(batch => batch.Offset >= start);
             if (broker.World.Compaction is not null)
             {
                 // It has also read batches that are compacted now.
@@ -91,12 +92,18 @@ internal sealed class RegionConsumer(SimulatedTopic topic, RegionBroker broker)
         }
     }
 
-    private List<Batch> BatchesOf(ReadOnlySpan<byte> records)
+    /// <param name="withEmpty">Whether to include the batches whose records compaction has all removed.</param>
+    private List<Batch> BatchesOf(ReadOnlySpan<byte> records, bool withEmpty = true)
     {
         var batches = new List<Batch>();
         var walk = new RecordBatchReader(records);
         while (walk.MoveNext())
         {
+            if (!withEmpty && walk.Header.RecordCount == 0)
+            {
+                continue;
+            }
+
             var value = ClusterChecks.ValueOf(broker.World.Compaction?.Original(partition: 0, walk.Current.ToArray()) ?? walk.Current);
             batches.Add(new(walk.Header.BaseOffset, walk.Header.NextOffset, walk.Header.PartitionLeaderEpoch, value));
         }

@@ -141,6 +141,9 @@ public sealed class StoredDataTests
         if (File.Exists(Path.Combine(folder, Copies.Backup)))
         {
             var ledger = ControlRecovery.Read(Path.Combine(folder, "control"), "eu", Clock.System);
+
+            // The log has the deletions of topics. Snapshots have them from format 10 on.
+            ledger = format < 10 ? ledger with { Image = ledger.Image with { DeletedTopics = [] } } : ledger;
             Assert.Equal(TextOf(ledger), TextOf(ControlRecovery.Load(Path.Combine(folder, Copies.Backup))));
 
             // A recovery made the quorum. From format 4 on, that reserves fencing epochs. From format 5 on, it also holds back the removal of deleted tenants' data.

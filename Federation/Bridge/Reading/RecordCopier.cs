@@ -17,10 +17,14 @@ internal sealed record StoredRecord(int Partition, long Offset, int Epoch, long 
 internal readonly record struct CopyStop(long Offset, string? Unreadable = null, long Next = 0);
 
 /// <summary>Copies records out of batches, up to a number and a size. The first record may be larger. One owner.</summary>
-internal sealed class RecordCopier(TenantShare share, int maxRecords, long maxBytes)
+/// <param name="scratch">Reserves the memory for a large batch; null if the caller has reserved memory already.</param>
+internal sealed class RecordCopier(TenantShare share, int maxRecords, long maxBytes, Allowance? scratch = null)
 {
     /// <summary>A batch that decompresses to more waits for its turn, because many of them at once would fill the memory.</summary>
     private const int SmallBatchBytes = 4 * 1024 * 1024;
+
+    /// <summary>The largest record, and the buffer that doubles while it is decompressed.</summary>
+    private const int ScratchBytes = 4 * Limits.MaxBridgeRecordBytes;
 
     private const int RecordObjectBytes = 128;
     private const int HeaderObjectBytes = 64;
@@ -56,6 +60,7 @@ internal sealed class RecordCopier(TenantShare share, int maxRecords, long maxBy
         await share.LargeBatchTurn.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
+            scratch?.Grow(ScratchBytes);
             await LargeBatchTurns.WaitAsync(cancel).ConfigureAwait(false);
             try
             {

@@ -65,6 +65,9 @@ internal sealed class TopicReader
     private Position? _downloading;
     private Instant? _refreshed;
 
+    // The memory that the last page needed, if it was dropped for lack of it; else 0.
+    private long _droppedPageBytes;
+
     private TopicReader(Session session, ReadOptions options, Topic topic, Cursor cursor) =>
         (_session, _options, _topic, Cursor, _refreshed) = (session, options, topic, cursor, session.Clock.Monotonic);
 
@@ -164,6 +167,10 @@ internal sealed class TopicReader
     private async Task<Page?> FetchAsync(
         GatewayConnection connection, List<Position> positions, int maxRecords, TimeSpan wait, CancellationToken cancel)
     {
+        // Readers that copy large pages only to drop them again make garbage faster than a small heap can free it.
+        using var scratch = _session.NewAllowance();
+        scratch.Grow(_droppedPageBytes);
+        _droppedPageBytes = 0;
         using var reply = await SendAsync(connection, positions, wait, _options.MaxBytes, cancel).ConfigureAwait(false);
         var answer = reply.Message;
         if (answer is { ThrottleTimeMs: > 0, Responses: [] })
@@ -176,7 +183,7 @@ internal sealed class TopicReader
             throw new ProblemException(KafkaErrors.ProblemOf(answer.ErrorCode, TopicCalls.Describe(_options.Topic)));
         }
 
-        var (copier, next) = (new RecordCopier(_session.Share, maxRecords, _options.MaxBytes), Cursor.Copy());
+        var (copier, next) = (new RecordCopier(_session.Share, maxRecords, _options.MaxBytes, scratch), Cursor.Copy());
         var fetched = answer.Responses.SelectMany(static topic => topic.Partitions).DistinctBy(static data => data.PartitionIndex).ToDictionary(static data => data.PartitionIndex);
         foreach (var at in positions)
         {
@@ -195,6 +202,7 @@ internal sealed class TopicReader
             _downloading = await FindDownloadAsync(connection, positions.FindAll(at => IsWithheld(at, fetched.GetValueOrDefault(at.Partition))), cancel).ConfigureAwait(false);
         }
 
+        scratch.Dispose();
         return Finish(copier, next);
     }
 
@@ -218,8 +226,13 @@ internal sealed class TopicReader
         }
 
         // A page that waits for memory would hold what it is waiting for. So it is dropped, and fetched again.
-        var memory = _session.NewAllowance();
-        memory.Grow(copier.SizeBytes + AnswerBytes(copier));
+        var (memory, bytes) = (_session.NewAllowance(), copier.SizeBytes + AnswerBytes(copier));
+        if (!memory.TryGrow(bytes))
+        {
+            _droppedPageBytes = bytes;
+            throw new ProblemException(Allowance.NoMemory);
+        }
+
         var page = new Page(Cursor, copier.Records, memory);
         next.PutLast(copier.Records[0].Partition);
         Cursor = next;

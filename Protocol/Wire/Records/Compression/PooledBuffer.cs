@@ -16,7 +16,7 @@ internal sealed class PooledBuffer(int maxBytes, IPartReader? reader = null) : I
     private const int SmallestBytes = 4096;
 
     // Arrays beyond this go back to the collector: a pool that keeps them would hold a rare giant's memory for ever.
-    private const int LargestPooledBytes = 8 * 1024 * 1024;
+    private const int LargestPooledBytes = 4 * 1024 * 1024;
 
     private readonly IPartReader? _reader = reader;
     private readonly int _maxHeldBytes = reader is null ? maxBytes : Math.Min(maxBytes, MaxUnreadBytes);

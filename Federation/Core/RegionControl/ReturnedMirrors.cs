@@ -28,13 +28,22 @@ internal static class ReturnedMirrors
         yield return All.Calls(replaced.Count == 0 ? [] : [read]);
         foreach (var replica in read.Result?.Where(found => found.Source is not null && replaced[found.TopicId].Any(IsReplaced)) ?? [])
         {
+            // If the deleted topic is back in the home too, the link would copy it again and again. An operator decides then.
+            var deleted = replaced[replica.TopicId].First(IsReplaced);
+            var topic = machine.Image.Topics[deleted.Name];
+            var inHome = new ReadReplicas(topic.Home, [topic.HomeId!.Value]) { MayFail = true };
+            yield return All.Calls(topic.Home == machine.Region ? [] : [inHome]);
+            if ((topic.Home != machine.Region && inHome.Result is not [_]) || !IsReplaced(deleted))
+            {
+                continue;
+            }
+
             var task = new HomeTask(new Kernel.Ids.RegionId(replica.Source!), replica.FencingEpoch, HomeStep.None, []);
             var delete = new AlterHome(replica.TopicId, task with { DeletesMirror = true }, []);
             yield return delete;
             if (delete.Result.Error == ErrorCode.UnknownTopicId)
             {
-                var name = replaced[replica.TopicId].First().Name;
-                yield return new Log($"an old disk had brought back the deleted topic {name}, which is deleted again", IsWarning: true);
+                yield return new Log($"the deleted topic {deleted.Name} was back on an old disk, and is deleted again", IsWarning: true);
             }
         }
 

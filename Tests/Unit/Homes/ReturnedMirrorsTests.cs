@@ -25,6 +25,13 @@ public sealed class ReturnedMirrorsTests
     }
 
     [Fact]
+    public void The_mirror_stays_while_the_home_lacks_the_new_topic()
+    {
+        CreateAgain(Guid.NewGuid());
+        Assert.Empty(Deleted(source: "eu", homeHasSuccessor: false));
+    }
+
+    [Fact]
     public void A_replica_that_accepts_writes_stays()
     {
         CreateAgain(Guid.NewGuid());
@@ -53,12 +60,14 @@ public sealed class ReturnedMirrorsTests
         _ledger.Do(new FederationCommand.NoteHome("demo", "orders", id));
     }
 
-    private IEnumerable<Guid> Deleted(string? source)
+    private IEnumerable<Guid> Deleted(string? source, bool homeHasSuccessor = true)
     {
         var driver = new MachineDriver(Us);
         ReturnedMirrors.Start(driver.Machine);
         driver.Run(_ledger, seconds: 1, call => call switch
         {
+            RegionCall.ReadReplicas { Region: not null } inHome =>
+                inHome.Topics.Where(_ => homeHasSuccessor).Select(static id => new ReplicaState(id, null, 1, [0, 0])).ToList(),
             RegionCall.ReadReplicas => new ReplicaState[] { new(OrdersId, source, 1, [10, 10]) },
             RegionCall.AlterHome => new AlterAnswer(ErrorCode.UnknownTopicId, null, [], []),
             _ => null,

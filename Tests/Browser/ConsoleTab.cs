@@ -63,7 +63,10 @@ internal sealed class ConsoleTab : IAsyncDisposable
         var target = Main.GetByRole(AriaRole.Link, new() { Name = link, Exact = true }).First;
         var address = new Uri(new(Page.Url), await target.GetAttributeAsync("href")).AbsoluteUri;
         await target.ClickAsync();
-        await Page.WaitForURLAsync(url => url == address);
+
+        // Not WaitForURLAsync: on a busy machine, it can miss the load event, and then waits until its timeout.
+        await Expect(Page).ToHaveURLAsync(address);
+        await Wait.UntilAsync(() => Page.EvaluateAsync<bool>("document.readyState === 'complete'"), Limit, () => $"{link} does not load");
     }
 
     /// <summary>Waits until the page has a text.</summary>

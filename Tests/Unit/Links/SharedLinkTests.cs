@@ -188,5 +188,10 @@ public sealed class SharedLinkTests : IAsyncDisposable
         {
             return e.StatusCode;
         }
+        catch (IOException)
+        {
+            // gRPC reports a closed connection in this way if it closes during the write.
+            return StatusCode.Unavailable;
+        }
     }
 }

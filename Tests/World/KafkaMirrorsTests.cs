@@ -116,9 +116,12 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
                 return Read(_eu.Bootstrap, "demo.compacted").Count < 100;
             },
             () => "Apache Kafka does not compact the topic");
+
+        // The log now stays as it is. With segments of 100 ms, a slow disk would give each marker in the mirror's gap a segment of its own.
+        static ConfigEntry OneDay(string name) => new() { Name = name, Value = "86400000", IncrementalOperation = AlterConfigOpType.Set };
         await admin.IncrementalAlterConfigsAsync(new()
         {
-            [new() { Type = ResourceType.Topic, Name = "demo.compacted" }] = [new() { Name = "min.compaction.lag.ms", Value = "86400000", IncrementalOperation = AlterConfigOpType.Set }],
+            [new() { Type = ResourceType.Topic, Name = "demo.compacted" }] = [OneDay("min.compaction.lag.ms"), OneDay("segment.ms")],
         });
 
         using var transactions = Producer(_regions.Gateway("eu"), "teller", CompressionType.Lz4);
@@ -132,6 +135,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
 
         var adopted = await FedAsync("topic", "create", "plain,compacted", "--adopt", "--home", "eu", "--mirror", "us,ap");
         Assert.Contains("fed: us: Apache Kafka gets the same committed records at the same offsets", adopted.Errors, StringComparison.Ordinal);
+        Assert.True(adopted.Errors.Contains("2 adopted", StringComparison.Ordinal), $"{adopted}");
         var adopting = FedAsync("topic", "create", "ledger", "--adopt", "--home", "eu", "--mirror", "us,ap");
         await Wait.UntilClientSeesAsync(() => Read(_us.Bootstrap, "demo.ledger").Count == 20, () => "the committed records do not arrive");
         transactions.CommitTransaction(Wait.Limit);
@@ -291,7 +295,10 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         Assert.NotEmpty(records);
         foreach (var mirror in mirrors)
         {
-            await Wait.UntilClientSeesAsync(() => Read(_regions.Gateway(mirror), topic).Count >= records.Count, () => $"{mirror} lacks records of {topic}");
+            int? seen = null;
+            await Wait.UntilClientSeesAsync(
+                () => (seen = Read(_regions.Gateway(mirror), topic).Count) >= records.Count,
+                () => seen is null ? $"{mirror} does not serve {topic}" : $"{mirror} has {seen} of the {records.Count} records of {topic}");
             Assert.Equal(records, Read(_regions.Gateway(mirror), topic));
         }
     }

@@ -15,27 +15,24 @@ public sealed class MigrationTests : IAsyncDisposable
 {
     private static readonly string[] Topics = ["plain", "transactional", "compacted"];
     private static readonly string[] Groups = ["java-classic", "java-consumer", "rd-Classic", "rd-Consumer"];
+    private readonly KafkaBroker _kafka = new();
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-migration-").FullName;
-    private readonly int _port = Ports.Block(2);
 
     // What the applications have seen, in the lines of Load.java.
     private readonly ConcurrentQueue<string> _lines = new();
-    private string? _script;
     private volatile bool _isWriting = true;
     private volatile bool _isReading = true;
 
-    private ClientConfig Direct => new() { BootstrapServers = $"127.0.0.1:{_port}" };
+    private ClientConfig Direct => new() { BootstrapServers = _kafka.Bootstrap };
 
     private List<string[]> Lines => [.. _lines.Concat(File.Exists(PathOf("java")) ? File.ReadAllText(PathOf("java")).Split('\n').SkipLast(1) : []).Select(static line => line.Split(' '))];
 
     [Fact]
     public async Task Offsets_stay_the_same_no_record_is_lost_and_no_group_reads_one_again()
     {
-        RealParts.Program("java");
-        _script = RealParts.SharedFile(Path.Combine("peers", "kafka", "bin", "cluster"));
         await using var federation = TestFederation.OfSingleMachines("eu", "us");
         var compiling = JavaProgram.CompileAsync(Path.Combine(ScriptClient.Folder, "migration", "Load.java"), _folder);
-        await Task.WhenAll(Run.AsyncOk(_script, ["up", PathOf("kafka"), "--port", $"{_port}", "--set", "log.cleaner.backoff.ms=200"]), federation.StartAsync(), compiling);
+        await Task.WhenAll(_kafka.StartAsync(), federation.StartAsync(), compiling);
         await FillAsync();
 
         // This group runs on the cluster itself during the import, and then changes to the gateway.
@@ -103,11 +100,7 @@ public sealed class MigrationTests : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         (_isWriting, _isReading) = (false, false);
-        if (_script is not null)
-        {
-            await Run.AsyncOk(_script, ["down", PathOf("kafka")]);
-        }
-
+        await _kafka.DisposeAsync();
         Directory.Delete(_folder, recursive: true);
     }
 
@@ -190,7 +183,10 @@ public sealed class MigrationTests : IAsyncDisposable
 
             producer.Flush(Wait.Limit);
             _lines.Enqueue(commits ? $"wrote {topic} {i % 2} {offset} {name}-{i} {(long)Stopwatch.GetElapsedTime(began).TotalMilliseconds}" : "left");
-            producer.Poll(TimeSpan.FromMilliseconds(20));
+
+            // A mirror on Apache Kafka needs as many round trips for a transaction as its producer. So the pause grows with the round trip:
+            // otherwise the move back would never catch up on a busy machine. Load.java does the same.
+            producer.Poll(TimeSpan.FromMilliseconds(Math.Clamp(3 * Stopwatch.GetElapsedTime(began).TotalMilliseconds, 20, 1_000)));
             began = commits ? Stopwatch.GetTimestamp() : began;
         }
     }

@@ -8,6 +8,10 @@ internal sealed class KafkaBroker : IAsyncDisposable
         ["KAFKA_HEAP_OPTS"] = "-Xmx512m -Xms128m", ["KAFKA_OPTS"] = "-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC",
     };
 
+    // The cleaner clears its whole buffer for each log that it compacts. With the default of 128 MB, that takes most of a processor.
+    private static readonly string[] Settings =
+        ["log.cleaner.backoff.ms=200", "log.cleaner.dedupe.buffer.size=4194304", "broker.session.timeout.ms=4000"];
+
     private readonly string _script = RealParts.SharedFile("peers/kafka/bin/cluster");
     private readonly string _java = RealParts.Program("java");
     private readonly string _folder = Directory.CreateTempSubdirectory("federation-kafka-").FullName;
@@ -19,7 +23,8 @@ internal sealed class KafkaBroker : IAsyncDisposable
     /// <summary>Starts the broker, with its data if it has run before.</summary>
     public async Task StartAsync()
     {
-        string[] arguments = _isFormatted ? ["start", _folder, "1"] : ["up", _folder, "--port", $"{_port}", "--set", "log.cleaner.backoff.ms=200", "--set", "broker.session.timeout.ms=4000"];
+        string[] arguments = _isFormatted ? ["start", _folder, "1"]
+            : ["up", _folder, "--port", $"{_port}", .. Settings.SelectMany(static setting => (string[])["--set", setting])];
         _isFormatted = true;
 
         // The script itself waits a minute, which is not enough on a slow machine.

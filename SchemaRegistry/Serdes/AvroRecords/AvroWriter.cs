@@ -164,7 +164,7 @@ internal sealed class AvroWriter(MemoryStream bytes, Func<AvroField, JsonElement
         }
     }
 
-    /// <summary>Refuses a person's text for a UUID that is none, because readers that convert it would fail.</summary>
+    /// <summary>Refuses text that is not a valid UUID, because readers that convert it would fail.</summary>
     private void CheckUuid(AvroType type, JsonElement json)
     {
         if (at.Notation is not { Hint: var hint } || _isDefault || AvroLogicalType.Of(type)?.Name != "uuid")

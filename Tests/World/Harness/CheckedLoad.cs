@@ -284,6 +284,12 @@ internal sealed class CheckedLoad : IAsyncDisposable
             {
                 // The group has no coordinator at present, or another member has the partition. The consumer continues at the committed offset.
                 _consumerErrors.Enqueue(e.Message);
+
+                // librdkafka does not ask another broker for the committed offsets (its issue 5586). Only gateways hide this error from it.
+                if (e is ConsumeException { Error.Code: ErrorCode.NotCoordinatorForGroup })
+                {
+                    consumer.Assign(consumer.Assignment);
+                }
             }
         }
 

@@ -135,6 +135,7 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
 
         var adopted = await FedAsync("topic", "create", "plain,compacted", "--adopt", "--home", "eu", "--mirror", "us,ap");
         Assert.Contains("fed: us: Apache Kafka gets the same committed records at the same offsets", adopted.Errors, StringComparison.Ordinal);
+        Assert.Contains("fed: us: Apache Kafka does not get the start offsets of share groups", adopted.Errors, StringComparison.Ordinal);
         Assert.True(adopted.Errors.Contains("2 adopted", StringComparison.Ordinal), $"{adopted}");
         var adopting = FedAsync("topic", "create", "ledger", "--adopt", "--home", "eu", "--mirror", "us,ap");
         await Wait.UntilClientSeesAsync(() => Read(_us.Bootstrap, "demo.ledger").Count == 20, () => "the committed records do not arrive");
@@ -177,6 +178,13 @@ public sealed class KafkaMirrorsTests : IAsyncDisposable
         Assert.Equal(3, admin.GetMetadata("demo.ledger", Wait.Limit).Topics[0].Partitions.Count);
         var refused = await FedAsync("topic", "create", "bounded", "--home", "ap", "--mirror", "us", "--config", "rpo.max=0");
         Assert.Equal((2, true), (refused.ExitCode, refused.Errors.Contains("rpo.max needs Federation's own brokers", StringComparison.Ordinal)));
+
+        await _regions.FedAsync("ap", "topic", "create", "bounded", "--home", "ap", "--mirror", "us");
+        using var client = new AdminClientBuilder(CheckedLoad.Client(_regions.Gateway("ap"))).Build();
+        var rpo = new ConfigEntry { Name = "rpo.max", Value = "0", IncrementalOperation = AlterConfigOpType.Set };
+        var failure = await Assert.ThrowsAsync<IncrementalAlterConfigsException>(
+            () => client.IncrementalAlterConfigsAsync(new() { [new() { Type = ResourceType.Topic, Name = "bounded" }] = [rpo] }));
+        Assert.Contains("rpo.max needs Federation's own brokers", failure.Results[0].Error.Reason, StringComparison.Ordinal);
 
         await _regions.FedAsync("ap", "topic", "create", "clicks", "--partitions", $"{Partitions}", "--active-active", "eu,us");
         using var producer = Producer(_regions.Gateway("us"));

@@ -197,7 +197,9 @@ internal static class TopicEndpoints
     }
 
     private static ControlOutcome WithWarnings(ControlOutcome outcome, string[] warnings) =>
-        outcome.Topic is { } topic && warnings.Length > 0 ? outcome with { Topic = topic with { Warnings = warnings } } : outcome;
+        outcome.Topic is { } topic && warnings.Concat(SettingWarnings.Of(topic.Configs)).ToArray() is { Length: > 0 } all
+            ? outcome with { Topic = topic with { Warnings = all } }
+            : outcome;
 
     /// <summary>Reads a failover mode; manual if there is none.</summary>
     internal static bool TryReadFailover(string? text, out FailoverMode mode)

@@ -12,6 +12,7 @@ public enum Guarantee
     BoundedLoss,
     AutomaticFailover,
     ProducerSequences,
+    ShareGroupOffsets,
 }
 
 /// <summary>
@@ -30,6 +31,7 @@ public sealed class ClusterAbilities
         [Guarantee.BoundedLoss] = "rpo.max needs Federation's own brokers, because Apache Kafka cannot let producers wait for other regions",
         [Guarantee.AutomaticFailover] = "automatic failover needs Federation's own brokers, because Apache Kafka accepts writes without a lease",
         [Guarantee.ProducerSequences] = "Apache Kafka does not get producers' sequences, so a batch whose acknowledgement was lost during a move may be stored twice",
+        [Guarantee.ShareGroupOffsets] = "Apache Kafka does not get the start offsets of share groups, so reset them before they read there",
     });
 
     private readonly Dictionary<Guarantee, string> _missing;

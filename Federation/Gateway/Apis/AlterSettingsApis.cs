@@ -1,3 +1,5 @@
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
 using Federation.Core.Tenancy;
 using Federation.Gateway.Connections;
 using Protocol.Transport;
@@ -48,7 +50,7 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
     protected override async ValueTask<Answer> ServeAsync(GatewayRequest r, TRequest request)
     {
         var said = Resources(request).SelectMany(Words).Select(static word => word ?? "").ToHashSet(StringComparer.Ordinal);
-        var refused = Resources(request).Select(resource => (Resource: resource, Why: Refusal(r.Tenant, Of(resource)) ?? LimitRetention(r, resource) ?? NameDeadLetterTopic(r, resource)))
+        var refused = Resources(request).Select(resource => (Resource: resource, Why: Prepare(r, resource)))
             .Where(refused => refused.Why is not null).ToList();
         Resources(request).RemoveAll(resource => refused.Exists(other => ReferenceEquals(other.Resource, resource)));
         if (refused.Count > 0 && Resources(request).Count == 0)
@@ -70,6 +72,23 @@ internal abstract class AlterSettingsApi<TRequest, TResponse, TResource> : Gatew
             refused.ForEach(one => Refuse(response, one.Resource, one.Why!.Value.Error, one.Why.Value.Reason));
             return response;
         }
+    }
+
+    /// <summary>Prepares a change for the cluster. Returns the reason if it is refused, else null.</summary>
+    private (ErrorCode Error, string Reason)? Prepare(GatewayRequest r, TResource resource) =>
+        Refusal(r.Tenant, Of(resource)) ?? WhyNoRpo(r, resource) ?? LimitRetention(r, resource) ?? NameDeadLetterTopic(r, resource);
+
+    /// <summary>The home's cluster would accept rpo.max, because it does not know that a mirror is on Apache Kafka.</summary>
+    private (ErrorCode Error, string Reason)? WhyNoRpo(GatewayRequest r, TResource resource)
+    {
+        if (Of(resource) is not (ResourceTypes.Topic, var name) || ValueOf(resource, RpoRules.MaxConfig) is not { } max
+            || r.Connection.Image?.Topics.GetValueOrDefault(r.Tenant.Names.TopicToCluster(name)) is not { } topic)
+        {
+            return null;
+        }
+
+        var changed = topic with { Configs = topic.Configs.SetItem(RpoRules.MaxConfig, max) };
+        return KafkaRules.WhyRefused(changed) is { } why ? (ErrorCode.InvalidConfig, why) : null;
     }
 
     /// <summary>Applies the operator's limit for the retention of a topic. Returns the reason if the request exceeds it, else null.</summary>

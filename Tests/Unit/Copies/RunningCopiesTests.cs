@@ -13,6 +13,16 @@ public sealed class RunningCopiesTests(RunningClusters regions) : IClassFixture<
     private const string Limit = "share.delivery.count.limit";
 
     [Fact]
+    public async Task Compacting_a_dead_letter_topic_gets_a_warning()
+    {
+        const string Warning = "keeps only the last dead letter of each key";
+        var created = await regions.OutputAsync($"topic create dlq.mail --home eu --config {DeadLetter.EnableSetting}=true -o json");
+        Assert.DoesNotContain(Warning, created, StringComparison.Ordinal);
+        var altered = await regions.OutputAsync("topic alter dlq.mail --config cleanup.policy=compact -o json");
+        Assert.Contains(Warning, altered, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_group_keeps_its_settings_on_another_cluster_and_in_another_region()
     {
         using var admin = Admin(await regions.NewTenantAsync("queue", "eu,us"));

@@ -79,7 +79,9 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
             if (restore is { Failure: null, Result: { Count: > 0 } restored })
             {
                 ends = restored;
-                yield return new Log($"{topic.ClusterName}: {topic.Home} continues after the records in its bucket, at the offsets {string.Join(", ", ends.Take(MaxLoggedEnds))}");
+                var at = string.Join(", ", ends.Take(MaxLoggedEnds));
+                yield return new Log(
+                    $"{topic.ClusterName}: {topic.Home} continues after the records in its bucket, at the offsets {at}", IsWarning: true);
             }
             else if (restore.Failure is { } failure)
             {

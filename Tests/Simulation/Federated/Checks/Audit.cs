@@ -1,0 +1,47 @@
+using Tests.Simulation.Federated.Clients;
+using Tests.Simulation.Federated.Operating;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>Follows the advice after a round, and compares what clients can read with the history. What it finds is owed from then on.</summary>
+internal sealed class Audit(World world, Advice advice, Applications applications)
+{
+    /// <summary>Regions compare their clusters with the ledger every 5 s.</summary>
+    private const int NoticeMs = 6_000;
+
+    private readonly SettingChecks _settings = new(world);
+    private readonly ReplicaChecks _replicas = new(world);
+
+    public Task BeginAsync() => _settings.BeginAsync();
+
+    public async Task RunAsync(Round round)
+    {
+        await advice.RepairAsync();
+        if (round.LosesDisks)
+        {
+            await Task.Delay(NoticeMs);
+            await advice.RepairAsync();
+        }
+
+        await applications.CreateLocalTopicsAsync();
+        var (records, before) = (new RecordChecks(world, round), await TopicLogs.ReadAsync(world, isCommitted: true));
+        await records.BeforeDecisionsAsync(before);
+        TransactionChecks.RequireWhole(world, round, before);
+
+        await advice.DecideAsync();
+        await applications.ProveAsync();
+        var after = await TopicLogs.ReadAsync(world, isCommitted: true);
+        records.AfterDecisions(before, after);
+        world.History.Writes.ForEach(write => (write.WasAudited, write.Offset) = (after.Has(write), after[write].LastOrDefault()?.Offset));
+        if (world.Plan.Has(Feature.Bundle))
+        {
+            await TransactionChecks.RequireExactlyOnceAsync(world, after);
+        }
+
+        await _replicas.MirrorsAsync(after);
+        await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
+        await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
+        await _settings.RequireUnchangedAsync();
+        round.IsOver = true;
+    }
+}

@@ -1,0 +1,85 @@
+using System.Text.RegularExpressions;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>What the clients have sent, and what they were told. All checks use it.</summary>
+internal sealed class History
+{
+    /// <summary>By their ids.</summary>
+    public List<Write> Writes { get; } = [];
+
+    public List<Transaction> Transactions { get; } = [];
+
+    public HashSet<long> ProducerIds { get; } = [];
+
+    /// <summary>The records that the operator has taken from a folder that a finding named.</summary>
+    public HashSet<int> Saved { get; } = [];
+}
+
+/// <summary>A record that a producer has sent.</summary>
+internal sealed partial class Write(int id, TopicPlan topic, int partition, int key, Transaction? transaction)
+{
+    public int Id => id;
+
+    public TopicPlan Topic => topic;
+
+    public int Partition => partition;
+
+    public int Key => key;
+
+    public Transaction? Transaction => transaction;
+
+    /// <summary>No other record has it, so it can be searched for on disks.</summary>
+    public string Value => $"<record {id}>";
+
+    public long TimestampMs { get; init; }
+
+    public long SentMs { get; } = World.NowMs;
+
+    public bool WasRetried { get; set; }
+
+    public long? AcknowledgedMs { get; set; }
+
+    /// <summary>The offset in its acknowledgement, or at which the last audit has found it.</summary>
+    public long? Offset { get; set; }
+
+    /// <summary>Whether the last audit has found it in all regions; null if it is newer.</summary>
+    public bool? WasAudited { get; set; }
+
+    public bool IsAcknowledged => AcknowledgedMs is not null && transaction is null or { Outcome: Outcome.Committed };
+
+    /// <summary>Whether consumers have to get it.</summary>
+    public bool IsOwed => WasAudited ?? IsAcknowledged;
+
+    public static IEnumerable<int> IdsIn(string text) => Values().Matches(text).Select(static match => int.Parse(match.Groups[1].ValueSpan));
+
+    public override string ToString() => $"record {id} ({topic}-{partition} at {Offset}, sent {SentMs}, acknowledged {AcknowledgedMs})";
+
+    [GeneratedRegex(@"<record (\d+)>")]
+    private static partial Regex Values();
+}
+
+internal enum Outcome
+{
+    /// <summary>The producer has not asked for a commit.</summary>
+    Aborted,
+
+    /// <summary>It has asked, and got an error or no answer.</summary>
+    Unknown,
+    Committed,
+}
+
+internal sealed class Transaction
+{
+    public List<Write> Writes { get; } = [];
+
+    /// <summary>The records that it has consumed.</summary>
+    public List<Stored> Input { get; } = [];
+
+    public Outcome Outcome { get; set; }
+
+    public long? EndedMs { get; set; }
+
+    public override string ToString() => $"the transaction ({Outcome} {EndedMs}) of {string.Join(" and ", Writes)}";
+}

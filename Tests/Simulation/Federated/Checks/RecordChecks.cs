@@ -1,0 +1,82 @@
+using Federation.Core.Homes;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>Where each acknowledged record is after a round (N2, N4, N7), and that it is there once (N10).</summary>
+internal sealed class RecordChecks(World world, Round round)
+{
+    private readonly List<Write> _forked = [];
+
+    /// <summary>Before the operator decides about forks and loss reports.</summary>
+    public async Task BeforeDecisionsAsync(TopicLogs logs)
+    {
+        var (inForks, uncommitted) = (await ReadForksAsync(), await TopicLogs.ReadAsync(world, isCommitted: false));
+        foreach (var write in world.History.Writes.Where(write => write.IsOwed && !logs.Replaces(write)))
+        {
+            if (logs[write].Any(stored => stored.Offset == write.Offset))
+            {
+                continue;
+            }
+
+            if (round.Destroyed.Contains(write.Id) || (write.Transaction is not null && round.WasRemoved(write) && uncommitted.Has(write)))
+            {
+                RequireReport(write);
+                world.Story.Count("records excused: their last copy was on a lost disk");
+                continue;
+            }
+
+            // If only its commit marker is in the fork, the topic has the record as an aborted one.
+            var isKept = inForks.Contains(write.Id) || world.History.Saved.Contains(write.Id) || uncommitted.Has(write);
+            Invariant.Require("N7", isKept, $"{write} is neither in its topic nor in a fork, although no fault has destroyed it");
+            Invariant.Require(write.Topic.HasRpoZero ? "N10" : "N4", round.MayFork(write), $"{write} is not at its offset in the home");
+            world.Story.Count("records excused: in a fork");
+            _forked.AddRange(inForks.Contains(write.Id) ? [write] : []);
+        }
+    }
+
+    /// <summary>The advice has brought the records of forks back, and has removed none.</summary>
+    public void AfterDecisions(TopicLogs before, TopicLogs after)
+    {
+        var appended = _forked.Where(static write => write is { Transaction: null, Topic: { IsCompacted: false, Name: not "app-state" } });
+        foreach (var write in world.History.Writes.Where(before.Has).Concat(appended))
+        {
+            write.Offset = before[write].LastOrDefault()?.Offset ?? write.Offset;
+            Invariant.Require("N6", after.Has(write) || after.Replaces(write), $"after the advice, the topic lacks {write}");
+        }
+
+        foreach (var write in world.History.Writes.Where(after.Has))
+        {
+            var copies = after[write].ToList();
+            Invariant.Require("N3", copies[0].TimestampMs == write.TimestampMs, $"{write} has another timestamp");
+
+            // Sequences do not travel to or from Apache Kafka.
+            var mayRepeat = world.Plan.Has(Feature.ApacheKafka) && write.WasRetried;
+            Invariant.Require("N10", copies.Count == 1 || mayRepeat, $"{write} is stored at {copies[0].Offset} and {copies[^1].Offset}");
+        }
+    }
+
+    /// <summary>An old disk goes unnoticed if no other region has got what it lacks, and no report is about local topics.</summary>
+    private void RequireReport(Write write) => Invariant.Require(
+        "N2",
+        round.Has(Fault.OldDisks) || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
+        $"{write} is lost without an open report");
+
+    private async Task<HashSet<int>> ReadForksAsync()
+    {
+        var found = new HashSet<int>();
+        foreach (var topic in world.Plan.Topics.Select(world.Find).OfType<FederatedTopic>())
+        {
+            var names = topic.Forks.Select(fork => ForkRules.KeyOf(topic, fork)).ToList();
+            Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
+            foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
+            {
+                round.ForksOnKafka.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
+                var name = fork.InTopic ?? fork.Topic;
+                found.UnionWith((await world.ReadAsync(fork.Region.Name, name, isCommitted: false)).Select(static record => record.Id));
+            }
+        }
+
+        return found;
+    }
+}

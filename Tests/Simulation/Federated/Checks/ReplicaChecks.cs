@@ -1,0 +1,59 @@
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>When nothing changes any more, all mirrors (N3), readers (N5) and copies of offsets (N9) agree with the home.</summary>
+internal sealed class ReplicaChecks(World world)
+{
+    public Task MirrorsAsync(TopicLogs home) => Task.WhenAll(world.Plan.Topics.SelectMany(topic => world.RegionsOf(topic).Skip(1).Select(
+        region => World.EventuallyAsync("N3", async () =>
+        {
+            var (mirrored, original) = (Latest(await world.ReadAsync(region, topic.Name, isCommitted: true)), Latest(home.Records[topic]));
+            return Difference($"{topic} in {region}", original.Except(mirrored), mirrored.Except(original));
+        }))));
+
+    public async Task ReaderAsync(EpochReader reader, Round round)
+    {
+        // The runbook says to restart the consumers of a fork on Apache Kafka.
+        if (round.ForksOnKafka.Contains(reader.Region))
+        {
+            reader.Rewind();
+        }
+
+        await World.EventuallyAsync("N5", async () =>
+        {
+            await reader.TryStepAsync();
+            var log = (await world.ReadAsync(reader.Region, reader.Topic.Name, isCommitted: false)).FindAll(static one => one.Partition == 0);
+
+            // A home that has lost a disk may use the leader epoch of its lost records again.
+            var lost = reader.Records.Except(log).Where(record => round.WasRemoved(world.History.Writes[record.Id])).ToList();
+            if (lost.Exists(record => !reader.Topic.IsCompacted || log.Exists(other => other.Offset == record.Offset)))
+            {
+                world.Story.Count("records excused: read before their disk was lost", lost.Count);
+                reader.Rewind();
+            }
+
+            // Compaction removes records that were read, and a copy on Apache Kafka lacks the aborted ones.
+            var kept = reader.Records.Except(log).Where(one => !reader.Topic.IsCompacted && world.History.Writes[one.Id].Transaction is null);
+            var skipped = Latest(log.FindAll(one => world.History.Writes[one.Id].WasAudited == true)).Except(reader.Records);
+            return Difference($"the reader in {reader.Region}", skipped, kept);
+        });
+    }
+
+    public Task OffsetsAsync(GroupMember member) => Task.WhenAll(world.RegionsOf(member.Topic).Select(
+        region => World.EventuallyAsync("N9", async () =>
+        {
+            var offset = await world.AskAsync(region, "read offsets", client => client.CommittedAsync(GroupMember.Group, member.Topic));
+            return member.LastCommits.Contains(offset) ? null : $"{region} has the offset {offset}, not {member.LastCommits[0]}";
+        })));
+
+    private static string? Difference(string subject, IEnumerable<Stored> missing, IEnumerable<Stored> further) =>
+        missing.Select(record => $"{subject} lacks {record}").Concat(further.Select(record => $"{subject} also has {record}")).FirstOrDefault();
+
+    /// <summary>Each region compacts at its own time.</summary>
+    private List<Stored> Latest(List<Stored> log) =>
+    [
+        .. log.GroupBy(one => (one.Partition, world.History.Writes[one.Id] is { Topic.IsCompacted: true } write ? write.Key : one.Offset))
+            .Select(static same => same.Last()),
+    ];
+}

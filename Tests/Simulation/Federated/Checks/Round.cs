@@ -1,0 +1,115 @@
+using Federation.Core.Homes;
+using Tests.Simulation.Federated.Operating;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>
+/// The faults and commands between two audits, and the records that they excuse. An excuse names records by what the disks had at the
+/// moment of a failover or a loss, and ends with the audit.
+/// </summary>
+internal sealed class Round(World world)
+{
+    private const int PollMs = 20;
+
+    private readonly List<Failover> _failovers = [];
+    private HashSet<int> _removed = [];
+
+    public List<(Fault Kind, string Region)> Faults { get; } = [];
+
+    /// <summary>Those that the product has accepted.</summary>
+    public HashSet<Command> Commands { get; } = [];
+
+    /// <summary>The regions whose replica on Apache Kafka was a fork.</summary>
+    public HashSet<string> ForksOnKafka { get; } = [];
+
+    public bool IsOver { get; set; }
+
+    public bool LosesDisks => Faults.Exists(static fault => fault.Kind >= Fault.EmptyDisks);
+
+    /// <summary>The records whose last copy was on a lost disk.</summary>
+    public HashSet<int> Destroyed { get; } = [];
+
+    public bool IsCalm(string region) => !Faults.Exists(fault => fault.Region == region);
+
+    public bool Has(Fault kind) => Faults.Exists(fault => fault.Kind == kind);
+
+    /// <summary>Replaces disks of a cluster, and notes which records that takes away.</summary>
+    public void Damage(ClusterPlan cluster, int disks, Action replace)
+    {
+        var before = world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf).Concat(InBucket(cluster)).ToList();
+        replace();
+        _removed = [.. before.Except(OnAllBrokers(cluster))];
+        if (disks == cluster.Brokers)
+        {
+            var others = world.Plan.Regions.Select(world.ClusterIn).Where(other => other != cluster);
+            var held = others.SelectMany(other => Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));
+            Destroyed.UnionWith(_removed.Except(held));
+        }
+    }
+
+    /// <summary>Whether a record may be in a fork instead of its topic.</summary>
+    public bool MayFork(Write write)
+    {
+        // A home gets its records back only from the replicas that answer in time.
+        if (_removed.Contains(write.Id) && (Faults.Count > 1 || Has(Fault.OldDiskOfOne)))
+        {
+            return true;
+        }
+
+        var unit = world.Plan.Topics.Where(topic => topic == write.Topic || (topic.IsInBundle && write.Topic.IsInBundle));
+        var isPromised = unit.All(static topic => topic.HasRpoZero) && write.IsOwed && Faults.DistinctBy(static one => one.Region).Count() < 2;
+        return !isPromised && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
+    }
+
+    /// <summary>Whether a record was on a lost disk.</summary>
+    public bool WasRemoved(Write write) => _removed.Contains(write.Id);
+
+    public async Task WatchFailoversAsync()
+    {
+        var topics = world.Plan.Topics.FindAll(static topic => !topic.IsLocal);
+        var known = topics.ToDictionary(static topic => topic, topic => world.Find(topic)!);
+        while (!IsOver)
+        {
+            await Task.Delay(PollMs);
+            var ledger = world.Ledger;
+            foreach (var topic in topics)
+            {
+                var (before, now) = (known[topic], known[topic] = ledger.Topics[topic.ClusterName]);
+                if (now.FencingEpoch > before.FencingEpoch && (now.Move is { IsFailover: true } || now.LastFailover > before.LastFailover))
+                {
+                    AddFailover(topic, before, now);
+                }
+            }
+        }
+    }
+
+    private void AddFailover(TopicPlan topic, FederatedTopic before, FederatedTopic now)
+    {
+        world.Story.Tell($"{topic} fails over from {before.Home} to {now.Home}");
+        world.Story.Count("failovers");
+        Invariant.Require("N4", Faults.Count > 0, $"{topic} fails over without a fault");
+
+        // N4: the new home also gets what the mirrors have that it reaches. Apache Kafka gets only a part of that.
+        var gathers = IsCalm(now.Home.Name) && !world.ClusterIn(now.Home.Name).IsKafka;
+        var sources = now.Mirrors.Where(mirror => gathers && mirror != before.Home && IsCalm(mirror.Name)).Append(now.Home);
+        var held = sources.SelectMany(region => Holdings(world.ClusterIn(region.Name))).Select(id => world.History.Writes[id]);
+
+        // Disks do not show whether a record's marker has arrived, or where a bundle will be cut.
+        var safe = held.Where(write => write.WasAudited is not null || (write.Transaction is null && !topic.IsInBundle));
+
+        // Only a home whose lease has ended is known to accept no more writes.
+        var isFenced = before.IsLeased && now.Move?.Cause is not null && now.Home != before.Home;
+        _failovers.Add(new(topic, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
+    }
+
+    private IEnumerable<int> Holdings(ClusterPlan cluster) => OnAllBrokers(cluster).Concat(InBucket(cluster));
+
+    private IEnumerable<int> OnAllBrokers(ClusterPlan cluster) => world.BrokersOf(cluster.Name).Select(Disks.RecordsOf)
+        .DefaultIfEmpty([]).Aggregate<IEnumerable<int>>(static (one, other) => one.Intersect(other));
+
+    private IEnumerable<int> InBucket(ClusterPlan cluster) => Disks.RecordsIn(world.BucketOf(cluster.Name));
+
+    /// <param name="Safe">The records that the new home has to keep.</param>
+    /// <param name="FencedMs">The old home cannot have acknowledged a record that was sent later.</param>
+    private sealed record Failover(TopicPlan Topic, HashSet<int> Safe, long FencedMs);
+}

@@ -1,0 +1,51 @@
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>Topics and a group keep their effective settings, wherever their home is (N8).</summary>
+internal sealed class SettingChecks(World world)
+{
+    private const sbyte Topic = 2;
+    private const sbyte Group = 32;
+    private const string GroupSetting = "consumer.session.timeout.ms";
+
+    private static readonly string[] Names =
+        ["retention.ms", "max.message.bytes", "cleanup.policy", "message.timestamp.type", "segment.ms", "rpo.max", GroupSetting];
+
+    private readonly Dictionary<string, string> _first = [];
+
+    /// <summary>Gives the group a setting in one region, and waits until it has travelled.</summary>
+    public async Task BeginAsync()
+    {
+        var request = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = Group, ResourceName = GroupMember.Group }] };
+        request.Resources[0].Configs.Add(new() { Name = GroupSetting, Value = "46000" });
+        await world.AskAsync(world.Plan.Home, "change a group", client =>
+            client.CallAsync(request, 1, static (IncrementalAlterConfigsResponse answer) => answer.Responses[0].ErrorCode));
+        await RequireUnchangedAsync();
+    }
+
+    public async Task RequireUnchangedAsync()
+    {
+        foreach (var topic in world.Plan.Topics.Where(static topic => !topic.IsLocal))
+        {
+            await CompareAsync(world.HomeOf(topic), Topic, topic.Name);
+        }
+
+        foreach (var region in world.Plan.Has(Feature.Groups) ? world.RegionsOf(world.Plan["orders"]) : [])
+        {
+            await CompareAsync(region, Group, GroupMember.Group);
+        }
+    }
+
+    private Task CompareAsync(string region, sbyte type, string name) => World.EventuallyAsync("N8", async () =>
+    {
+        var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = null }] };
+        var answer = await world.AskAsync(region, $"describe {name}", client =>
+            client.CallAsync(request, 4, static (DescribeConfigsResponse answer) => answer.Results[0].ErrorCode));
+        var settings = string.Join(", ", answer.Results[0].Configs.Where(static one => Names.Contains(one.Name))
+            .Select(static one => $"{one.Name}={one.Value}").Order(StringComparer.Ordinal));
+        _first.TryAdd(name, settings);
+        return _first[name] == settings ? null : $"{name} had {_first[name]}, and in {region} it has {settings}";
+    });
+}

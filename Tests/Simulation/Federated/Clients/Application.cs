@@ -1,0 +1,42 @@
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>A client that repeats one step, and starts again after a request has failed.</summary>
+internal abstract class Application(World world)
+{
+    private KafkaClient? _client;
+
+    protected World World => world;
+
+    /// <summary>Returns why the step has failed; null if it has not.</summary>
+    public async Task<string?> TryStepAsync()
+    {
+        if (ChooseRegion(_client?.Region) is var region && region != _client?.Region)
+        {
+            _client?.Dispose();
+            _client = new(world, region);
+            Restart();
+        }
+
+        try
+        {
+            await StepAsync(_client!);
+            return null;
+        }
+        catch (RequestFailedException e)
+        {
+            Restart();
+            return $"{GetType().Name} in {region}: {e.Message}";
+        }
+    }
+
+    /// <param name="present">Where it runs now; null at first.</param>
+    protected abstract string ChooseRegion(string? present);
+
+    protected abstract Task StepAsync(KafkaClient client);
+
+    protected abstract void Restart();
+
+    /// <summary>Stays in a region as long as that has the topic.</summary>
+    protected string AnyRegionOf(TopicPlan topic, string? present) =>
+        present is not null && world.RegionsOf(topic).Contains(present) ? present : world.Random.Pick(world.RegionsOf(topic));
+}

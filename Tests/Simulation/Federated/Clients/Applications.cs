@@ -1,0 +1,115 @@
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
+
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>The clients that the features of a plan need. They keep their sessions while they are stopped for an audit.</summary>
+internal sealed class Applications
+{
+    private const int MaxPauseMs = 800;
+
+    private readonly World _world;
+    private readonly List<Application> _all = [];
+    private readonly HashSet<Application> _wanted = [];
+    private readonly Dictionary<Application, Task> _running = [];
+
+    public Applications(World world)
+    {
+        _world = world;
+        var (plan, orders) = (world.Plan, world.Plan["orders"]);
+        _all.AddRange(plan.Regions.Select(region => new Producer(world, orders, region)));
+        if (plan.Has(Feature.Transactions))
+        {
+            _all.Add(new HomeJob(world));
+        }
+
+        if (plan.Has(Feature.Bundle))
+        {
+            _all.Add(new Producer(world, plan["app-input"], world.Random.Pick(plan.Regions)));
+            _all.Add(new Producer(world, plan["app-state"], plan.Home));
+            _all.Add(new BundleJob(world));
+        }
+
+        if (plan.Has(Feature.Groups))
+        {
+            _all.Add(Member = new GroupMember(world, orders));
+        }
+
+        _all.AddRange(plan.Regions.Select(region => new EpochReader(world, orders, region)));
+    }
+
+    public GroupMember? Member { get; }
+
+    public IEnumerable<EpochReader> Readers => _all.OfType<EpochReader>();
+
+    public void Start() => _all.ForEach(Start);
+
+    public Task StopAsync() => Task.WhenAll(_all.Select(StopAsync));
+
+    /// <summary>Without faults, each client can work.</summary>
+    public async Task ProveAsync()
+    {
+        await CreateLocalTopicsAsync();
+        await Task.WhenAll(_all.Select(static application => World.EventuallyAsync("N6", application.TryStepAsync)));
+    }
+
+    /// <summary>Also after their cluster has lost them.</summary>
+    public async Task CreateLocalTopicsAsync()
+    {
+        foreach (var topic in _world.Plan.Topics.Where(static topic => topic.IsLocal))
+        {
+            var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
+            request.Topics.Add(new() { Name = topic.Name, NumPartitions = TopicPlan.Partitions, ReplicationFactor = -1 });
+            await _world.AskAsync(topic.FirstHome, $"create {topic}", client =>
+                client.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, 7, ErrorOf));
+        }
+
+        static short ErrorOf(CreateTopicsResponse answer) =>
+            answer.Topics[0].ErrorCode == (short)ErrorCode.TopicAlreadyExists ? default : answer.Topics[0].ErrorCode;
+    }
+
+    /// <summary>Stops the group for a planned move. When that is done, the new home has the group's last commit (N9).</summary>
+    public async Task<int> MoveWithGroupAsync(Func<Task<int>> move, Round round)
+    {
+        if (Member is null || round.LosesDisks)
+        {
+            return await move();
+        }
+
+        await StopAsync(Member);
+        var before = _world.Find(Member.Topic)!;
+        var code = await move();
+        if (code == 0 && before.Home.Name == Member.Region && _world.HomeOf(Member.Topic) is var home)
+        {
+            var offset = await _world.AskAsync(home, "read offsets", client => client.CommittedAsync(GroupMember.Group, Member.Topic));
+            var hasFailedOver = _world.Find(Member.Topic)!.LastFailover != before.LastFailover;
+            Invariant.Require(
+                "N9", hasFailedOver || Member.LastCommits.Contains(offset), $"after the move, {home} has {offset}, not {Member.LastCommits[0]}");
+        }
+
+        Start(Member);
+        return code;
+    }
+
+    private void Start(Application application)
+    {
+        _wanted.Add(application);
+        World.Watch(_running[application] = RunAsync(application));
+    }
+
+    private Task StopAsync(Application application)
+    {
+        _wanted.Remove(application);
+        return _running[application];
+    }
+
+    private async Task RunAsync(Application application)
+    {
+        while (_wanted.Contains(application))
+        {
+            await application.TryStepAsync();
+            await Task.Delay(1 + _world.Random.Next(MaxPauseMs));
+        }
+    }
+}

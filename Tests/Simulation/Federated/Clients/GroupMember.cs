@@ -1,0 +1,55 @@
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>The only member of a group, which reads a topic's first partition. It follows the home, and never leaves its group.</summary>
+internal sealed class GroupMember(World world, TopicPlan topic) : Application(world)
+{
+    public const string Group = "readers";
+
+    private (string Id, int Epoch)? _member;
+    private long _position;
+
+    public TopicPlan Topic => topic;
+
+    /// <summary>Its last acknowledged commit, and the later ones without an answer.</summary>
+    public List<long> LastCommits { get; } = [];
+
+    /// <summary>The region that has acknowledged its last commit.</summary>
+    public string? Region { get; private set; }
+
+    protected override string ChooseRegion(string? present) => World.HomeOf(topic);
+
+    protected override async Task StepAsync(KafkaClient client)
+    {
+        var isNew = _member is null;
+        var (id, epoch) = _member ?? ($"{World.Random.NextGuid():N}", 0);
+        var heartbeat = new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = id, MemberEpoch = epoch, RebalanceTimeoutMs = 10_000 };
+        (heartbeat.SubscribedTopicNames, heartbeat.TopicPartitions) = ([topic.Name], []);
+        epoch = (await client.CallAsync(heartbeat, 1, static (ConsumerGroupHeartbeatResponse answer) => answer.ErrorCode)).MemberEpoch;
+        _member = (id, epoch);
+        _position = await ReadAsync(client, isNew ? Math.Max(0, await client.CommittedAsync(Group, topic)) : _position);
+        var commit = new OffsetCommitRequest { GroupId = Group, MemberId = id, GenerationIdOrMemberEpoch = epoch };
+        commit.Topics.Add(new() { Name = topic.Name, Partitions = [new() { CommittedOffset = _position }] });
+        LastCommits.Add(_position);
+        await client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
+        LastCommits.RemoveRange(0, LastCommits.Count - 1);
+        Region = client.Region;
+        Story.Detail($"the group has committed {_position} in {Region}");
+    }
+
+    protected override void Restart() => _member = null;
+
+    private async Task<long> ReadAsync(KafkaClient client, long offset)
+    {
+        try
+        {
+            return (await client.FetchAsync(topic.Name, partition: 0, offset, isCommitted: true)).Next;
+        }
+        catch (RequestFailedException e) when (e.Error == ErrorCode.OffsetOutOfRange)
+        {
+            return await client.StartOfAsync(topic.Name, partition: 0);
+        }
+    }
+}

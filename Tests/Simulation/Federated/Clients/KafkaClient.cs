@@ -1,0 +1,90 @@
+using System.Net.Sockets;
+using Protocol.Transport;
+using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Network;
+
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>A request has failed for good.</summary>
+internal sealed class RequestFailedException(ApiKey? api, ErrorCode error) : Exception($"{api}: {error}")
+{
+    public ApiKey? Api => api;
+
+    public ErrorCode Error => error;
+}
+
+/// <summary>A connection to a region's gateway, with one request at a time. It retries as Kafka's clients do.</summary>
+internal sealed class KafkaClient(World world, string region) : IDisposable
+{
+    private const int RequestTimeoutMs = 10_000;
+    private const int DeliveryTimeoutMs = 20_000;
+
+    private static readonly ErrorCode[] Retriable =
+    [
+        ErrorCode.NetworkException, ErrorCode.RequestTimedOut, ErrorCode.NotLeaderOrFollower, ErrorCode.LeaderNotAvailable,
+        ErrorCode.UnknownTopicOrPartition, ErrorCode.NotEnoughReplicas, ErrorCode.NotEnoughReplicasAfterAppend, ErrorCode.KafkaStorageError,
+        ErrorCode.NotCoordinator, ErrorCode.CoordinatorNotAvailable, ErrorCode.CoordinatorLoadInProgress, ErrorCode.ConcurrentTransactions,
+        ErrorCode.UnstableOffsetCommit, ErrorCode.OffsetNotAvailable,
+    ];
+
+    private Stream? _stream;
+    private FrameStream? _frames;
+
+    public string Region => region;
+
+    /// <summary>Throws <see cref="RequestFailedException"/> unless an answer has no error.</summary>
+    public async Task<TResponse> CallAsync<TRequest, TResponse>(
+        TRequest request, short version, Func<TResponse, short> errorOf, Action? retries = null)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : class, IWireMessage<TResponse>, new()
+    {
+        var endMs = World.NowMs + DeliveryTimeoutMs;
+        for (var pauseMs = 100; ; pauseMs = Math.Min(1_000, 2 * pauseMs))
+        {
+            var answer = await SendAsync<TRequest, TResponse>(request, version);
+            var error = answer is null ? ErrorCode.NetworkException : (ErrorCode)errorOf(answer);
+            if (error == ErrorCode.None)
+            {
+                return answer!;
+            }
+
+            Story.Detail($"{TRequest.Key} in {region}: {error}");
+            if (!Retriable.Contains(error) || World.NowMs > endMs)
+            {
+                throw new RequestFailedException(TRequest.Key, error);
+            }
+
+            retries?.Invoke();
+            await Task.Delay(pauseMs);
+            if (error is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition)
+            {
+                await SendAsync<MetadataRequest, MetadataResponse>(new() { Topics = null }, 12);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        _stream?.Dispose();
+        (_stream, _frames) = (null, null);
+    }
+
+    private async Task<TResponse?> SendAsync<TRequest, TResponse>(TRequest request, short version)
+        where TRequest : IWireMessage<TRequest>, new()
+        where TResponse : class, IWireMessage<TResponse>, new()
+    {
+        using var timeout = new CancellationTokenSource(RequestTimeoutMs);
+        try
+        {
+            _stream ??= await TcpStream.ConnectAsync($"{world.ControlOf(region).Address}", MachineConfig.GatewayPort, timeout.Token);
+            return await (_frames ??= new(_stream, "simulated")).CallAsync<TRequest, TResponse>(request, version, timeout.Token);
+        }
+        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
+        {
+            Dispose();
+            return null;
+        }
+    }
+}

@@ -1,0 +1,22 @@
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>An idempotent producer. Its gateway forwards the records if the home is elsewhere.</summary>
+internal sealed class Producer(World world, TopicPlan topic, string region) : Application(world)
+{
+    private ProducerSession? _session;
+
+    protected override string ChooseRegion(string? present) => AnyRegionOf(topic, present ?? region);
+
+    protected override async Task StepAsync(KafkaClient client)
+    {
+        if (_session is null || World.Random.Chance(0.03))
+        {
+            _session = await ProducerSession.BeginAsync(World, client, transactionalId: null);
+            Invariant.Require("N1", World.History.ProducerIds.Add(_session.Id), $"{client.Region} repeats the producer id {_session.Id}");
+        }
+
+        await _session.WriteAsync(topic, World.Random.Next(TopicPlan.Partitions));
+    }
+
+    protected override void Restart() => _session = null;
+}

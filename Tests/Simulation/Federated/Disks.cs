@@ -1,0 +1,60 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Tests.Simulation.Federated.Checks;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>Replaces the disks of brokers, and finds records in files without asking the product.</summary>
+internal static partial class Disks
+{
+    /// <summary>No process runs meanwhile, so this is a snapshot.</summary>
+    public static void BackUp(Machine machine)
+    {
+        var backup = new DirectoryInfo(BackupOf(machine));
+        if (backup.Exists)
+        {
+            backup.Delete(recursive: true);
+        }
+
+        Copy(new(machine.BrokerFolder), backup);
+    }
+
+    public static void Replace(Machine machine, bool withBackup)
+    {
+        Directory.Delete(machine.BrokerFolder, recursive: true);
+        if (withBackup)
+        {
+            Directory.Move(BackupOf(machine), machine.BrokerFolder);
+        }
+    }
+
+    /// <summary>The ids of the records in a broker's partitions, without those in forks and in folders that it has put aside.</summary>
+    public static HashSet<int> RecordsOf(Machine machine) =>
+        [.. FoldersOf(machine).Where(static folder => Partition().IsMatch(Path.GetFileName(folder))).SelectMany(RecordsIn)];
+
+    /// <summary>The folders beside and including those of the partitions.</summary>
+    public static string[] FoldersOf(Machine machine) =>
+        Path.Combine(machine.BrokerFolder, "logs") is var logs && Directory.Exists(logs) ? Directory.GetDirectories(logs) : [];
+
+    public static IEnumerable<int> RecordsIn(string folder) => Directory.GetFiles(folder, "*.log", SearchOption.AllDirectories)
+        .SelectMany(static file => Write.IdsIn(Encoding.Latin1.GetString(File.ReadAllBytes(file))));
+
+    private static string BackupOf(Machine machine) => $"{machine.Folder}.backup";
+
+    private static void Copy(DirectoryInfo from, DirectoryInfo to)
+    {
+        to.Create();
+        foreach (var folder in from.GetDirectories())
+        {
+            Copy(folder, new(Path.Combine(to.FullName, folder.Name)));
+        }
+
+        foreach (var file in from.GetFiles())
+        {
+            file.CopyTo(Path.Combine(to.FullName, file.Name));
+        }
+    }
+
+    [GeneratedRegex(@"^demo\.[a-z-]+-\d+$")]
+    private static partial Regex Partition();
+}

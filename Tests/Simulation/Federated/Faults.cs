@@ -1,0 +1,128 @@
+using System.Net;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Operating;
+
+namespace Tests.Simulation.Federated;
+
+internal enum Fault
+{
+    KillMachine,
+    RestartMachine,
+    FreezeMachine,
+    KillRegion,
+    CutRegion,
+    CutIncoming,
+    CutLink,
+    EmptyDisks,
+    OldDisks,
+    EmptyDiskOfOne,
+    OldDiskOfOne,
+    LoseCluster,
+}
+
+/// <summary>Draws the faults of a round. Each begins within seconds, and ends by itself.</summary>
+internal sealed class Faults(World world, Round round, Fed fed)
+{
+    /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen.</summary>
+    public Func<Task> Draw()
+    {
+        var region = world.Random.Chance(0.5) ? world.HomeOf(world.Random.Pick(world.Plan.Topics)) : world.Random.Pick(world.Plan.Regions);
+        var cluster = world.ClusterIn(region);
+        var fault = world.Random.Pick(Enum.GetValues<Fault>().Where(fault => IsPossible(fault, cluster)));
+        var all = world.Machines.FindAll(machine => machine.Region == region);
+        var machines = fault switch
+        {
+            Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine => [world.Random.Pick(all)],
+            Fault.EmptyDiskOfOne => [world.Random.Pick(world.BrokersOf(cluster.Name))],
+            >= Fault.EmptyDisks => world.BrokersOf(cluster.Name),
+            _ => all,
+        };
+        if (fault is Fault.OldDisks or Fault.OldDiskOfOne)
+        {
+            machines.ForEach(Disks.BackUp);
+        }
+
+        round.Faults.Add((fault, region));
+        var (afterMs, forMs) = (world.Random.Next(5_000), world.Random.Pick([500, 4_000, 12_000, 25_000]));
+        return async () =>
+        {
+            await Task.Delay(afterMs);
+            world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(static machine => machine.Name))}");
+            world.Story.Count($"fault {fault}");
+            await HappenAsync(fault, machines, forMs);
+        };
+    }
+
+    private bool IsPossible(Fault fault, ClusterPlan cluster) => fault switch
+    {
+        < Fault.EmptyDisks => true,
+
+        // Apache Kafka promises nothing about such disks. And if all copies are gone, no rule is left to check.
+        _ when cluster.IsKafka || round.LosesDisks => false,
+        Fault.EmptyDiskOfOne or Fault.OldDiskOfOne => cluster.Brokers > 1,
+        Fault.LoseCluster => cluster.Name != cluster.Region && !world.Plan.Has(Feature.ApacheKafka),
+        _ => true,
+    };
+
+    private Task HappenAsync(Fault fault, List<Machine> machines, int forMs)
+    {
+        bool IsInside(IPAddress address) => machines.Exists(machine => machine.Address.Equals(address));
+        bool Crosses(IPAddress client, IPEndPoint server) =>
+            IsInside(client) != IsInside(server.Address) && world.Machines.Exists(machine => machine.Address.Equals(client));
+
+        switch (fault)
+        {
+            case Fault.RestartMachine:
+                machines[0].Restart();
+                return Task.Delay(forMs);
+            case Fault.FreezeMachine:
+                machines[0].Freeze(forMs);
+                return Task.Delay(forMs);
+            case Fault.CutRegion:
+                return CutAsync(Crosses, forMs);
+            case Fault.CutIncoming:
+                return CutAsync((client, server) => Crosses(client, server) && !IsInside(client), forMs);
+            case Fault.CutLink:
+                return CutAsync((client, server) => Crosses(client, server) && server.Port == MachineConfig.LinkPort, forMs);
+            default:
+                return KillAsync(fault, machines, forMs);
+        }
+    }
+
+    private async Task CutAsync(Func<IPAddress, IPEndPoint, bool> cut, int forMs)
+    {
+        world.Network.Cuts.Add(cut);
+        await Task.Delay(forMs);
+        world.Network.Cuts.Remove(cut);
+    }
+
+    private async Task KillAsync(Fault fault, List<Machine> machines, int forMs)
+    {
+        machines.ForEach(static machine => machine.Kill());
+        if (fault >= Fault.EmptyDisks)
+        {
+            var damaged = fault == Fault.OldDiskOfOne ? [world.Random.Pick(machines)] : machines;
+            var isOld = fault is Fault.OldDisks or Fault.OldDiskOfOne;
+            round.Damage(machines[0].Cluster!, damaged.Count, () => damaged.ForEach(machine => Disks.Replace(machine, isOld)));
+        }
+
+        await Task.Delay(forMs);
+        if (fault == Fault.LoseCluster)
+        {
+            var cluster = machines[0].Cluster!;
+            world.Machines.RemoveAll(machines.Contains);
+            await World.EventuallyAsync("N6", async () =>
+            {
+                await fed.RunAsync($"cluster remove {cluster.Name} --accept-loss", cluster.Region);
+                return world.Ledger.FindCluster(cluster.Name) is null ? null : $"the lost cluster {cluster.Name} cannot be removed";
+            });
+            return;
+        }
+
+        foreach (var machine in machines)
+        {
+            machine.Start();
+            await Task.Delay(machines.Count > 2 && world.Random.Chance(0.2) ? 12_000 : 100);
+        }
+    }
+}

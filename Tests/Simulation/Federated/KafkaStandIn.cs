@@ -1,0 +1,61 @@
+using System.Buffers.Binary;
+using Broker.Node;
+using Broker.Node.Cluster;
+using Broker.Stores;
+using Hosting;
+using Microsoft.Extensions.Logging;
+using Tests.Simulation.Federated.Network;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>
+/// Stands for a broker of Apache Kafka: our broker outside any federation, behind a port that closes the connection at each private
+/// request. So the product takes it for Kafka. DifferTests in Tests/World compares the answers of the two.
+/// </summary>
+internal static class KafkaStandIn
+{
+    private const int InnerPort = 19093;
+    private const int FirstPrivateKey = 20_000;
+
+    public static async Task<BrokerNode> StartAsync(Machine machine, World world, ILogger logger, CancellationToken cancel)
+    {
+        var (cluster, brokers) = (machine.Cluster!, world.BrokersOf(machine.Cluster!.Name));
+        var voters = brokers.Select(static broker => new NodeAddress(broker.BrokerId, $"{broker.Address}", MachineConfig.BrokerPort));
+        world.Network.Listen(new(machine.Address, MachineConfig.BrokerPort), client =>
+            Relay(client, world.Network.Connect(new(machine.Address, InnerPort)), brokers.Exists(one => one.Address.Equals(client.Remote.Address))));
+        var options = new BrokerOptions
+        {
+            DataDirectory = machine.BrokerFolder,
+            NodeId = machine.BrokerId,
+            ClusterId = cluster.Name,
+            Controllers = brokers.Count == 1 ? [] : [.. voters],
+            Listeners = [new("internal", new(machine.Address, InnerPort), $"{machine.Address}", MachineConfig.BrokerPort)],
+            Properties = MachineConfig.PropertiesOf(cluster),
+            Tiering = world.Plan.Has(Feature.Tiering) ? new(new FolderLocation(world.BucketOf(cluster.Name)).Open(Clock.System)) : null,
+            Logger = logger,
+        };
+        return await BrokerNode.StartAsync(options, cancel);
+    }
+
+    /// <param name="isPeer">The cluster's own brokers need the private requests.</param>
+    private static void Relay(TcpEnd client, TcpEnd broker, bool isPeer)
+    {
+        var (outer, inner) = (new TcpStream(client), new TcpStream(broker));
+        World.Watch(PassFramesAsync(outer, inner, frame => isPeer || BinaryPrimitives.ReadInt16BigEndian(frame) < FirstPrivateKey));
+        World.Watch(PassFramesAsync(inner, outer, static _ => true));
+    }
+
+    private static async Task PassFramesAsync(Stream from, Stream to, Func<byte[], bool> isKnown)
+    {
+        var length = new byte[sizeof(int)];
+        while (await FillAsync(length) && new byte[BinaryPrimitives.ReadInt32BigEndian(length)] is var frame
+            && await FillAsync(frame) && isKnown(frame))
+        {
+            to.Write([.. length, .. frame]);
+        }
+
+        to.Close();
+
+        async Task<bool> FillAsync(byte[] bytes) => await from.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false) == bytes.Length;
+    }
+}

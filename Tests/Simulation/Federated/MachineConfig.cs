@@ -1,0 +1,86 @@
+using System.Text.Json;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>Writes the configuration file of a machine.</summary>
+internal static class MachineConfig
+{
+    public const string Token = "the-token-of-the-simulated-operator";
+    public const int GatewayPort = 9092;
+    public const int ApiPort = 8082;
+    public const int LinkPort = 18080;
+    public const int BrokerPort = 19092;
+
+    /// <summary>JSON is YAML.</summary>
+    public static string Of(Machine machine, World world)
+    {
+        string[] roles = machine.HasControl ? ["gateway", "link", "control"] : [];
+        var file = new Dictionary<string, object>
+        {
+            ["region"] = machine.Region,
+            ["node"] = machine.Name,
+            ["data"] = machine.Folder,
+            ["bind"] = $"{machine.Address}",
+            ["host"] = $"{machine.Address}",
+            ["roles"] = machine.Cluster is null ? roles : [.. roles, "broker"],
+            ["control-nodes"] = world.Plan.Regions.ToDictionary(static name => name, name => $"{world.ControlOf(name).Address}:18082"),
+        };
+        var brokers = world.BrokersOf(machine.Cluster?.Name ?? machine.Region);
+        if (machine.Cluster is { } cluster)
+        {
+            file["broker"] = BrokerSection(machine, cluster, world);
+        }
+
+        file["cluster"] = new { bootstrap = brokers.Select(static broker => broker.BrokerAddress) };
+        if (brokers[0].Cluster!.IsKafka)
+        {
+            (file["kafka"], file["cluster"]) = (file["cluster"], "kafka");
+        }
+
+        return JsonSerializer.Serialize(file);
+    }
+
+    /// <summary>Background work that takes minutes by default has to happen within a run.</summary>
+    public static Dictionary<string, string> PropertiesOf(ClusterPlan cluster)
+    {
+        var properties = new Dictionary<string, string>
+        {
+            ["offsets.topic.num.partitions"] = "2",
+            ["transaction.state.log.num.partitions"] = "2",
+            ["group.initial.rebalance.delay.ms"] = "0",
+            ["log.retention.check.interval.ms"] = "2000",
+            ["log.cleaner.backoff.ms"] = "2000",
+            ["default.replication.factor"] = $"{cluster.Brokers}",
+            ["min.insync.replicas"] = $"{(cluster.Brokers / 2) + 1}",
+        };
+        if (cluster.HasOtherDefaults)
+        {
+            (properties["log.retention.ms"], properties["message.max.bytes"]) = ("-1", "2000000");
+        }
+
+        return properties;
+    }
+
+    private static Dictionary<string, object> BrokerSection(Machine machine, ClusterPlan cluster, World world)
+    {
+        var section = new Dictionary<string, object>
+        {
+            ["id"] = machine.BrokerId,
+            ["cluster"] = cluster.Name,
+            ["cluster-id"] = cluster.Name,
+            ["listeners"] = new { @internal = new { security = "open" } },
+            ["properties"] = PropertiesOf(cluster),
+        };
+        if (cluster.Brokers > 1)
+        {
+            section["controllers"] = world.BrokersOf(cluster.Name).Select(static broker => $"{broker.BrokerId}@{broker.BrokerAddress}");
+        }
+
+        if (world.Plan.Has(Feature.Tiering))
+        {
+            section["tiering"] = new { folder = world.BucketOf(cluster.Name) };
+        }
+
+        return section;
+    }
+}

@@ -1,0 +1,102 @@
+using Protocol.Contracts.Control;
+
+namespace Tests.Simulation.Federated.Operating;
+
+/// <summary>
+/// An operator who takes the steps that `fed status` names, and no others. So a run fails if something is stuck without a finding, or if
+/// the advice does not work (N6).
+/// </summary>
+internal sealed class Advice(World world, Fed fed)
+{
+    /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
+    private static readonly string[] Decisions = ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck"];
+
+    /// <summary>Returns when only forks and loss reports are left.</summary>
+    public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));
+
+    /// <summary>Returns when no finding is left.</summary>
+    public Task DecideAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: true));
+
+    private async Task<string?> FollowAsync(bool decides)
+    {
+        if (world.Machines.Find(static machine => !machine.IsStarted) is { } starting)
+        {
+            return $"{starting.Name} does not start";
+        }
+
+        if (await fed.FindingsAsync(world.Plan.Home) is not { } all)
+        {
+            return "`fed status` fails";
+        }
+
+        // The plan wants wrong clocks.
+        var findings = all.Where(one => one.Severity != "notice" && one.Code != "clock-skew" && (decides || !Decisions.Contains(one.Code)))
+            .OrderBy(static one => one.Code != "fork-waiting").ToList();
+        foreach (var finding in findings)
+        {
+            if (await TakeStepAsync(finding))
+            {
+                world.Story.Count($"advice for {finding.Code}");
+                break;
+            }
+        }
+
+        return findings.Count == 0 ? Unfinished(decides)
+            : string.Join('\n', findings.Select(static one => $"{one.Code} in {one.Region}: {one.Evidence} {one.Remedy}"));
+    }
+
+    private string? Unfinished(bool decides)
+    {
+        var ledger = world.Ledger;
+        if (ledger.MovedTenants.Values.Any(static tenant => tenant.Move is not null) && decides)
+        {
+            return "the tenant's move does not end";
+        }
+
+        // On Apache Kafka, a replica is cut by discarding its fork.
+        return ledger.Topics.Values
+            .Where(topic => topic.Move is not null || topic.Cuts.Any(cut => decides || !topic.IsOnKafka(cut.Region)))
+            .Select(static topic => $"the move of {topic.Name} does not end").FirstOrDefault();
+    }
+
+    private async Task<bool> TakeStepAsync(FindingResource finding)
+    {
+        if (finding.Code == "records-kept")
+        {
+            SaveKeptRecords();
+            return true;
+        }
+
+        string[] steps = finding.Code switch
+        {
+            "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],
+            "fork-waiting" => ["moves reconcile ", "moves discard "],
+            "mirror-diverged" => ["moves discard "],
+            "loss-open" => ["moves close "],
+            "tenant-records-elsewhere" => ["tenant move "],
+            "old-copy-in-use" => ["tenant clean-up "],
+            _ => [],
+        };
+        var quoted = finding.Remedy.Split('`');
+        if (steps.SelectMany(step => quoted.Where(text => text.StartsWith($"fed {step}", StringComparison.Ordinal))).FirstOrDefault()
+            is not { } command)
+        {
+            return false;
+        }
+
+        world.Story.Tell($"{finding.Code}: {finding.Evidence}");
+        var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
+        return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
+    }
+
+    private void SaveKeptRecords()
+    {
+        var folders = world.Machines.Where(static machine => machine.Cluster is not null).SelectMany(Disks.FoldersOf);
+        foreach (var folder in folders.Where(static folder => folder.EndsWith("-kept", StringComparison.Ordinal)))
+        {
+            world.Story.Tell($"the operator saves {Path.GetFileName(folder)}");
+            world.History.Saved.UnionWith(Disks.RecordsIn(folder));
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+}

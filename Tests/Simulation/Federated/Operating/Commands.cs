@@ -1,0 +1,87 @@
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Operating;
+
+internal enum Command
+{
+    MoveTopic,
+    MoveBundle,
+    DrainRegion,
+    CancelMove,
+    Failover,
+    MoveTenant,
+    RemoveMirror,
+    AddMirror,
+    AddPartitions,
+}
+
+/// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
+internal sealed class Commands(World world, Round round, Fed fed, Applications applications)
+{
+    private const int NotYetEverywhere = 8;
+
+    private readonly TopicPlan _orders = world.Plan["orders"];
+
+    public async Task RunSomeAsync()
+    {
+        for (var left = 1 + world.Random.Next(3); left > 0; left--)
+        {
+            await Task.Delay(world.Random.Next(6_000));
+            var command = world.Random.Pick(Enum.GetValues<Command>().SelectMany(one => Enumerable.Repeat(one, WeightOf(one))));
+            var region = world.Random.Pick(world.Plan.Regions.Where(round.IsCalm).DefaultIfEmpty(world.Plan.Home));
+            if (await RunAsync(command, region) is 0 or NotYetEverywhere)
+            {
+                round.Commands.Add(command);
+            }
+        }
+    }
+
+    private int WeightOf(Command command) => command switch
+    {
+        Command.MoveTopic => 2,
+        Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
+        Command.Failover => TroubledHomes().Any() ? 8 : 0,
+        Command.MoveTenant => FreeClusters().Any() && !world.Plan.Has(Feature.Bundle) ? 6 : 0,
+
+        // A topic whose only disk is lost has to be deleted, which would end the run.
+        Command.RemoveMirror => world.RegionsOf(_orders).Count > 2 ? 2 : 0,
+        Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
+        _ => 1,
+    };
+
+    private IEnumerable<string> TroubledHomes() =>
+        world.Plan.Topics.Where(static topic => !topic.IsLocal).Select(world.HomeOf).Where(region => !round.IsCalm(region));
+
+    private IEnumerable<ClusterPlan> FreeClusters() =>
+        world.Plan.Clusters.Where(cluster => cluster != world.ClusterIn(cluster.Region) && world.BrokersOf(cluster.Name).Count > 0);
+
+    private string MirrorOf(TopicPlan topic) => world.Random.Pick(world.RegionsOf(topic).Skip(1).DefaultIfEmpty(topic.FirstHome));
+
+    private string Sometimes(string option) => world.Random.Chance(0.4) ? option : "";
+
+    private Task<int> RunAsync(Command command, string region) => command switch
+    {
+        Command.MoveTopic => applications.MoveWithGroupAsync(() => fed.RunAsync($"topic move orders --to {MirrorOf(_orders)}", region), round),
+        Command.CancelMove => CancelAsync(region),
+        _ => fed.RunAsync(ArgumentsOf(command), region),
+    };
+
+    private string ArgumentsOf(Command command) => command switch
+    {
+        Command.MoveBundle => $"bundle move app --to {MirrorOf(world.Plan["app-input"])} {Sometimes("--accept-wait")}",
+        Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
+        Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss",
+        Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",
+        Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
+        Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
+        _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
+    };
+
+    private async Task<int> CancelAsync(string region)
+    {
+        var move = fed.RunAsync($"topic move orders --to {MirrorOf(_orders)} --accept-wait", region);
+        await Task.Delay(world.Random.Next(1_000));
+        return (await Task.WhenAll(fed.RunAsync("topic move orders --cancel", region), move))[0];
+    }
+}

@@ -1,0 +1,35 @@
+using Federation.Cli;
+using Protocol.Contracts.Control;
+
+namespace Tests.Simulation.Federated.Operating;
+
+/// <summary>The operator's command line.</summary>
+internal sealed class Fed(World world)
+{
+    /// <summary>Runs `fed` against a region, and returns its exit code.</summary>
+    public async Task<int> RunAsync(string arguments, string region)
+    {
+        world.Story.Tell($"fed {arguments} (in {region})");
+        string[] words = [.. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--url", $"{UrlOf(region)}"];
+        Assert.Empty(CommandTree.ErrorsIn(words));
+        var code = await CommandTree.RunAsync(words, new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+        world.Story.Tell($"    exit code {code}");
+        return code;
+    }
+
+    /// <summary>The findings of `fed status`; null if the region does not answer.</summary>
+    public async Task<IReadOnlyList<FindingResource>?> FindingsAsync(string region)
+    {
+        using var client = new ControlClient(UrlOf(region));
+        try
+        {
+            return (await client.GetAsync("/v1/status", StatusJson.Default.StatusResource, CancellationToken.None)).Value.Findings;
+        }
+        catch (CliException)
+        {
+            return null;
+        }
+    }
+
+    private Uri UrlOf(string region) => new($"http://{world.ControlOf(region).Address}:{MachineConfig.ApiPort}");
+}

@@ -1,0 +1,42 @@
+namespace Tests.Simulation.Federated.Operating;
+
+/// <summary>Starts the machines of a plan, and creates its clusters, topics and bundle with `fed`.</summary>
+internal sealed class SetUp(World world, Fed fed)
+{
+    private readonly Plan _plan = world.Plan;
+
+    public async Task RunAsync()
+    {
+        world.Machines.ForEach(static machine => machine.Start());
+        await World.EventuallyAsync("start", () => Task.FromResult(world.Machines.Find(static machine => !machine.IsStarted)?.Name));
+        foreach (var cluster in _plan.Clusters.Where(static cluster => cluster.Name != cluster.Region))
+        {
+            var brokers = string.Join(',', world.BrokersOf(cluster.Name).Select(static broker => broker.BrokerAddress));
+            await UntilDoneAsync($"cluster add {cluster.Name} --region {cluster.Region} --bootstrap {brokers}");
+        }
+
+        var regions = $"--home {_plan.Home} --mirror {string.Join(',', _plan.Regions.Except([_plan.Home]))} "
+            + $"--failover {(_plan.Has(Feature.AutoFailover) ? "auto" : "manual")}";
+        foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
+        {
+            var settings = string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
+            await UntilDoneAsync($"topic create {topic} --partitions {TopicPlan.Partitions} {regions} {settings}");
+        }
+
+        if (_plan.Has(Feature.Bundle))
+        {
+            await UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
+        }
+    }
+
+    private static IEnumerable<string> SettingsOf(TopicPlan topic) =>
+    [
+        .. topic.IsCompacted ? ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.ms=4000"] : (string[])[],
+        .. topic.IsTiered ? ["remote.storage.enable=true", "local.retention.ms=4000", "segment.ms=4000"] : (string[])[],
+        .. topic.HasRpoZero ? ["rpo.max=0"] : (string[])[],
+    ];
+
+    /// <summary>A federation that has just started refuses some commands, for example until all control nodes vote.</summary>
+    private Task UntilDoneAsync(string command) =>
+        World.EventuallyAsync("start", async () => await fed.RunAsync(command, _plan.Home) == 0 ? null : $"`fed {command}` fails");
+}

@@ -1,0 +1,131 @@
+using Kernel.Machines;
+
+namespace Tests.Simulation.Federated;
+
+internal enum Feature
+{
+    Transactions,
+    Bundle,
+    Groups,
+    Compaction,
+    Tiering,
+    RpoZero,
+    AutoFailover,
+    ThreeBrokers,
+    SecondCluster,
+    ApacheKafka,
+    OtherDefaults,
+    SkewedClocks,
+}
+
+internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
+{
+    /// <summary>Whether its defaults keep records for ever, and allow larger batches.</summary>
+    public bool HasOtherDefaults { get; init; }
+}
+
+internal sealed record TopicPlan(string Name, string FirstHome)
+{
+    public const int Partitions = 2;
+
+    /// <summary>A client creates it, and only its region has it.</summary>
+    public bool IsLocal { get; init; }
+
+    public bool IsCompacted { get; init; }
+
+    public bool IsTiered { get; init; }
+
+    public bool HasRpoZero { get; init; }
+
+    public bool IsInBundle => Name.StartsWith(Plan.BundlePrefix, StringComparison.Ordinal);
+
+    public string ClusterName => $"demo.{Name}";
+
+    public override string ToString() => Name;
+}
+
+/// <summary>The federation that a seed draws.</summary>
+internal sealed class Plan
+{
+    public const string BundlePrefix = "app-";
+
+    public Plan(Prng random)
+    {
+        foreach (var feature in Enum.GetValues<Feature>().OrderBy(_ => random.NextBits()))
+        {
+            if (random.Chance(0.45) && Features.All(other => CanCombine(feature, other)))
+            {
+                Features.Add(feature);
+            }
+        }
+
+        Regions = Has(Feature.AutoFailover) || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
+        Home = random.Pick(Regions);
+        DrawClusters(random);
+        DrawTopics(random);
+    }
+
+    public SortedSet<Feature> Features { get; } = [];
+
+    /// <summary>With two regions, the first has the ledger. Three have a quorum.</summary>
+    public IReadOnlyList<string> Regions { get; }
+
+    /// <summary>The first home of all mirrored topics.</summary>
+    public string Home { get; }
+
+    public List<ClusterPlan> Clusters { get; } = [];
+
+    public List<TopicPlan> Topics { get; } = [];
+
+    public TopicPlan this[string topic] => Topics.Single(one => one.Name == topic);
+
+    /// <summary>False for what the product refuses: see docs/evaluate/guarantees.md.</summary>
+    public static bool CanCombine(Feature one, Feature other) => (one < other ? (one, other) : (other, one))
+        is not ((Feature.Bundle or Feature.RpoZero or Feature.AutoFailover, Feature.ApacheKafka) or (Feature.Compaction, Feature.Tiering));
+
+    public bool Has(Feature feature) => Features.Contains(feature);
+
+    public override string ToString() => $"{string.Join(", ", Features)}; the home is {Home}; clusters: "
+        + string.Join(", ", Clusters.Select(static one => $"{one.Name} ({one.Brokers}{(one.IsKafka ? ", Kafka" : "")})"));
+
+    private void DrawClusters(Prng random)
+    {
+        var places = Regions.Select(static region => (Name: region, Region: region)).ToList();
+        if (Has(Feature.SecondCluster) && random.Pick(Regions) is var shared)
+        {
+            places.Add(($"{shared}-b", shared));
+        }
+
+        var (large, kafka) = (random.Pick(places), random.Pick(places));
+        foreach (var place in places)
+        {
+            var isKafka = Has(Feature.ApacheKafka) && (place == kafka || random.Chance(0.3));
+            Clusters.Add(new(place.Name, place.Region, Has(Feature.ThreeBrokers) && place == large ? 3 : 1, isKafka)
+            {
+                HasOtherDefaults = Has(Feature.OtherDefaults) && place.Name == Home,
+            });
+        }
+    }
+
+    private void DrawTopics(Prng random)
+    {
+        var full = new TopicPlan("orders", Home)
+        {
+            IsCompacted = Has(Feature.Compaction),
+            IsTiered = Has(Feature.Tiering),
+            HasRpoZero = Has(Feature.RpoZero),
+        };
+        Topics.Add(full);
+        if (Has(Feature.Transactions))
+        {
+            Topics.AddRange(Regions.Select(static region => new TopicPlan($"local-{region}", region) { IsLocal = true }));
+        }
+
+        if (Has(Feature.Bundle))
+        {
+            Topics.Add(full with { Name = "app-input", IsCompacted = false });
+            Topics.Add(full with { Name = "app-output", IsCompacted = false, HasRpoZero = full.HasRpoZero && random.Chance(0.5) });
+            Topics.Add(full with { Name = "app-state" });
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using System.Diagnostics;
+using System.Text.Json;
+using Tests.Simulation.Federated.Runtime;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>The real process in which runs take place, one after the other. It starts with the first run.</summary>
+public sealed class SimulatorProcess : IDisposable
+{
+    /// <summary>Killed virtual processes leave some memory behind.</summary>
+    private const long MaxMemoryBytes = 2L << 30;
+
+    /// <summary>Only for a real deadlock: a thread that blocks while it holds a lock stops the scheduler at the next use of that lock.</summary>
+    private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(6);
+
+    private Process? _process;
+
+    public void Dispose()
+    {
+        _process?.Kill();
+        _process?.Dispose();
+        _process = null;
+    }
+
+    internal async Task<RunResult> RunAsync(RunOrder order)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "the hooks are written for the runtime on Linux");
+        _process?.Refresh();
+        if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes)
+        {
+            Dispose();
+            var start = PrivateRuntime.StartInfo();
+            (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
+            _process = Process.Start(start)!;
+        }
+
+        await _process.StandardInput.WriteLineAsync(JsonSerializer.Serialize(order));
+        try
+        {
+            var line = await _process.StandardOutput.ReadLineAsync().WaitAsync(RunTimeout);
+            return line is null ? new("the simulator has crashed", "", 0, []) : JsonSerializer.Deserialize<RunResult>(line)!;
+        }
+        catch (TimeoutException)
+        {
+            Dispose();
+            return new("the simulator hangs", "", 0, []);
+        }
+    }
+}

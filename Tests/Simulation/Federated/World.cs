@@ -1,0 +1,104 @@
+using System.Net;
+using Federation.Core.Homes;
+using Kernel.Ids;
+using Kernel.Machines;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Network;
+using Tests.Simulation.Federated.Runtime;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>The machines of one run, and what its clients, its operator and its checks share.</summary>
+internal sealed class World
+{
+    private const int MaxSkewMs = 60_000;
+    private const int MaxWaitMs = 180_000;
+
+    private FederationImage _ledger = FederationImage.Empty;
+
+    public World(ulong seed, string folder)
+    {
+        (Random, Folder) = (new(seed), folder);
+        Plan = new(Random);
+        Network = new(new(Random.NextBits()), distanceMs: Random.Pick([20, 50, 100]));
+        foreach (var (index, region) in Plan.Regions.Index())
+        {
+            AddRegion(region, (byte)(index + 1));
+        }
+    }
+
+    public static long NowMs => Scheduler.Current.NowMs;
+
+    public Prng Random { get; }
+
+    public string Folder { get; }
+
+    public Plan Plan { get; }
+
+    public VirtualNetwork Network { get; }
+
+    public List<Machine> Machines { get; } = [];
+
+    public Story Story { get; } = new();
+
+    public History History { get; } = new();
+
+    /// <summary>The newest ledger that a region has had. It tells the checks where to look, never what is right.</summary>
+    public FederationImage Ledger =>
+        _ledger = Machines.Select(static machine => machine.Ledger).Append(_ledger).MaxBy(static image => image?.Version ?? -1)!;
+
+    /// <summary>Ends the run if a task in the background fails.</summary>
+    public static void Watch(Task task) => task.ContinueWith(
+        static failed => Scheduler.Current.Fail(failed.Exception?.InnerException ?? new TaskCanceledException(failed)),
+        TaskContinuationOptions.NotOnRanToCompletion);
+
+    /// <summary>A rule that has to hold within three minutes.</summary>
+    /// <param name="whyNot">Returns null when it holds.</param>
+    public static async Task EventuallyAsync(string rule, Func<Task<string?>> whyNot)
+    {
+        var (endMs, pauseMs) = (NowMs + MaxWaitMs, 250);
+        while (await whyNot() is { } reason)
+        {
+            Invariant.Require(rule, NowMs < endMs, reason);
+            Story.Detail($"waits: {reason}");
+            await Task.Delay(pauseMs = Math.Min(4_000, pauseMs * 3 / 2));
+        }
+    }
+
+    public Machine ControlOf(string region) => Machines.Single(machine => machine.Name == region);
+
+    public List<Machine> BrokersOf(string cluster) => Machines.FindAll(machine => machine.Cluster?.Name == cluster);
+
+    /// <summary>The cluster on which the tenant lives in a region.</summary>
+    public ClusterPlan ClusterIn(string region) => Plan.Clusters.Single(one => one.Name == Ledger.PlacementOf(new RegionId(region), "demo"));
+
+    public string BucketOf(string cluster) => Directory.CreateDirectory(Path.Combine(Folder, "buckets", cluster)).FullName;
+
+    public FederatedTopic? Find(TopicPlan topic) => Ledger.Topics.GetValueOrDefault(topic.ClusterName);
+
+    public string HomeOf(TopicPlan topic) => Find(topic)?.Home.Name ?? topic.FirstHome;
+
+    /// <summary>The home, and then the mirrors.</summary>
+    public List<string> RegionsOf(TopicPlan topic) => [HomeOf(topic), .. Find(topic)?.Mirrors.Select(static region => region.Name) ?? []];
+
+    private void AddRegion(string region, byte number)
+    {
+        var skewMs = Plan.Has(Feature.SkewedClocks) ? Random.Next(2 * MaxSkewMs) - MaxSkewMs : 0;
+        foreach (var cluster in Plan.Clusters.Where(cluster => cluster.Region == region))
+        {
+            var sharesMachine = cluster.Name == region && !cluster.IsKafka && Random.Chance(0.6);
+            for (var id = 1; id <= cluster.Brokers; id++)
+            {
+                Add(id == 1 && sharesMachine ? region : $"{cluster.Name}-{id}", cluster, id);
+            }
+        }
+
+        if (!Machines.Exists(machine => machine.Name == region))
+        {
+            Add(region, cluster: null, id: 0);
+        }
+
+        void Add(string name, ClusterPlan? cluster, int id) => Machines.Add(
+            new(this, name, region, new IPAddress([198, 18, number, (byte)(Machines.Count + 1)])) { Cluster = cluster, BrokerId = id, SkewMs = skewMs });
+    }
+}

@@ -18,6 +18,8 @@ internal sealed class FederationRun(World world)
 
     public static RunResult Simulate(RunOrder order)
     {
+        using var finalizers = new FinalizerPause();
+
         // Paths appear in messages, whose lengths must not differ between runs.
         var memory = Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath();
         var folder = Directory.CreateDirectory(Path.Combine(memory, $"{DiskHooks.FolderPrefix}{Guid.NewGuid():N}"));

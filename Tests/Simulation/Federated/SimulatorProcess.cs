@@ -10,7 +10,7 @@ public sealed class SimulatorProcess : IDisposable
     /// <summary>Killed virtual processes leave some memory behind.</summary>
     private const long MaxMemoryBytes = 2L << 30;
 
-    /// <summary>Only for a real deadlock: a thread that blocks while it holds a lock stops the scheduler at the next use of that lock.</summary>
+    /// <summary>A thread that blocks in a call without a hook stops the scheduler.</summary>
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(6);
 
     private Process? _process;

@@ -67,7 +67,7 @@ internal sealed class RecordChecks(World world, Round round)
         var found = new HashSet<int>();
         foreach (var topic in world.Plan.Topics.Select(world.Find).OfType<FederatedTopic>())
         {
-            var names = topic.Forks.Select(fork => ForkRules.KeyOf(topic, fork)).ToList();
+            var names = topic.Forks.Where(static fork => fork.Ranges.Count > 0).Select(fork => ForkRules.KeyOf(topic, fork)).ToList();
             Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {

@@ -12,7 +12,7 @@ internal static class SocketHooks
     private static readonly ConditionalWeakTable<object, object> Virtual = [];
 
     /// <summary>Code that has no hook must not reach a real network.</summary>
-    [Hook(typeof(Socket), ".ctor")]
+    [Hook(typeof(Socket), ".ctor", IsGuard = true)]
     public static void Refuse(Socket socket, AddressFamily family, SocketType type, ProtocolType protocol)
     {
         var refusal = new NotSupportedException("a simulated process has asked for a real socket");

@@ -14,7 +14,7 @@ internal static class ClockHooks
     public static long Timestamp() => TickCount() * (Stopwatch.Frequency / 1000);
 
     [Hook(typeof(Environment), "get_TickCount64")]
-    public static long TickCount() => UptimeMs + Scheduler.Current.NowMs;
+    public static long TickCount() => UptimeMs + Scheduler.Current.ReadClock();
 
     [Hook(typeof(DateTime), "get_UtcNow")]
     public static DateTime UtcNow() => Start + TimeSpan.FromMilliseconds(Scheduler.Current.NowMs + Scheduler.Current.Process.SkewMs);

@@ -39,4 +39,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
 
     /// <summary>The named method still runs, after the hook.</summary>
     public bool OnlyObserves { get; set; }
+
+    /// <summary>It also applies to threads that are not simulated.</summary>
+    public bool IsGuard { get; set; }
 }

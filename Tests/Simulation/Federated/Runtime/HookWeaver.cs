@@ -26,7 +26,7 @@ internal static class HookWeaver
             var named = module.GetType(target.Type)?.Methods.Where(method => method.Name == target.Method).ToList() ?? [];
             var method = named.SingleOrDefault(method => method.HasBody && Fits(method, hook)) ?? throw new MissingMethodException(
                 $"The hook {hook.Name} fits no {target.Type}.{target.Method}. There are: {string.Join("; ", named)}");
-            Prepend(method, CallOf(method, table, number, target.OnlyObserves));
+            Prepend(method, CallOf(method, table, number, target));
         }
 
         if (name == HookAttribute.CoreLibrary)
@@ -49,11 +49,11 @@ internal static class HookWeaver
         static bool Stands(Type own, TypeReference other) => own.Name == other.Name || (own == typeof(object) && !other.IsValueType);
     }
 
-    private static List<Instruction> CallOf(MethodDefinition method, TypeReference table, int number, bool onlyObserves)
+    private static List<Instruction> CallOf(MethodDefinition method, TypeReference table, int number, HookAttribute target)
     {
         var types = method.Module.TypeSystem;
-        var site = new CallSite(onlyObserves ? types.Void : method.ReturnType);
-        List<Instruction> code =
+        var site = new CallSite(target.OnlyObserves ? types.Void : method.ReturnType);
+        List<Instruction> code = target.IsGuard ? [] :
         [
             Instruction.Create(OpCodes.Ldsfld, new FieldReference(IsOn, types.Boolean, table)),
             Instruction.Create(OpCodes.Brfalse, method.Body.Instructions[0]),
@@ -71,7 +71,7 @@ internal static class HookWeaver
             Instruction.Create(OpCodes.Ldc_I4, number),
             Instruction.Create(OpCodes.Ldelem_I),
             Instruction.Create(OpCodes.Calli, site),
-            Instruction.Create(onlyObserves ? OpCodes.Nop : OpCodes.Ret),
+            Instruction.Create(target.OnlyObserves ? OpCodes.Nop : OpCodes.Ret),
         ];
     }
 

@@ -36,7 +36,7 @@ internal static class PrivateRuntime
         var runtime = Frameworks.SelectMany(Directory.GetFiles)
             .Concat(Directory.GetFiles(Path.Combine(installed, "host"), "*", SearchOption.AllDirectories))
             .Append(Path.Combine(installed, "dotnet"));
-        var hooks = string.Join('\n', HookAttribute.All.Select(static one => (one.Target.Type, one.Target.Method, one.Hook)));
+        var hooks = string.Join('\n', HookAttribute.All.Select(static one => (one.Target.Type, one.Target.Method, one.Target.IsGuard, one.Hook)));
         var list = Path.Combine(Root, "hooks.txt");
         if (Directory.Exists(Root) && (!File.Exists(list) || File.ReadAllText(list) != hooks))
         {

@@ -21,7 +21,9 @@ internal sealed class Scheduler
     private Exception? _failure;
     private long _order;
     private int _stepsInMs;
-    private bool _isOver;
+    private int _clockReads;
+    private bool _isEnding;
+    private bool _hasEnded;
 
     private Scheduler(VirtualProcess first) => Process = first;
 
@@ -63,19 +65,36 @@ internal sealed class Scheduler
         return work;
     }
 
+    /// <summary>The time for a process. A piece of work that reads it very often spins until another one has run, so it is preempted.</summary>
+    public long ReadClock()
+    {
+        if (++_clockReads > MaxStepsPerMs)
+        {
+            Block(new(), timeoutMs: 1);
+        }
+
+        return NowMs;
+    }
+
     /// <summary>Ends the run after the present piece of work.</summary>
     public void Fail(Exception failure) => _failure ??= failure;
 
     /// <summary>Blocks until <see cref="Signal"/>. Returns false after the timeout; a negative one never ends.</summary>
     public bool Block(object signal, long timeoutMs)
     {
+        // Only finalizers run after the end.
+        if (_hasEnded)
+        {
+            return false;
+        }
+
         var waiter = new Waiter(signal, Process, _running);
         _waiters.Add(waiter);
         var timeout = timeoutMs < 0 ? null : Post(() => _resumed = _waiters.Remove(waiter) ? waiter.Turn : null, timeoutMs);
-        (_isOver ? _caller : TakeThread()).Give(waiter.Turn);
+        (_isEnding ? _caller : TakeThread()).Give(waiter.Turn);
         _running = waiter.Turn;
         timeout?.Action = null;
-        return _isOver ? throw new ThreadInterruptedException() : waiter.IsSignalled;
+        return _isEnding ? throw new ThreadInterruptedException() : waiter.IsSignalled;
     }
 
     public void Signal(object signal, int maxThreads = int.MaxValue)
@@ -96,8 +115,9 @@ internal sealed class Scheduler
     /// <summary>Blocked threads would keep the memory of the whole run. One that blocks again after its exception stays.</summary>
     private void EndThreads()
     {
-        _isOver = true;
+        _isEnding = true;
         _waiters.Select(static waiter => waiter.Turn).Concat(_idle).ToList().ForEach(Await);
+        _hasEnded = true;
     }
 
     private Turn TakeThread()
@@ -160,7 +180,7 @@ internal sealed class Scheduler
 
         try
         {
-            Process = work.Process;
+            (Process, _clockReads) = (work.Process, 0);
             work.Action();
         }
         catch (Exception e)

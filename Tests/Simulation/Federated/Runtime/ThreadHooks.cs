@@ -14,6 +14,10 @@ internal static class ThreadHooks
     public static void Enqueue(object queue, object item, bool isGlobal) =>
         Scheduler.Current.Post(item is Task task ? () => ExecuteFromThreadPool(task, Thread.CurrentThread) : ((IThreadPoolWorkItem)item).Execute);
 
+    /// <summary>Work on the real pool would have the real clock.</summary>
+    [Hook("System.Threading.PortableThreadPool/WorkerThread", "CreateWorkerThread", IsGuard = true)]
+    public static void RefuseWorker() => Environment.FailFast("work has left the simulation for the real thread pool");
+
     [Hook(typeof(Thread), "StartCore")]
     public static void Start(Thread thread)
     {
@@ -36,6 +40,28 @@ internal static class ThreadHooks
     [Hook(typeof(Thread), nameof(Thread.Yield))]
     public static bool Yield() => false;
 
+    /// <summary>A lock is only taken if its holder has blocked. The holder needs a turn to release it.</summary>
+    [Hook(typeof(Monitor), nameof(Monitor.Enter))]
+    public static void Enter(object monitor, ref bool isTaken)
+    {
+        while (!(isTaken = Monitor.TryEnter(monitor)))
+        {
+            Scheduler.Current.Block(new(), timeoutMs: 1);
+        }
+    }
+
+    /// <inheritdoc cref="Enter"/>
+    [Hook(typeof(Lock), nameof(Lock.EnterScope), OnlyObserves = true)]
+    public static void AwaitFree(Lock gate)
+    {
+        while (!gate.TryEnter())
+        {
+            Scheduler.Current.Block(new(), timeoutMs: 1);
+        }
+
+        gate.Exit();
+    }
+
     /// <summary>Tasks, semaphores and slim events block through this.</summary>
     [Hook(typeof(Monitor), nameof(Monitor.Wait))]
     public static bool Wait(object monitor, int timeoutMs)
@@ -54,7 +80,8 @@ internal static class ThreadHooks
         {
             for (; depth > 0; depth--)
             {
-                Monitor.Enter(monitor);
+                var isTaken = false;
+                Enter(monitor, ref isTaken);
             }
         }
     }

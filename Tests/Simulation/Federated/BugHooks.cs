@@ -10,12 +10,13 @@ namespace Tests.Simulation.Federated;
 /// <summary>Turns one of the product's planted bugs on in all virtual processes.</summary>
 internal static class BugHooks
 {
-    private static readonly Dictionary<string, object> Bugs = new[] { typeof(PlantedBug), typeof(KafkaBug), typeof(CutBug), typeof(MoveBug) }
+    private static readonly Dictionary<string, object> Bugs =
+        new[] { typeof(PlantedBug), typeof(KafkaBug), typeof(CutBug), typeof(MoveBug) }
         .SelectMany(static kind => Enum.GetValues(kind).Cast<object>().Skip(1)).ToDictionary(static bug => $"{bug.GetType().Name}.{bug}");
 
     private static object? _planted;
 
-    internal static IEnumerable<string> Names => Bugs.Keys;
+    internal static IEnumerable<string> Names => Bugs.Keys.Union(HookAttribute.All.Select(static one => one.Target.Bug).OfType<string>());
 
     [Hook(typeof(FederatedTopic), "get_Bug")]
     public static PlantedBug OfHomes(object topic) => _planted as PlantedBug? ?? default;
@@ -35,5 +36,9 @@ internal static class BugHooks
     [Hook(typeof(OldCopies), "get_Bug")]
     public static MoveBug OfOldCopies(object copies) => _planted as MoveBug? ?? default;
 
-    internal static void Plant(string? name) => _planted = name is null ? null : Bugs[name];
+    internal static void Plant(string? name)
+    {
+        _planted = Bugs.GetValueOrDefault(name ?? "");
+        HookSwitch.Choose(name);
+    }
 }

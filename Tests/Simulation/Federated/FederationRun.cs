@@ -7,7 +7,9 @@ using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated;
 
-/// <summary>One run: a federation is set up, and has some rounds. In each, faults and commands meet while clients work, and an audit follows.</summary>
+/// <summary>
+/// One run: a federation is set up, and has some rounds. In each, faults and commands meet while clients work, and an audit follows.
+/// </summary>
 internal sealed class FederationRun(World world)
 {
     private const int Rounds = 3;

@@ -22,7 +22,10 @@ internal static class KafkaStandIn
         var (cluster, brokers) = (machine.Cluster!, world.BrokersOf(machine.Cluster!.Name));
         var voters = brokers.Select(static broker => new NodeAddress(broker.BrokerId, $"{broker.Address}", MachineConfig.BrokerPort));
         world.Network.Listen(new(machine.Address, MachineConfig.BrokerPort), client =>
-            Relay(client, world.Network.Connect(new(machine.Address, InnerPort)), brokers.Exists(one => one.Address.Equals(client.Remote.Address))));
+        {
+            var isPeer = brokers.Exists(broker => broker.Address.Equals(client.Remote.Address));
+            Relay(client, world.Network.Connect(new(machine.Address, InnerPort)), isPeer);
+        });
         var options = new BrokerOptions
         {
             DataDirectory = machine.BrokerFolder,
@@ -56,6 +59,7 @@ internal static class KafkaStandIn
 
         to.Close();
 
-        async Task<bool> FillAsync(byte[] bytes) => await from.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false) == bytes.Length;
+        async Task<bool> FillAsync(byte[] bytes) =>
+            await from.ReadAtLeastAsync(bytes, bytes.Length, throwOnEndOfStream: false) == bytes.Length;
     }
 }

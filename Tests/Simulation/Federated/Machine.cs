@@ -10,7 +10,9 @@ using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated;
 
-/// <summary>A machine with a disk, on which `fed run` or a broker of "Apache Kafka" runs. A process that ends by itself starts again.</summary>
+/// <summary>
+/// A machine with a disk, on which `fed run` or a broker of "Apache Kafka" runs. A process that ends by itself starts again.
+/// </summary>
 internal sealed class Machine(World world, string name, string region, IPAddress address)
 {
     private const int RestartMs = 3_000;

@@ -13,6 +13,8 @@ internal sealed class PairCounts
 
     private readonly SortedDictionary<string, int> _counts = new(StringComparer.Ordinal);
 
+    public int Runs { get; private set; }
+
     /// <summary>The supported pairs that have not met a fault.</summary>
     public IEnumerable<string> Missing => Rows
         .SelectMany(static row => Features.Where(feature => IsSupported(row, feature)).Select(feature => $"{row}{And}{feature}"))
@@ -28,6 +30,7 @@ internal sealed class PairCounts
 
     public void Add(RunResult run)
     {
+        Runs++;
         foreach (var (what, count) in run.Counts)
         {
             _counts[what] = _counts.GetValueOrDefault(what) + count;

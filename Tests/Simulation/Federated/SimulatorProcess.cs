@@ -14,6 +14,7 @@ public sealed class SimulatorProcess : IDisposable
     private static readonly TimeSpan RunTimeout = TimeSpan.FromMinutes(6);
 
     private Process? _process;
+    private bool _plantsBugs;
 
     public void Dispose()
     {
@@ -25,11 +26,13 @@ public sealed class SimulatorProcess : IDisposable
     internal async Task<RunResult> RunAsync(RunOrder order)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "the hooks are written for the runtime on Linux");
+        Assert.True(order.Bug is null || BugHooks.Names.Contains(order.Bug), $"the bugs are {string.Join(", ", BugHooks.Names)}");
         _process?.Refresh();
-        if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes)
+        if (_process is null || _process.HasExited || _process.WorkingSet64 > MaxMemoryBytes || (order.Bug is not null && !_plantsBugs))
         {
             Dispose();
-            var start = PrivateRuntime.StartInfo();
+            _plantsBugs |= order.Bug is not null;
+            var start = PrivateRuntime.StartInfo(_plantsBugs);
             (start.RedirectStandardInput, start.RedirectStandardOutput) = (true, true);
             _process = Process.Start(start)!;
         }

@@ -4,7 +4,9 @@ using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated;
 
-/// <summary>What has happened in a run. With VERBOSE=1, each line is printed at once, among the logs of all processes and clients.</summary>
+/// <summary>
+/// What has happened in a run. With VERBOSE=1, each line is printed at once, among the logs of all processes and clients.
+/// </summary>
 internal sealed class Story : TextWriter, ILoggerProvider
 {
     private static readonly TextWriter? Live =

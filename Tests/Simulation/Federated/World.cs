@@ -70,7 +70,8 @@ internal sealed class World
     public List<Machine> BrokersOf(string cluster) => Machines.FindAll(machine => machine.Cluster?.Name == cluster);
 
     /// <summary>The cluster on which the tenant lives in a region.</summary>
-    public ClusterPlan ClusterIn(string region) => Plan.Clusters.Single(one => one.Name == Ledger.PlacementOf(new RegionId(region), "demo"));
+    public ClusterPlan ClusterIn(string region) =>
+        Plan.Clusters.Single(one => one.Name == Ledger.PlacementOf(new RegionId(region), "demo"));
 
     public string BucketOf(string cluster) => Directory.CreateDirectory(Path.Combine(Folder, "buckets", cluster)).FullName;
 
@@ -99,6 +100,9 @@ internal sealed class World
         }
 
         void Add(string name, ClusterPlan? cluster, int id) => Machines.Add(
-            new(this, name, region, new IPAddress([198, 18, number, (byte)(Machines.Count + 1)])) { Cluster = cluster, BrokerId = id, SkewMs = skewMs });
+            new(this, name, region, new IPAddress([198, 18, number, (byte)(Machines.Count + 1)]))
+            {
+                Cluster = cluster, BrokerId = id, SkewMs = skewMs,
+            });
     }
 }

@@ -3,7 +3,9 @@ using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated.Checks;
 
-/// <summary>Follows the advice after a round, and compares what clients can read with the history. What it finds is owed from then on.</summary>
+/// <summary>
+/// Follows the advice after a round, and compares what clients can read with the history. What it finds is owed from then on.
+/// </summary>
 internal sealed class Audit(World world, Advice advice, Applications applications)
 {
     /// <summary>Regions compare their clusters with the ledger every 5 s.</summary>

@@ -52,7 +52,8 @@ internal sealed partial class Write(int id, TopicPlan topic, int partition, int 
     /// <summary>Whether consumers have to get it.</summary>
     public bool IsOwed => WasAudited ?? IsAcknowledged;
 
-    public static IEnumerable<int> IdsIn(string text) => Values().Matches(text).Select(static match => int.Parse(match.Groups[1].ValueSpan));
+    public static IEnumerable<int> IdsIn(string text) =>
+        Values().Matches(text).Select(static match => int.Parse(match.Groups[1].ValueSpan));
 
     public override string ToString() => $"record {id} ({topic}-{partition} at {Offset}, sent {SentMs}, acknowledged {AcknowledgedMs})";
 

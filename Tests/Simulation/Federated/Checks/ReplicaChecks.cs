@@ -23,7 +23,8 @@ internal sealed class ReplicaChecks(World world)
         await World.EventuallyAsync("N5", async () =>
         {
             await reader.TryStepAsync();
-            var log = (await world.ReadAsync(reader.Region, reader.Topic.Name, isCommitted: false)).FindAll(static one => one.Partition == 0);
+            var log =
+                (await world.ReadAsync(reader.Region, reader.Topic.Name, isCommitted: false)).FindAll(static one => one.Partition == 0);
 
             // A home that has lost a disk may use the leader epoch of its lost records again.
             var lost = reader.Records.Except(log).Where(record => round.WasRemoved(world.History.Writes[record.Id])).ToList();
@@ -34,7 +35,8 @@ internal sealed class ReplicaChecks(World world)
             }
 
             // Compaction removes records that were read, and a copy on Apache Kafka lacks the aborted ones.
-            var kept = reader.Records.Except(log).Where(one => !reader.Topic.IsCompacted && world.History.Writes[one.Id].Transaction is null);
+            var kept =
+                reader.Records.Except(log).Where(one => !reader.Topic.IsCompacted && world.History.Writes[one.Id].Transaction is null);
             var skipped = Latest(log.FindAll(one => world.History.Writes[one.Id].WasAudited == true)).Except(reader.Records);
             return Difference($"the reader in {reader.Region}", skipped, kept);
         });
@@ -48,7 +50,8 @@ internal sealed class ReplicaChecks(World world)
         })));
 
     private static string? Difference(string subject, IEnumerable<Stored> missing, IEnumerable<Stored> further) =>
-        missing.Select(record => $"{subject} lacks {record}").Concat(further.Select(record => $"{subject} also has {record}")).FirstOrDefault();
+        missing.Select(record => $"{subject} lacks {record}")
+            .Concat(further.Select(record => $"{subject} also has {record}")).FirstOrDefault();
 
     /// <summary>Each region compacts at its own time.</summary>
     private List<Stored> Latest(List<Stored> log) =>

@@ -36,13 +36,14 @@ internal sealed class Round(World world)
     /// <summary>Replaces disks of a cluster, and notes which records that takes away.</summary>
     public void Damage(ClusterPlan cluster, int disks, Action replace)
     {
-        var before = world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf).Concat(InBucket(cluster)).ToList();
+        var before = OnAnyBroker(cluster).ToList();
         replace();
         _removed = [.. before.Except(OnAllBrokers(cluster))];
         if (disks == cluster.Brokers)
         {
             var others = world.Plan.Regions.Select(world.ClusterIn).Where(other => other != cluster);
-            var held = others.SelectMany(other => Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));
+            var held = others.SelectMany(other =>
+                Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));
             Destroyed.UnionWith(_removed.Except(held));
         }
     }
@@ -57,8 +58,10 @@ internal sealed class Round(World world)
         }
 
         var unit = world.Plan.Topics.Where(topic => topic == write.Topic || (topic.IsInBundle && write.Topic.IsInBundle));
-        var isPromised = unit.All(static topic => topic.HasRpoZero) && write.IsOwed && Faults.DistinctBy(static one => one.Region).Count() < 2;
-        return !isPromised && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
+        var isPromised =
+            unit.All(static topic => topic.HasRpoZero) && write.IsOwed && Faults.DistinctBy(static one => one.Region).Count() < 2;
+        return !isPromised
+            && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
     }
 
     /// <summary>Whether a record was on a lost disk.</summary>
@@ -78,6 +81,11 @@ internal sealed class Round(World world)
                 if (now.FencingEpoch > before.FencingEpoch && (now.Move is { IsFailover: true } || now.LastFailover > before.LastFailover))
                 {
                     AddFailover(topic, before, now);
+                }
+
+                if (before.Move is { IsFailover: true, From: var lost } && now.Move is null && now.CutOf(lost) is not null)
+                {
+                    FailoverChecks.RequireReport(world, topic, now, OnAnyBroker(world.ClusterIn(now.Home.Name)).Concat(_removed));
                 }
             }
         }
@@ -99,10 +107,19 @@ internal sealed class Round(World world)
 
         // Only a home whose lease has ended is known to accept no more writes.
         var isFenced = before.IsLeased && now.Move?.Cause is not null && now.Home != before.Home;
+        if (isFenced)
+        {
+            var mirrors = before.Mirrors.Select(mirror => world.ClusterIn(mirror.Name));
+            FailoverChecks.RequireHistory(world, topic, mirrors.SelectMany(OnAnyBroker));
+        }
+
         _failovers.Add(new(topic, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
     }
 
     private IEnumerable<int> Holdings(ClusterPlan cluster) => OnAllBrokers(cluster).Concat(InBucket(cluster));
+
+    private IEnumerable<int> OnAnyBroker(ClusterPlan cluster) =>
+        world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf).Concat(InBucket(cluster));
 
     private IEnumerable<int> OnAllBrokers(ClusterPlan cluster) => world.BrokersOf(cluster.Name).Select(Disks.RecordsOf)
         .DefaultIfEmpty([]).Aggregate<IEnumerable<int>>(static (one, other) => one.Intersect(other));

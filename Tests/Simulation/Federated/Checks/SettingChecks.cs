@@ -40,7 +40,10 @@ internal sealed class SettingChecks(World world)
 
     private Task CompareAsync(string region, sbyte type, string name) => World.EventuallyAsync("N8", async () =>
     {
-        var request = new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = null }] };
+        var request = new DescribeConfigsRequest
+        {
+            Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = null }],
+        };
         var answer = await world.AskAsync(region, $"describe {name}", client =>
             client.CallAsync(request, 4, static (DescribeConfigsResponse answer) => answer.Results[0].ErrorCode));
         var settings = string.Join(", ", answer.Results[0].Configs.Where(static one => Names.Contains(one.Name))

@@ -28,13 +28,15 @@ internal static class TransactionChecks
     {
         var input = world.Plan["app-input"];
         var offset = await world.AskAsync(world.HomeOf(input), "read offsets", client => client.CommittedAsync(BundleJob.Group, input));
-        var processed = logs.Records[world.Plan["app-output"]].SelectMany(output => world.History.Writes[output.Id].Transaction!.Input).ToList();
+        var processed = logs.Records[world.Plan["app-output"]]
+            .SelectMany(output => world.History.Writes[output.Id].Transaction!.Input).ToList();
         var missing = processed.Except(logs.Records[input]).FirstOrDefault();
         Invariant.Require("B2", missing is null, $"the home lacks the input {missing}, but has its output");
         foreach (var record in logs.Records[input].Where(static record => record.Partition == 0))
         {
             var times = processed.Count(record.Equals);
-            Invariant.Require("B3", times == (record.Offset < offset ? 1 : 0), $"the group is at {offset}, and {record} has {times} outputs");
+            Invariant.Require(
+                "B3", times == (record.Offset < offset ? 1 : 0), $"the group is at {offset}, and {record} has {times} outputs");
         }
     }
 }

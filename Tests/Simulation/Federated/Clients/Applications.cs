@@ -78,14 +78,17 @@ internal sealed class Applications
         }
 
         await StopAsync(Member);
+
+        // A move does not wait for the offsets of a group that has members in both regions, even if they have crashed.
+        var hasLeft = await Member.LeaveAsync();
         var before = _world.Find(Member.Topic)!;
         var code = await move();
-        if (code == 0 && before.Home.Name == Member.Region && _world.HomeOf(Member.Topic) is var home)
+        if (code == 0 && hasLeft && before.Home.Name == Member.Region && _world.HomeOf(Member.Topic) is var home)
         {
             var offset = await _world.AskAsync(home, "read offsets", client => client.CommittedAsync(GroupMember.Group, Member.Topic));
             var hasFailedOver = _world.Find(Member.Topic)!.LastFailover != before.LastFailover;
-            Invariant.Require(
-                "N9", hasFailedOver || Member.LastCommits.Contains(offset), $"after the move, {home} has {offset}, not {Member.LastCommits[0]}");
+            var commits = Member.LastCommits;
+            Invariant.Require("N9", hasFailedOver || commits.Contains(offset), $"after the move, {home} has {offset}, not {commits[0]}");
         }
 
         Start(Member);

@@ -3,7 +3,9 @@ using Protocol.Wire.Messages;
 
 namespace Tests.Simulation.Federated.Clients;
 
-/// <summary>Reads a topic's first partition in one region. Like the Java client, it checks its position when the leader epoch changes.</summary>
+/// <summary>
+/// Reads a topic's first partition in one region. Like the Java client, it checks its position when the leader epoch changes.
+/// </summary>
 internal sealed class EpochReader(World world, TopicPlan topic, string region) : Application(world)
 {
     private long _position;

@@ -3,11 +3,14 @@ using Protocol.Wire.Messages;
 
 namespace Tests.Simulation.Federated.Clients;
 
-/// <summary>The only member of a group, which reads a topic's first partition. It follows the home, and never leaves its group.</summary>
+/// <summary>
+/// The only member of a group, which reads a topic's first partition. It follows the home without leaving its group, as after a crash.
+/// </summary>
 internal sealed class GroupMember(World world, TopicPlan topic) : Application(world)
 {
     public const string Group = "readers";
 
+    private readonly List<(string Region, string Id)> _joined = [];
     private (string Id, int Epoch)? _member;
     private long _position;
 
@@ -19,13 +22,40 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
     /// <summary>The region that has acknowledged its last commit.</summary>
     public string? Region { get; private set; }
 
+    /// <summary>Removes its members in the region of its last commit. Returns false if that fails.</summary>
+    public async Task<bool> LeaveAsync()
+    {
+        using var client = new KafkaClient(World, Region!);
+        Restart();
+        foreach (var member in _joined.FindAll(member => member.Region == Region))
+        {
+            var leave = new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = member.Id, MemberEpoch = -1 };
+            try
+            {
+                await client.CallAsync(leave, 1, static (ConsumerGroupHeartbeatResponse answer) =>
+                    answer.ErrorCode == (short)ErrorCode.UnknownMemberId ? default : answer.ErrorCode);
+                _joined.Remove(member);
+            }
+            catch (RequestFailedException)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     protected override string ChooseRegion(string? present) => World.HomeOf(topic);
 
     protected override async Task StepAsync(KafkaClient client)
     {
         var isNew = _member is null;
         var (id, epoch) = _member ?? ($"{World.Random.NextGuid():N}", 0);
-        var heartbeat = new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = id, MemberEpoch = epoch, RebalanceTimeoutMs = 10_000 };
+        _joined.AddRange(isNew ? [(client.Region, id)] : []);
+        var heartbeat = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = Group, MemberId = id, MemberEpoch = epoch, RebalanceTimeoutMs = 10_000,
+        };
         (heartbeat.SubscribedTopicNames, heartbeat.TopicPartitions) = ([topic.Name], []);
         epoch = (await client.CallAsync(heartbeat, 1, static (ConsumerGroupHeartbeatResponse answer) => answer.ErrorCode)).MemberEpoch;
         _member = (id, epoch);

@@ -35,7 +35,10 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         world.History.Writes.Add(write);
         transaction?.Writes.Add(write);
         var sequence = _sequences[(topic, partition)] = _sequences.GetValueOrDefault((topic, partition), -1) + 1;
-        var batch = new RecordBatchBuilder { ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = transaction is not null };
+        var batch = new RecordBatchBuilder
+        {
+            ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = transaction is not null,
+        };
         batch.Append(write.TimestampMs, new[] { (byte)write.Key }, Encoding.ASCII.GetBytes(write.Value));
         var request = new ProduceRequest
         {
@@ -45,7 +48,10 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
             TopicData = [new() { Name = topic.Name, PartitionData = [new() { Index = partition, Records = new(batch.Build()) }] }],
         };
         var answer = await client.CallAsync(
-            request, 9, static (ProduceResponse answer) => answer.Responses[0].PartitionResponses[0].ErrorCode, () => write.WasRetried = true);
+            request,
+            9,
+            static (ProduceResponse answer) => answer.Responses[0].PartitionResponses[0].ErrorCode,
+            retries: () => write.WasRetried = true);
         (write.Offset, write.AcknowledgedMs) = (answer.Responses[0].PartitionResponses[0].BaseOffset, World.NowMs);
         Story.Detail($"{client.Region} acknowledges {write}");
     }
@@ -63,9 +69,15 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
 
     public async Task SendOffsetAsync(string group, TopicPlan topic, long offset)
     {
-        var add = new AddOffsetsToTxnRequest { TransactionalId = transactionalId!, ProducerId = id, ProducerEpoch = epoch, GroupId = group };
+        var add = new AddOffsetsToTxnRequest
+        {
+            TransactionalId = transactionalId!, ProducerId = id, ProducerEpoch = epoch, GroupId = group,
+        };
         await client.CallAsync(add, 3, static (AddOffsetsToTxnResponse answer) => answer.ErrorCode);
-        var commit = new TxnOffsetCommitRequest { TransactionalId = transactionalId!, ProducerId = id, ProducerEpoch = epoch, GroupId = group };
+        var commit = new TxnOffsetCommitRequest
+        {
+            TransactionalId = transactionalId!, ProducerId = id, ProducerEpoch = epoch, GroupId = group,
+        };
         commit.Topics.Add(new() { Name = topic.Name, Partitions = [new() { CommittedOffset = offset }] });
         await client.CallAsync(commit, 3, static (TxnOffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
     }

@@ -20,10 +20,15 @@ internal static class Reads
     private const int MaxBytes = 1 << 20;
 
     /// <param name="epoch">The leader epoch that the consumer knows.</param>
-    public static async Task<Fetched> FetchAsync(this KafkaClient client, string topic, int partition, long offset, bool isCommitted, int epoch = -1)
+    public static async Task<Fetched> FetchAsync(
+        this KafkaClient client, string topic, int partition, long offset, bool isCommitted, int epoch = -1)
     {
-        var request = new FetchRequest { MaxWaitMs = 100, MinBytes = 1, IsolationLevel = (sbyte)(isCommitted ? 1 : 0), Topics = [new() { Topic = topic }] };
-        request.Topics[0].Partitions.Add(new() { Partition = partition, FetchOffset = offset, CurrentLeaderEpoch = epoch, PartitionMaxBytes = MaxBytes });
+        var request = new FetchRequest
+        {
+            MaxWaitMs = 100, MinBytes = 1, IsolationLevel = (sbyte)(isCommitted ? 1 : 0), Topics = [new() { Topic = topic }],
+        };
+        request.Topics[0].Partitions.Add(
+            new() { Partition = partition, FetchOffset = offset, CurrentLeaderEpoch = epoch, PartitionMaxBytes = MaxBytes });
         var answer = await client.CallAsync(request, 12, static (FetchResponse answer) =>
             answer.Responses is [{ Partitions: [var one] }] ? one.ErrorCode : (short)ErrorCode.RequestTimedOut);
         return Parse(answer.Responses[0].Partitions[0], offset);
@@ -58,7 +63,10 @@ internal static class Reads
     /// <summary>A group's offset in the first partition; -1 if it has none.</summary>
     public static async Task<long> CommittedAsync(this KafkaClient client, string group, TopicPlan topic)
     {
-        var request = new OffsetFetchRequest { GroupId = group, RequireStable = true, Topics = [new() { Name = topic.Name, PartitionIndexes = [0] }] };
+        var request = new OffsetFetchRequest
+        {
+            GroupId = group, RequireStable = true, Topics = [new() { Name = topic.Name, PartitionIndexes = [0] }],
+        };
         var answer = await client.CallAsync(request, 7, static (OffsetFetchResponse answer) =>
             answer.ErrorCode != 0 ? answer.ErrorCode : answer.Topics[0].Partitions[0].ErrorCode);
         return answer.Topics[0].Partitions[0].CommittedOffset;

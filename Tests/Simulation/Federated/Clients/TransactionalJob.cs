@@ -13,7 +13,7 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
         var transaction = new Transaction();
         World.History.Transactions.Add(transaction);
         await FillAsync(_session, transaction);
-        await Task.Delay(World.Random.Pick([0, 0, 0, 300, 2_500]));
+        await Task.Delay(World.Random.Chance(0.02) ? 25_000 : World.Random.Pick([0, 0, 0, 300, 2_500]));
         var commits = World.Random.Chance(0.85);
         transaction.Outcome = commits ? Outcome.Unknown : Outcome.Aborted;
         await _session.EndAsync(commits);

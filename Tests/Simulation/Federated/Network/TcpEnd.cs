@@ -3,7 +3,9 @@ using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated.Network;
 
-/// <summary>One end of a connection. Its packets arrive in order. While their path is cut, they wait, also after their sender's end.</summary>
+/// <summary>
+/// One end of a connection. Its packets arrive in order. While their path is cut, they wait, also after their sender's end.
+/// </summary>
 internal sealed class TcpEnd
 {
     private const int RetransmitMs = 400;

@@ -9,7 +9,8 @@ namespace Tests.Simulation.Federated.Operating;
 internal sealed class Advice(World world, Fed fed)
 {
     /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
-    private static readonly string[] Decisions = ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck"];
+    private static readonly string[] Decisions =
+        ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck"];
 
     /// <summary>Returns when only forks and loss reports are left.</summary>
     public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));

@@ -15,7 +15,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
     private static readonly Type[] Classes =
     [
         typeof(ClockHooks), typeof(ThreadHooks), typeof(RandomHooks), typeof(DiskHooks), typeof(NetworkHooks), typeof(SocketHooks),
-        typeof(BugHooks),
+        typeof(BugHooks), typeof(RevertedFixes),
     ];
 
     public HookAttribute(Type type, string method)
@@ -42,4 +42,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
 
     /// <summary>It also applies to threads that are not simulated.</summary>
     public bool IsGuard { get; set; }
+
+    /// <summary>It applies only in runs with this bug.</summary>
+    public string? Bug { get; set; }
 }

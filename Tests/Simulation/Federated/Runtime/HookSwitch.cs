@@ -6,7 +6,18 @@ namespace Tests.Simulation.Federated.Runtime;
 /// <summary>Turns the hooks on and off for the calling thread. Works only in a process that runs on <see cref="PrivateRuntime"/>.</summary>
 internal static class HookSwitch
 {
+    private static readonly nint[] Addresses = new nint[HookAttribute.All.Count];
+
     public static Action<bool> Set { get; } = Connect();
+
+    /// <summary>Chooses the hooks that plant a bug. Those of all other bugs get no address.</summary>
+    public static void Choose(string? bug)
+    {
+        foreach (var (number, (target, hook)) in HookAttribute.All.Index())
+        {
+            Addresses[number] = target.Bug is null || target.Bug == bug ? hook.MethodHandle.GetFunctionPointer() : 0;
+        }
+    }
 
     private static Action<bool> Connect()
     {
@@ -16,8 +27,8 @@ internal static class HookSwitch
         // It draws random numbers once, which only the first run would then lack.
         RuntimeHelpers.RunClassConstructor(typeof(Activity).TypeHandle);
         var table = typeof(object).Assembly.GetType(HookWeaver.Table, throwOnError: true)!;
-        var addresses = HookAttribute.All.Select(static one => one.Hook.MethodHandle.GetFunctionPointer()).ToArray();
-        table.GetField(HookWeaver.Addresses)!.SetValue(null, addresses);
+        Choose(bug: null);
+        table.GetField(HookWeaver.Addresses)!.SetValue(null, Addresses);
         return table.GetMethod(HookWeaver.Switch)!.CreateDelegate<Action<bool>>();
     }
 }

@@ -58,6 +58,14 @@ internal static class HookWeaver
             Instruction.Create(OpCodes.Ldsfld, new FieldReference(IsOn, types.Boolean, table)),
             Instruction.Create(OpCodes.Brfalse, method.Body.Instructions[0]),
         ];
+        Instruction[] LoadAddress() =>
+        [
+            Instruction.Create(OpCodes.Ldsfld, new FieldReference(Addresses, new ArrayType(types.IntPtr), table)),
+            Instruction.Create(OpCodes.Ldc_I4, number),
+            Instruction.Create(OpCodes.Ldelem_I),
+        ];
+
+        code.AddRange(target.Bug is null ? [] : [.. LoadAddress(), Instruction.Create(OpCodes.Brfalse, method.Body.Instructions[0])]);
         foreach (var parameter in method.HasThis ? method.Parameters.Prepend(method.Body.ThisParameter) : method.Parameters)
         {
             site.Parameters.Add(new(parameter.ParameterType));
@@ -67,9 +75,7 @@ internal static class HookWeaver
         return
         [
             .. code,
-            Instruction.Create(OpCodes.Ldsfld, new FieldReference(Addresses, new ArrayType(types.IntPtr), table)),
-            Instruction.Create(OpCodes.Ldc_I4, number),
-            Instruction.Create(OpCodes.Ldelem_I),
+            .. LoadAddress(),
             Instruction.Create(OpCodes.Calli, site),
             Instruction.Create(target.OnlyObserves ? OpCodes.Nop : OpCodes.Ret),
         ];

@@ -9,10 +9,10 @@ internal static class PrivateRuntime
     private static readonly string Program = Path.TrimEndingDirectorySeparator(AppContext.BaseDirectory);
     private static readonly string Root = $"{Program}-simulator";
     private static readonly string[] Frameworks = [FolderOf(typeof(object)), FolderOf(typeof(WebApplication))];
-    private static readonly Lazy<string> Host = new(Update);
 
     /// <summary>How to start this program on the copy, so that <see cref="StartupHook"/> runs instead of the tests.</summary>
-    public static ProcessStartInfo StartInfo() => new(Host.Value, [Path.Combine(Root, "program", "Tests.Simulation.dll")])
+    /// <param name="plantsBugs">Without the hooks of bugs, more assemblies keep their precompiled code.</param>
+    public static ProcessStartInfo StartInfo(bool plantsBugs) => new(Path.Combine(Root, "dotnet"), [Update(plantsBugs)])
     {
         Environment =
         {
@@ -23,20 +23,25 @@ internal static class PrivateRuntime
 
             // Backups copy files that a process has open.
             ["DOTNET_SYSTEM_IO_DISABLEFILELOCKING"] = "1",
-            ["DOTNET_EnableDiagnostics"] = "0",
+
+            // Makes compiling cheaper, which is most of a short life.
             ["DOTNET_EnableWriteXorExecute"] = "0",
         },
     };
 
     private static string FolderOf(Type type) => Path.GetDirectoryName(type.Assembly.Location)!;
 
-    private static string Update()
+    /// <summary>Returns the path of the program's copy.</summary>
+    private static string Update(bool plantsBugs)
     {
+        var program = Path.Combine(Root, plantsBugs ? "program-with-bugs" : "program");
+        var woven = HookAttribute.All.Where(one => plantsBugs || (one.Target.Bug is null && one.Hook.DeclaringType != typeof(BugHooks)))
+            .Select(static one => $"{one.Target.Assembly}.dll").ToHashSet();
         var installed = Path.GetFullPath(Path.Combine(Frameworks[0], "..", "..", ".."));
         var runtime = Frameworks.SelectMany(Directory.GetFiles)
             .Concat(Directory.GetFiles(Path.Combine(installed, "host"), "*", SearchOption.AllDirectories))
             .Append(Path.Combine(installed, "dotnet"));
-        var hooks = string.Join('\n', HookAttribute.All.Select(static one => (one.Target.Type, one.Target.Method, one.Target.IsGuard, one.Hook)));
+        var hooks = string.Join('\n', HookAttribute.All.Select(static one => (one.Hook, string.Concat(one.Hook.CustomAttributes))));
         var list = Path.Combine(Root, "hooks.txt");
         if (Directory.Exists(Root) && (!File.Exists(list) || File.ReadAllText(list) != hooks))
         {
@@ -47,18 +52,18 @@ internal static class PrivateRuntime
         File.WriteAllText(list, hooks);
         foreach (var file in runtime)
         {
-            Copy(file, Path.Combine(Root, Path.GetRelativePath(installed, file)));
+            Copy(file, Path.Combine(Root, Path.GetRelativePath(installed, file)), woven);
         }
 
         foreach (var file in Directory.GetFiles(Program))
         {
-            Copy(file, Path.Combine(Root, "program", Path.GetFileName(file)));
+            Copy(file, Path.Combine(program, Path.GetFileName(file)), woven);
         }
 
-        return Path.Combine(Root, "dotnet");
+        return Path.Combine(program, "Tests.Simulation.dll");
     }
 
-    private static void Copy(string from, string to)
+    private static void Copy(string from, string to, HashSet<string> woven)
     {
         if (File.GetLastWriteTimeUtc(from) == File.GetLastWriteTimeUtc(to))
         {
@@ -68,7 +73,7 @@ internal static class PrivateRuntime
         // A simulator that still runs keeps the deleted file.
         Directory.CreateDirectory(Path.GetDirectoryName(to)!);
         File.Delete(to);
-        if (HookAttribute.All.Any(one => $"{one.Target.Assembly}.dll" == Path.GetFileName(from)))
+        if (woven.Contains(Path.GetFileName(from)))
         {
             HookWeaver.Weave(from, to, [Program, .. Frameworks]);
         }

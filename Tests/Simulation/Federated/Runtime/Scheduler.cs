@@ -65,7 +65,9 @@ internal sealed class Scheduler
         return work;
     }
 
-    /// <summary>The time for a process. A piece of work that reads it very often spins until another one has run, so it is preempted.</summary>
+    /// <summary>
+    /// The time for a process. A piece of work that reads it very often spins until another one has run, so it is preempted.
+    /// </summary>
     public long ReadClock()
     {
         if (++_clockReads > MaxStepsPerMs)

@@ -12,7 +12,8 @@ internal static class ThreadHooks
 
     [Hook(PoolQueue, "Enqueue")]
     public static void Enqueue(object queue, object item, bool isGlobal) =>
-        Scheduler.Current.Post(item is Task task ? () => ExecuteFromThreadPool(task, Thread.CurrentThread) : ((IThreadPoolWorkItem)item).Execute);
+        Scheduler.Current.Post(item is Task task ? () =>
+            ExecuteFromThreadPool(task, Thread.CurrentThread) : ((IThreadPoolWorkItem)item).Execute);
 
     /// <summary>Work on the real pool would have the real clock.</summary>
     [Hook("System.Threading.PortableThreadPool/WorkerThread", "CreateWorkerThread", IsGuard = true)]

@@ -6,7 +6,9 @@ internal sealed class Turn
     private readonly object _signal = new();
     private bool _isGiven;
 
-    /// <summary>Wakes the thread of this turn. The caller then sleeps until its own is given; without one, it is simulated no more.</summary>
+    /// <summary>
+    /// Wakes the thread of this turn. The caller then sleeps until its own is given; without one, it is simulated no more.
+    /// </summary>
     public void Give(Turn? own)
     {
         HookSwitch.Set(false);

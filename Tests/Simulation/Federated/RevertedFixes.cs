@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using Broker.Core.Groups;
+using Broker.Core.Transactions;
+using Broker.Node.Apis;
+using Broker.Node.Partitions;
+using Federation.Core.Cuts;
+using Federation.Core.Groups;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Federation.Core.Settings;
+using Protocol.Wire;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Runtime;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>Bugs that the product has had. Each hook takes the deciding method of a fix back, so the product needs no switch.</summary>
+internal static class RevertedFixes
+{
+    [Hook(typeof(HomeDefaults), nameof(HomeDefaults.Read), Bug = "DefaultsStayBehind")]
+    public static object OwnSettings(DescribeConfigsResponse.DescribeConfigsResult topic) => topic.Configs
+        .Where(static one => one is { Value: not null, ConfigSource: 1 })
+        .ToImmutableSortedDictionary(static one => one.Name, static one => one.Value!, StringComparer.Ordinal);
+
+    [Hook(typeof(CutSteps), "KeepAsFork", Bug = "CutKeepsNoFork")]
+    public static IEnumerable<RegionCall> KeepNoFork(object steps, object topic, object ranges) => [];
+
+    [Hook(typeof(PartitionFollowing), "KeepAcknowledged", Bug = "FollowerKeepsNothing")]
+    public static AppendOutcome? KeepNothing(object following, object log, object replica, long offset) => null;
+
+    [Hook(typeof(TransactionLedger), "WithLastFailovers", Bug = "CommitIgnoresFailover")]
+    public static object NoFailovers(object known, object add) => known;
+
+    [Hook(typeof(TransactionWait), "get_Default", Bug = "MoveAbortsTransactions")]
+    public static TransactionWait Abort() => TransactionWait.Aborting;
+
+    [Hook(typeof(OffsetKeeper), "ConsumesHere", Bug = "FormerMembersKeepOffsets")]
+    public static bool HasMembers(object keeper, Group group) => !group.IsEmpty;
+
+    [Hook(typeof(OffsetComparison), "Compare", Bug = "FormerMembersKeepOffsets")]
+    public static bool AreEqual(object comparison, object source, object target) => true;
+
+    [Hook(typeof(OffsetComparison), nameof(OffsetComparison.Problems), Bug = "FormerMembersKeepOffsets")]
+    public static Dictionary<string, string> NoProblems(object comparison) => [];
+
+    [Hook(typeof(CommitRules), "IsInCommitLog", Bug = "OffsetsOvertakeTransactions")]
+    public static bool IsNotLogged(GroupCommit commit, object bundle, object image) => false;
+
+    [Hook(typeof(GroupSettingsMirror), "Follow", Bug = "GroupSettingsStayBehind")]
+    public static IEnumerable<RegionCall> CopyNoSettings(object mirror, object source, object other) => [];
+
+    [Hook(typeof(MirrorCuts), "ReadRemoteStateAsync", Bug = "TruncationIgnoresBucket")]
+    public static Task<AppendOutcome?> ReadNoState(object cuts, object partition, long offset) => Task.FromResult<AppendOutcome?>(null);
+
+    [Hook(typeof(FailoverReadiness), nameof(FailoverReadiness.WhyNot), Bug = "FailoverToEmptyMirror")]
+    public static string? IsAlwaysReady(object readiness, object topic) => null;
+}

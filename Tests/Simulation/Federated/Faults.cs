@@ -1,4 +1,6 @@
 using System.Net;
+using Federation.Control.Quorum;
+using Hosting;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Operating;
 
@@ -13,6 +15,9 @@ internal enum Fault
     CutRegion,
     CutIncoming,
     CutLink,
+    OldLedger,
+
+    // These and only these lose disks of brokers.
     EmptyDisks,
     OldDisks,
     EmptyDiskOfOne,
@@ -29,10 +34,12 @@ internal sealed class Faults(World world, Round round, Fed fed)
         var region = world.Random.Chance(0.5) ? world.HomeOf(world.Random.Pick(world.Plan.Topics)) : world.Random.Pick(world.Plan.Regions);
         var cluster = world.ClusterIn(region);
         var fault = world.Random.Pick(Enum.GetValues<Fault>().Where(fault => IsPossible(fault, cluster)));
+        region = fault == Fault.OldLedger ? world.Plan.Regions[0] : region;
         var all = world.Machines.FindAll(machine => machine.Region == region);
         var machines = fault switch
         {
             Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine => [world.Random.Pick(all)],
+            Fault.OldLedger => [world.ControlOf(region)],
             Fault.EmptyDiskOfOne => [world.Random.Pick(world.BrokersOf(cluster.Name))],
             >= Fault.EmptyDisks => world.BrokersOf(cluster.Name),
             _ => all,
@@ -55,6 +62,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
     private bool IsPossible(Fault fault, ClusterPlan cluster) => fault switch
     {
+        // A quorum is restored by hand on each machine, and so are clusters that the backup lacks.
+        Fault.OldLedger => world.Plan.Clusters.Count == 2 && round.Faults.Count == 0,
         < Fault.EmptyDisks => true,
 
         // Apache Kafka promises nothing about such disks. And if all copies are gone, no rule is left to check.
@@ -78,6 +87,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
             case Fault.FreezeMachine:
                 machines[0].Freeze(forMs);
                 return Task.Delay(forMs);
+            case Fault.OldLedger:
+                return RestoreLedgerAsync(machines[0], forMs);
             case Fault.CutRegion:
                 return CutAsync(Crosses, forMs);
             case Fault.CutIncoming:
@@ -87,6 +98,18 @@ internal sealed class Faults(World world, Round round, Fed fed)
             default:
                 return KillAsync(fault, machines, forMs);
         }
+    }
+
+    /// <summary>`fed control backup`, and later `fed control recover`.</summary>
+    private async Task RestoreLedgerAsync(Machine machine, int ageMs)
+    {
+        var folder = Path.Combine(machine.Folder, "control");
+        var backup = ControlRecovery.Read(folder, machine.Name, Clock.System);
+        await Task.Delay(ageMs);
+        world.Story.Tell("the ledger is restored");
+        machine.Kill();
+        ControlRecovery.Begin(folder, machine.Name, address: null, backup, Clock.System);
+        machine.Start();
     }
 
     private async Task CutAsync(Func<IPAddress, IPEndPoint, bool> cut, int forMs)

@@ -69,7 +69,10 @@ internal sealed class FederationRun(World world)
     private async Task DisturbAsync(Round round)
     {
         var (faults, commands) = (new Faults(world, round, _fed), new Commands(world, round, _fed, _applications));
-        var drawn = Enumerable.Range(0, world.Random.Pick([0, 1, 1, 1, 2, 2, 3])).Select(_ => faults.Draw()).ToList();
+
+        // A restored ledger would forget the forks and loss reports of further faults.
+        var drawn = Enumerable.Range(0, world.Random.Pick([0, 1, 1, 1, 2, 2, 3]))
+            .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).ToList();
         _applications.Start();
         await Task.Delay(CalmMs);
         await Task.WhenAll([.. drawn.Select(static fault => fault()), commands.RunSomeAsync()]);

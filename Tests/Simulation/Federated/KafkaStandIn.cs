@@ -1,10 +1,13 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Broker.Core.Groups;
 using Broker.Node;
 using Broker.Node.Cluster;
 using Broker.Stores;
 using Hosting;
 using Microsoft.Extensions.Logging;
 using Tests.Simulation.Federated.Network;
+using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated;
 
@@ -16,8 +19,13 @@ internal static class KafkaStandIn
 {
     private const int InnerPort = 19093;
     private const int FirstPrivateKey = 20_000;
+    private const int UnusedSlots = 32;
 
-    public static async Task<BrokerNode> StartAsync(Machine machine, World world, ILogger logger, CancellationToken cancel)
+    /// <summary>Kafka's commits have no fencing epoch.</summary>
+    [Hook(typeof(CommittedOffset), "get_FencingEpoch")]
+    public static long EpochOf(CommittedOffset commit) => Scheduler.Current.Process.IsKafka ? 0 : StoredEpochOf(commit);
+
+    internal static async Task<BrokerNode> StartAsync(Machine machine, World world, ILogger logger, CancellationToken cancel)
     {
         var (cluster, brokers) = (machine.Cluster!, world.BrokersOf(machine.Cluster!.Name));
         var voters = brokers.Select(static broker => new NodeAddress(broker.BrokerId, $"{broker.Address}", MachineConfig.BrokerPort));
@@ -31,6 +39,9 @@ internal static class KafkaStandIn
             DataDirectory = machine.BrokerFolder,
             NodeId = machine.BrokerId,
             ClusterId = cluster.Name,
+
+            // Kafka counts producer ids from zero, so they never equal those of our brokers.
+            RegionSlot = UnusedSlots + world.Plan.Clusters.IndexOf(cluster),
             Controllers = brokers.Count == 1 ? [] : [.. voters],
             Listeners = [new("internal", new(machine.Address, InnerPort), $"{machine.Address}", MachineConfig.BrokerPort)],
             Properties = MachineConfig.PropertiesOf(cluster),
@@ -39,6 +50,9 @@ internal static class KafkaStandIn
         };
         return await BrokerNode.StartAsync(options, cancel);
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "<FencingEpoch>k__BackingField")]
+    private static extern ref long StoredEpochOf(CommittedOffset commit);
 
     /// <param name="isPeer">The cluster's own brokers need the private requests.</param>
     private static void Relay(TcpEnd client, TcpEnd broker, bool isPeer)

@@ -54,7 +54,7 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     {
         if (--_outages == 0)
         {
-            _process = new(name, address, world.Random.NextBits()) { SkewMs = SkewMs };
+            _process = new(name, address, world.Random.NextBits()) { SkewMs = SkewMs, IsKafka = Cluster is { IsKafka: true } };
             Scheduler.Current.Post(_process, () => World.Watch(ServeAsync()));
         }
     }

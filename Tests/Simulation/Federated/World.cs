@@ -44,8 +44,9 @@ internal sealed class World
     public History History { get; } = new();
 
     /// <summary>The newest ledger that a region has had. It tells the checks where to look, never what is right.</summary>
-    public FederationImage Ledger =>
-        _ledger = Machines.Select(static machine => machine.Ledger).Append(_ledger).MaxBy(static image => image?.Version ?? -1)!;
+    public FederationImage Ledger => _ledger = Plan.Regions is [var keeper, _]
+        ? ControlOf(keeper).Ledger ?? _ledger
+        : Machines.Select(static machine => machine.Ledger).Append(_ledger).MaxBy(static image => image?.Version ?? -1)!;
 
     /// <summary>Ends the run if a task in the background fails.</summary>
     public static void Watch(Task task) => task.ContinueWith(

@@ -19,7 +19,7 @@ internal sealed class Audit(World world, Advice advice, Applications application
     public async Task RunAsync(Round round)
     {
         await advice.RepairAsync();
-        if (round.LosesDisks)
+        if (round.LosesDisks || round.Has(Fault.OldLedger))
         {
             await Task.Delay(NoticeMs);
             await advice.RepairAsync();

@@ -21,6 +21,6 @@ internal static class FailoverChecks
     }
 
     private static IEnumerable<Write> Missing(World world, TopicPlan topic, IEnumerable<int> held) =>
-        world.History.Writes.Where(write => write.Topic == topic
-            && write.IsOwed && !topic.IsCompacted).ExceptBy(held, static one => one.Id);
+        world.History.Writes.Where(write => write.Topic == topic && write.IsOwed && !topic.IsCompacted)
+            .ExceptBy(held, static one => one.Id);
 }

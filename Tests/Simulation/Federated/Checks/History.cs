@@ -11,6 +11,8 @@ internal sealed class History
 
     public List<Transaction> Transactions { get; } = [];
 
+    public HashSet<string> RegionsThatLostDisks { get; } = [];
+
     public HashSet<long> ProducerIds { get; } = [];
 
     /// <summary>The records that the operator has taken from a folder that a finding named.</summary>

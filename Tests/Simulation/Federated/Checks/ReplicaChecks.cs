@@ -46,7 +46,7 @@ internal sealed class ReplicaChecks(World world)
         region => World.EventuallyAsync("N9", async () =>
         {
             var offset = await world.AskAsync(region, "read offsets", client => client.CommittedAsync(GroupMember.Group, member.Topic));
-            return member.LastCommits.Contains(offset) ? null : $"{region} has the offset {offset}, not {member.LastCommits[0]}";
+            return member.IsLast(offset) ? null : $"{region} has the offset {offset}, not {member.LastCommits[0]}";
         })));
 
     private static string? Difference(string subject, IEnumerable<Stored> missing, IEnumerable<Stored> further) =>

@@ -38,6 +38,7 @@ internal sealed class Round(World world)
     {
         var before = OnAnyBroker(cluster).ToList();
         replace();
+        world.History.RegionsThatLostDisks.Add(cluster.Region);
         _removed = [.. before.Except(OnAllBrokers(cluster))];
         if (disks == cluster.Brokers)
         {

@@ -72,7 +72,7 @@ internal sealed class Applications
     /// <summary>Stops the group for a planned move. When that is done, the new home has the group's last commit (N9).</summary>
     public async Task<int> MoveWithGroupAsync(Func<Task<int>> move, Round round)
     {
-        if (Member is null || round.LosesDisks)
+        if (Member is null || round.LosesDisks || round.Has(Fault.OldLedger))
         {
             return await move();
         }

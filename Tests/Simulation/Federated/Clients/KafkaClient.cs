@@ -34,6 +34,9 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
 
     public string Region => region;
 
+    /// <summary>The operator can connect to a broker instead.</summary>
+    public (Machine Machine, int Port) Server { get; init; } = (world.ControlOf(region), MachineConfig.GatewayPort);
+
     /// <summary>Throws <see cref="RequestFailedException"/> unless an answer has no error.</summary>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
         TRequest request, short version, Func<TResponse, short> errorOf, Action? retries = null)
@@ -78,7 +81,7 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
         using var timeout = new CancellationTokenSource(RequestTimeoutMs);
         try
         {
-            _stream ??= await TcpStream.ConnectAsync($"{world.ControlOf(region).Address}", MachineConfig.GatewayPort, timeout.Token);
+            _stream ??= await TcpStream.ConnectAsync($"{Server.Machine.Address}", Server.Port, timeout.Token);
             return await (_frames ??= new(_stream, "simulated")).CallAsync<TRequest, TResponse>(request, version, timeout.Token);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)

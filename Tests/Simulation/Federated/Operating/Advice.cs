@@ -1,4 +1,6 @@
 using Protocol.Contracts.Control;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Operating;
 
@@ -30,8 +32,7 @@ internal sealed class Advice(World world, Fed fed)
             return "`fed status` fails";
         }
 
-        // The plan wants wrong clocks.
-        var findings = all.Where(one => one.Severity != "notice" && one.Code != "clock-skew" && (decides || !Decisions.Contains(one.Code)))
+        var findings = all.Where(one => !MayStay(one) && (decides || !Decisions.Contains(one.Code)))
             .OrderBy(static one => one.Code != "fork-waiting").ToList();
         foreach (var finding in findings)
         {
@@ -45,6 +46,11 @@ internal sealed class Advice(World world, Fed fed)
         return findings.Count == 0 ? Unfinished(decides)
             : string.Join('\n', findings.Select(static one => $"{one.Code} in {one.Region}: {one.Evidence} {one.Remedy}"));
     }
+
+    /// <summary>The plan wants wrong clocks. And a bucket keeps what a lost disk had uploaded for seven days, with a finding.</summary>
+    private bool MayStay(FindingResource finding) => finding is { Severity: "notice" } or { Code: "clock-skew" }
+        || (finding.Evidence.Contains("whose records the log has lost", StringComparison.Ordinal)
+            && world.History.RegionsThatLostDisks.Contains(finding.Region!));
 
     private string? Unfinished(bool decides)
     {
@@ -68,17 +74,23 @@ internal sealed class Advice(World world, Fed fed)
             return true;
         }
 
+        if (finding.Evidence.Split("If they are not needed, delete them with a Kafka client at a broker of ") is [_, var cluster])
+        {
+            return await DeleteStrayTopicsAsync(cluster);
+        }
+
         string[] steps = finding.Code switch
         {
             "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],
             "fork-waiting" => ["moves reconcile ", "moves discard "],
             "mirror-diverged" => ["moves discard "],
             "loss-open" => ["moves close "],
-            "tenant-records-elsewhere" => ["tenant move "],
-            "old-copy-in-use" => ["tenant clean-up "],
+            "tenant-records-elsewhere" => ["tenant move demo "],
+            "old-copy-in-use" => ["tenant clean-up demo "],
+            "process-silent" when !world.Machines.Exists(machine => machine.Name == finding.Subject.Name) => ["region forget "],
             _ => [],
         };
-        var quoted = finding.Remedy.Split('`');
+        var quoted = $"{finding.Remedy} {finding.Evidence}".Split('`');
         if (steps.SelectMany(step => quoted.Where(text => text.StartsWith($"fed {step}", StringComparison.Ordinal))).FirstOrDefault()
             is not { } command)
         {
@@ -88,6 +100,20 @@ internal sealed class Advice(World world, Fed fed)
         world.Story.Tell($"{finding.Code}: {finding.Evidence}");
         var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
+    }
+
+    /// <summary>The audit shows whether they were needed.</summary>
+    private async Task<bool> DeleteStrayTopicsAsync(string cluster)
+    {
+        world.Story.Tell($"the operator deletes the topics on {cluster}");
+        var broker = world.BrokersOf(cluster)[0];
+        using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
+        var request = new DeleteTopicsRequest
+        {
+            TopicNames = world.Plan.Topics.ConvertAll(static one => one.ClusterName), TimeoutMs = 5_000,
+        };
+        var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
+        return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
     }
 
     private void SaveKeptRecords()

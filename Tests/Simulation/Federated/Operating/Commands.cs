@@ -62,8 +62,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private Task<int> RunAsync(Command command, string region) => command switch
     {
-        Command.MoveTopic => applications.MoveWithGroupAsync(() =>
-            fed.RunAsync($"topic move orders --to {MirrorOf(_orders)}", region), round),
+        Command.MoveTopic =>
+            applications.MoveWithGroupAsync(() => fed.RunAsync($"topic move orders --to {MirrorOf(_orders)}", region), round),
         Command.CancelMove => CancelAsync(region),
         _ => fed.RunAsync(ArgumentsOf(command), region),
     };

@@ -11,9 +11,8 @@ internal static class ThreadHooks
     private const string PoolQueue = "System.Threading.ThreadPoolWorkQueue";
 
     [Hook(PoolQueue, "Enqueue")]
-    public static void Enqueue(object queue, object item, bool isGlobal) =>
-        Scheduler.Current.Post(item is Task task ? () =>
-            ExecuteFromThreadPool(task, Thread.CurrentThread) : ((IThreadPoolWorkItem)item).Execute);
+    public static void Enqueue(object queue, object item, bool isGlobal) => Scheduler.Current.Post(
+        item is Task task ? () => ExecuteFromThreadPool(task, Thread.CurrentThread) : ((IThreadPoolWorkItem)item).Execute);
 
     /// <summary>Work on the real pool would have the real clock.</summary>
     [Hook("System.Threading.PortableThreadPool/WorkerThread", "CreateWorkerThread", IsGuard = true)]

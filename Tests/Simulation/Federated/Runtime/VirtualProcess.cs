@@ -19,6 +19,9 @@ internal sealed class VirtualProcess(string name, IPAddress address, ulong seed)
     /// <summary>How far its wall clock is ahead.</summary>
     public long SkewMs { get; init; }
 
+    /// <summary>Whether it runs a <see cref="KafkaStandIn"/>.</summary>
+    public bool IsKafka { get; init; }
+
     public long FrozenUntilMs { get; set; }
 
     public bool IsKilled { get; private set; }

@@ -28,12 +28,15 @@ internal enum Fault
 /// <summary>Draws the faults of a round. Each begins within seconds, and ends by itself.</summary>
 internal sealed class Faults(World world, Round round, Fed fed)
 {
+    /// <summary>Most rules are about the loss of a region.</summary>
+    private static readonly Fault[] Weighted = [.. Enum.GetValues<Fault>(), Fault.KillRegion, Fault.KillRegion, Fault.CutRegion];
+
     /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen.</summary>
     public Func<Task> Draw()
     {
-        var region = world.Random.Chance(0.5) ? world.HomeOf(world.Random.Pick(world.Plan.Topics)) : world.Random.Pick(world.Plan.Regions);
+        var region = world.Random.Chance(0.6) ? world.HomeOf(world.Random.Pick(world.Plan.Topics)) : world.Random.Pick(world.Plan.Regions);
         var cluster = world.ClusterIn(region);
-        var fault = world.Random.Pick(Enum.GetValues<Fault>().Where(fault => IsPossible(fault, cluster)));
+        var fault = world.Random.Pick(Weighted.Where(fault => IsPossible(fault, cluster)));
         region = fault == Fault.OldLedger ? world.Plan.Regions[0] : region;
         var all = world.Machines.FindAll(machine => machine.Region == region);
         var machines = fault switch
@@ -50,13 +53,15 @@ internal sealed class Faults(World world, Round round, Fed fed)
         }
 
         round.Faults.Add((fault, region));
-        var (afterMs, forMs) = (world.Random.Next(5_000), world.Random.Pick([500, 4_000, 12_000, 25_000]));
+        var (afterMs, forMs) = (world.Random.Next(5_000), world.Random.Pick([500, 4_000, 12_000, 12_000, 25_000]));
         return async () =>
         {
             await Task.Delay(afterMs);
             world.Story.Tell($"{fault} for {forMs} ms: {string.Join(", ", machines.Select(static machine => machine.Name))}");
             world.Story.Count($"fault {fault}");
+            round.Troubled.Add(region);
             await HappenAsync(fault, machines, forMs);
+            round.Troubled.Remove(region);
         };
     }
 

@@ -73,9 +73,11 @@ internal sealed class FederationRun(World world)
         // A restored ledger would forget the forks and loss reports of further faults.
         var drawn = Enumerable.Range(0, world.Random.Pick([0, 1, 1, 1, 2, 2, 3]))
             .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).ToList();
+        await commands.LimitLinksAsync("1KiB/s");
         _applications.Start();
         await Task.Delay(CalmMs);
         await Task.WhenAll([.. drawn.Select(static fault => fault()), commands.RunSomeAsync()]);
+        await commands.LimitLinksAsync("none");
         await Task.Delay(CalmMs);
         await _applications.StopAsync();
         if (round.Faults.Count > 0)

@@ -60,7 +60,9 @@ internal sealed class Plan
         }
 
         Regions = Has(Feature.AutoFailover) || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
-        Home = random.Pick(Regions);
+
+        // The only region with the ledger cannot be failed over.
+        Home = random.Pick(Regions.Count == 2 ? [.. Regions, Regions[1], Regions[1]] : Regions);
         DrawClusters(random);
         DrawTopics(random);
     }

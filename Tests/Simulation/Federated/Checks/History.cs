@@ -32,8 +32,8 @@ internal sealed partial class Write(int id, TopicPlan topic, int partition, int 
 
     public Transaction? Transaction => transaction;
 
-    /// <summary>No other record has it, so it can be searched for on disks.</summary>
-    public string Value => $"<record {id}>";
+    /// <summary>No other record has it, so it can be searched for on disks. Some are large enough to fill a slow link.</summary>
+    public string Value => $"<record {id}>".PadRight(id % 5 == 0 ? 1_500 : 0);
 
     public long TimestampMs { get; init; }
 

@@ -16,6 +16,11 @@ internal sealed class Round(World world)
 
     public List<(Fault Kind, string Region)> Faults { get; } = [];
 
+    /// <summary>The regions of the faults that have begun and not ended.</summary>
+    public List<string> Troubled { get; } = [];
+
+    public bool HasSlowLinks { get; } = world.Random.Chance(0.4);
+
     /// <summary>Those that the product has accepted.</summary>
     public HashSet<Command> Commands { get; } = [];
 

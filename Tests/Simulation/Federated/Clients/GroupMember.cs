@@ -11,6 +11,7 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
     public const string Group = "readers";
 
     private readonly List<(string Region, string Id)> _joined = [];
+    private readonly List<(long Offset, string Region, long SentMs)> _commits = [];
     private (string Id, int Epoch)? _member;
     private long _position;
 
@@ -19,15 +20,20 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
     /// <summary>Its last acknowledged commit, and the later ones without an answer.</summary>
     public List<long> LastCommits { get; } = [];
 
-    /// <summary>All commits that it has sent, with the time of the region's clock.</summary>
-    public List<(long Offset, long ClockMs)> Commits { get; } = [];
-
     /// <summary>The region that has acknowledged its last commit.</summary>
     public string? Region { get; private set; }
 
     /// <summary>Whether a region may have this offset. For commits that pass through Apache Kafka, the regions' clocks decide.</summary>
-    public bool IsLast(long offset) => LastCommits.Contains(offset) || (World.Plan.Has(Feature.ApacheKafka)
-        && Commits.Exists(commit => commit.Offset == offset && commit.ClockMs > Commits[^LastCommits.Count].ClockMs));
+    public bool IsLast(long offset)
+    {
+        // A tenant's move stores commits again, with the clock of its region.
+        var moved = World.Ledger.MovedTenants.Values.Select(static tenant => tenant.Region.Name);
+        var times = _commits.Where(commit => commit.Offset == offset)
+            .SelectMany(commit => moved.Append(commit.Region).Select(region => commit.SentMs + World.ControlOf(region).SkewMs));
+        var last = _commits[^LastCommits.Count];
+        return LastCommits.Contains(offset)
+            || (World.Plan.Has(Feature.ApacheKafka) && times.Any(time => time > last.SentMs + World.ControlOf(last.Region).SkewMs));
+    }
 
     /// <summary>Removes its members in the region of its last commit. Returns false if that fails.</summary>
     public async Task<bool> LeaveAsync()
@@ -70,7 +76,7 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
         var commit = new OffsetCommitRequest { GroupId = Group, MemberId = id, GenerationIdOrMemberEpoch = epoch };
         commit.Topics.Add(new() { Name = topic.Name, Partitions = [new() { CommittedOffset = _position }] });
         LastCommits.Add(_position);
-        Commits.Add((_position, World.NowMs + World.ControlOf(client.Region).SkewMs));
+        _commits.Add((_position, client.Region, World.NowMs));
         await client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
         LastCommits.RemoveRange(0, LastCommits.Count - 1);
         Region = client.Region;

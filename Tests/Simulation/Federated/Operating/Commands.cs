@@ -25,11 +25,11 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     public async Task RunSomeAsync()
     {
-        for (var left = 1 + world.Random.Next(3); left > 0; left--)
+        for (var left = 2 + world.Random.Next(2); left > 0; left--)
         {
             await Task.Delay(world.Random.Next(6_000));
             var command = world.Random.Pick(Enum.GetValues<Command>().SelectMany(one => Enumerable.Repeat(one, WeightOf(one))));
-            var region = world.Random.Pick(world.Plan.Regions.Where(round.IsCalm).DefaultIfEmpty(world.Plan.Home));
+            var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
             if (await RunAsync(command, region) is 0 or NotYetEverywhere)
             {
                 round.Commands.Add(command);
@@ -37,11 +37,19 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         }
     }
 
+    /// <summary>Under a low limit, the partitions of a mirror lag by different times.</summary>
+    public async Task LimitLinksAsync(string rate)
+    {
+        var regions = round.HasSlowLinks ? world.Plan.Regions : [];
+        await Task.WhenAll(regions.SelectMany(from => regions.Except([from])
+            .Select(to => fed.UntilDoneAsync($"mirror limit {rate} --from {from} --to {to}"))));
+    }
+
     private int WeightOf(Command command) => command switch
     {
         Command.MoveTopic => 2,
         Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
-        Command.Failover => TroubledHomes().Any() ? 8 : 0,
+        Command.Failover => TroubledHomes().Any() ? 25 : 0,
         Command.MoveTenant => FreeClusters().Any() && !world.Plan.Has(Feature.Bundle) ? 6 : 0,
 
         // A topic whose only disk is lost has to be deleted, which would end the run.
@@ -51,7 +59,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     };
 
     private IEnumerable<string> TroubledHomes() =>
-        world.Plan.Topics.Where(static topic => !topic.IsLocal).Select(world.HomeOf).Where(region => !round.IsCalm(region));
+        world.Plan.Topics.Where(static topic => !topic.IsLocal).Select(world.HomeOf).Where(round.Troubled.Contains);
 
     private IEnumerable<ClusterPlan> FreeClusters() =>
         world.Plan.Clusters.Where(cluster => cluster != world.ClusterIn(cluster.Region) && world.BrokersOf(cluster.Name).Count > 0);

@@ -17,6 +17,10 @@ internal sealed class Fed(World world)
         return code;
     }
 
+    /// <summary>Regions that have just started refuse some commands, for example until all control nodes vote.</summary>
+    public Task UntilDoneAsync(string arguments) =>
+        World.EventuallyAsync("N6", async () => await RunAsync(arguments, world.Plan.Home) == 0 ? null : $"`fed {arguments}` fails");
+
     /// <summary>The findings of `fed status`; null if the region does not answer.</summary>
     public async Task<IReadOnlyList<FindingResource>?> FindingsAsync(string region)
     {

@@ -12,7 +12,7 @@ internal sealed class SetUp(World world, Fed fed)
         foreach (var cluster in _plan.Clusters.Where(static cluster => cluster.Name != cluster.Region))
         {
             var brokers = string.Join(',', world.BrokersOf(cluster.Name).Select(static broker => broker.BrokerAddress));
-            await UntilDoneAsync($"cluster add {cluster.Name} --region {cluster.Region} --bootstrap {brokers}");
+            await fed.UntilDoneAsync($"cluster add {cluster.Name} --region {cluster.Region} --bootstrap {brokers}");
         }
 
         var regions = $"--home {_plan.Home} --mirror {string.Join(',', _plan.Regions.Except([_plan.Home]))} "
@@ -20,12 +20,12 @@ internal sealed class SetUp(World world, Fed fed)
         foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
         {
             var settings = string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
-            await UntilDoneAsync($"topic create {topic} --partitions {TopicPlan.Partitions} {regions} {settings}");
+            await fed.UntilDoneAsync($"topic create {topic} --partitions {TopicPlan.Partitions} {regions} {settings}");
         }
 
         if (_plan.Has(Feature.Bundle))
         {
-            await UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
+            await fed.UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
         }
     }
 
@@ -35,8 +35,4 @@ internal sealed class SetUp(World world, Fed fed)
         .. topic.IsTiered ? ["remote.storage.enable=true", "local.retention.ms=4000", "segment.ms=4000"] : (string[])[],
         .. topic.HasRpoZero ? ["rpo.max=0"] : (string[])[],
     ];
-
-    /// <summary>A federation that has just started refuses some commands, for example until all control nodes vote.</summary>
-    private Task UntilDoneAsync(string command) =>
-        World.EventuallyAsync("start", async () => await fed.RunAsync(command, _plan.Home) == 0 ? null : $"`fed {command}` fails");
 }

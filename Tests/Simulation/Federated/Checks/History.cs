@@ -13,6 +13,9 @@ internal sealed class History
 
     public HashSet<string> RegionsThatLostDisks { get; } = [];
 
+    /// <summary>The regions whose replica the operator has had deleted and copied again in this round.</summary>
+    public HashSet<string> CopiedAgain { get; } = [];
+
     public HashSet<long> ProducerIds { get; } = [];
 
     /// <summary>The records that the operator has taken from a folder that a finding named.</summary>

@@ -62,6 +62,13 @@ internal sealed class RecordChecks(World world, Round round)
         round.Has(Fault.OldDisks) || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
         $"{write} is lost without an open report");
 
+    private IEnumerable<int> ReplacedBy(Stored record)
+    {
+        var later = world.History.Writes[record.Id];
+        return world.History.Writes.Where(write => write.Topic.IsCompacted && write.Offset < record.Offset
+            && (write.Topic, write.Partition, write.Key) == (later.Topic, later.Partition, later.Key)).Select(static write => write.Id);
+    }
+
     private async Task<HashSet<int>> ReadForksAsync()
     {
         var found = new HashSet<int>();
@@ -71,9 +78,13 @@ internal sealed class RecordChecks(World world, Round round)
             Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
-                round.ForksOnKafka.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
+                world.History.CopiedAgain.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
                 var name = fork.InTopic ?? fork.Topic;
-                found.UnionWith((await world.ReadAsync(fork.Region.Name, name, isCommitted: false)).Select(static record => record.Id));
+                var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
+                found.UnionWith(records.Select(static record => record.Id));
+
+                // Apache Kafka compacts without waiting for mirrors.
+                found.UnionWith(fork.InTopic is null ? [] : records.SelectMany(ReplacedBy));
             }
         }
 

@@ -14,8 +14,8 @@ internal sealed class ReplicaChecks(World world)
 
     public async Task ReaderAsync(EpochReader reader, Round round)
     {
-        // The runbook says to restart the consumers of a fork on Apache Kafka.
-        if (round.ForksOnKafka.Contains(reader.Region))
+        // The runbook says to restart the consumers there.
+        if (world.History.CopiedAgain.Contains(reader.Region))
         {
             reader.Rewind();
         }

@@ -24,9 +24,6 @@ internal sealed class Round(World world)
     /// <summary>Those that the product has accepted.</summary>
     public HashSet<Command> Commands { get; } = [];
 
-    /// <summary>The regions whose replica on Apache Kafka was a fork.</summary>
-    public HashSet<string> ForksOnKafka { get; } = [];
-
     public bool IsOver { get; set; }
 
     public bool LosesDisks => Faults.Exists(static fault => fault.Kind >= Fault.EmptyDisks);

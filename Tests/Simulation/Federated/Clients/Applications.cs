@@ -87,8 +87,8 @@ internal sealed class Applications
         {
             var offset = await _world.AskAsync(home, "read offsets", client => client.CommittedAsync(GroupMember.Group, Member.Topic));
             var hasFailedOver = _world.Find(Member.Topic)!.LastFailover != before.LastFailover;
-            var commits = Member.LastCommits;
-            Invariant.Require("N9", hasFailedOver || commits.Contains(offset), $"after the move, {home} has {offset}, not {commits[0]}");
+            var last = Member.LastCommits[0];
+            Invariant.Require("N9", hasFailedOver || Member.IsLast(offset), $"after the move, {home} has {offset}, not {last}");
         }
 
         Start(Member);

@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Protocol.Contracts.Control;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
@@ -61,8 +62,11 @@ internal sealed class Advice(World world, Fed fed)
         }
 
         // On Apache Kafka, a replica is cut by discarding its fork.
+        static bool AwaitsDiscard(FederatedTopic topic, ReplicaCut cut) =>
+            topic.Forks.Any(fork => fork.Region == cut.Region && fork is { InTopic: not null, State: not ForkState.Discarded });
+
         return ledger.Topics.Values
-            .Where(topic => topic.Move is not null || topic.Cuts.Any(cut => decides || !topic.IsOnKafka(cut.Region)))
+            .Where(topic => topic.Move is not null || topic.Cuts.Any(cut => decides || !AwaitsDiscard(topic, cut)))
             .Select(static topic => $"the move of {topic.Name} does not end").FirstOrDefault();
     }
 
@@ -74,9 +78,17 @@ internal sealed class Advice(World world, Fed fed)
             return true;
         }
 
-        if (finding.Evidence.Split("If they are not needed, delete them with a Kafka client at a broker of ") is [_, var cluster])
+        if (finding.Evidence.Split(" with a Kafka client at a broker of ") is [_, var cluster])
         {
-            return await DeleteStrayTopicsAsync(cluster);
+            // Unless the copies are needed, says the finding. The audit shows whether they were.
+            return await DeleteAtBrokerAsync(cluster, world.Plan.Topics.ConvertAll(static topic => topic.ClusterName));
+        }
+
+        // Regions repair other diverged mirrors by themselves.
+        if (finding.Evidence.Contains("whose end the home on Apache Kafka does not have", StringComparison.Ordinal))
+        {
+            world.History.CopiedAgain.Add(finding.Region!);
+            return await DeleteAtBrokerAsync(world.ClusterIn(finding.Region!).Name, [finding.Subject.Name]);
         }
 
         string[] steps = finding.Code switch
@@ -102,16 +114,12 @@ internal sealed class Advice(World world, Fed fed)
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
     }
 
-    /// <summary>The audit shows whether they were needed.</summary>
-    private async Task<bool> DeleteStrayTopicsAsync(string cluster)
+    private async Task<bool> DeleteAtBrokerAsync(string cluster, List<string> topics)
     {
-        world.Story.Tell($"the operator deletes the topics on {cluster}");
+        world.Story.Tell($"the operator deletes {string.Join(", ", topics)} on {cluster}");
         var broker = world.BrokersOf(cluster)[0];
         using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
-        var request = new DeleteTopicsRequest
-        {
-            TopicNames = world.Plan.Topics.ConvertAll(static one => one.ClusterName), TimeoutMs = 5_000,
-        };
+        var request = new DeleteTopicsRequest { TopicNames = topics, TimeoutMs = 5_000 };
         var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
         return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
     }

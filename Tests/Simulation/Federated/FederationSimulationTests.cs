@@ -47,7 +47,14 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
 
     /// <summary>The search begins at a seed that has found the bug. After a change of the product, it can take longer.</summary>
     [Theory(Explicit = true)]
-    [InlineData("DefaultsStayBehind", 1)]
+    [InlineData("DefaultsStayBehind", 20)]
+    [InlineData("MoveAbortsTransactions", 43)]
+    [InlineData("FormerMembersKeepOffsets", 36)]
+    [InlineData("GroupSettingsStayBehind", 14)]
+    [InlineData("TruncationIgnoresBucket", 46)]
+    [InlineData("PlantedBug.OldHomeNotFenced", 31)]
+    [InlineData("PlantedBug.OldHomeTrusted", 5)]
+    [InlineData("PlantedBug.OldLedgerTrusted", 10)]
     public async Task The_federation_shows_a_planted_bug(string bug, ulong firstSeed)
     {
         for (var seed = firstSeed; seed < firstSeed + MaxSeedsPerBug; seed++)

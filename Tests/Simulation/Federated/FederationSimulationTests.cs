@@ -49,7 +49,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [Theory(Explicit = true)]
     [InlineData("DefaultsStayBehind", 20)]
     [InlineData("MoveAbortsTransactions", 43)]
-    [InlineData("FormerMembersKeepOffsets", 36)]
+    [InlineData("FormerMembersKeepOffsets", 67)]
     [InlineData("GroupSettingsStayBehind", 14)]
     [InlineData("TruncationIgnoresBucket", 46)]
     [InlineData("PlantedBug.OldHomeNotFenced", 31)]

@@ -16,10 +16,11 @@ public sealed class RunningCopiesTests(RunningClusters regions) : IClassFixture<
     public async Task Compacting_a_dead_letter_topic_gets_a_warning()
     {
         const string Warning = "keeps only the last dead letter of each key";
-        var created = await regions.OutputAsync($"topic create dlq.mail --home eu --config {DeadLetter.EnableSetting}=true -o json");
-        Assert.DoesNotContain(Warning, created, StringComparison.Ordinal);
-        var altered = await regions.OutputAsync("topic alter dlq.mail --config cleanup.policy=compact -o json");
-        Assert.Contains(Warning, altered, StringComparison.Ordinal);
+        var created = await regions.FedAsync($"topic create dlq.mail --home eu --config {DeadLetter.EnableSetting}=true");
+        Assert.DoesNotContain(Warning, created.Errors, StringComparison.Ordinal);
+        var altered = await regions.FedAsync("topic alter dlq.mail --config cleanup.policy=compact");
+        Assert.Equal((0, 0), (created.Code, altered.Code));
+        Assert.Contains(Warning, altered.Errors, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -12,7 +12,7 @@ using Tests.Simulation.Federated.Runtime;
 namespace Tests.Simulation.Federated;
 
 /// <summary>
-/// Stands for a broker of Apache Kafka: our broker outside any federation, behind a port that closes the connection at each private
+/// Replaces a broker of Apache Kafka: our broker outside any federation, behind a port that closes the connection at each private
 /// request. So the product takes it for Kafka. DifferTests in Tests/World compares the answers of the two.
 /// </summary>
 internal static class KafkaStandIn

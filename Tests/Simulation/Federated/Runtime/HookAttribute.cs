@@ -5,7 +5,7 @@ namespace Tests.Simulation.Federated.Runtime;
 
 /// <summary>
 /// On simulated threads, the marked method runs in place of the named one. It has the same parameters, after one for `this`. A parameter
-/// of the type object stands for any class. See <see cref="HookWeaver"/>.
+/// of the type object matches any class. See <see cref="HookWeaver"/>.
 /// </summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class HookAttribute(string type, string method, string assembly = HookAttribute.CoreLibrary) : Attribute

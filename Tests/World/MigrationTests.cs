@@ -58,9 +58,7 @@ public sealed class MigrationTests : IAsyncDisposable
         foreach (var move in (string[][])[["eu"], ["old", "--replace"]])
         {
             var before = Written().Select(Key).ToHashSet();
-            var moved = await Run.AsyncToEnd("dotnet", [Run.Fed, "tenant", "move", "legacy", "--url", federation.Url("us"), "--to-cluster", .. move], Wait.Limit, null, null);
-            Say($"{moved}");
-            Assert.True(moved.ExitCode == 0, federation.Output);
+            await MoveAsync(federation, move);
             await AllContinueAsync();
             var waits = Written().Where(line => !before.Contains(Key(line))).GroupBy(static line => $"{line[4].Split('-')[0]} {line[1]}", static line => long.Parse(line[5], CultureInfo.InvariantCulture));
             Say($"longest waits in the move to {move[0]}: {string.Join(", ", waits.Select(static producer => $"{producer.Key} {producer.Max()} ms"))}");
@@ -140,6 +138,21 @@ public sealed class MigrationTests : IAsyncDisposable
     private Task UntilAsync(string what, Func<bool> holds) => Wait.UntilAsync(
         () => Lines.Find(static line => line[0] == "failed") is { } failure ? throw new InvalidOperationException(string.Join(' ', failure)) : Task.FromResult(holds()), () => $"not so: {what}");
 
+    /// <summary>If the command says that the target does not catch up, the producers follow its advice until it ends.</summary>
+    private async Task MoveAsync(TestFederation federation, string[] target)
+    {
+        await using var fed = new ServerProcess(
+            ["dotnet", Run.Fed, "tenant", "move", "legacy", "--url", federation.Url("us"), "--to-cluster", .. target]);
+        string Seen() => $"{fed}\n{federation.Output}";
+
+        await Wait.UntilAsync(() => Task.FromResult(fed.HasExited || $"{fed}".Contains("not catch up", StringComparison.Ordinal)), Seen);
+        await File.WriteAllTextAsync(PathOf("slow"), "");
+        await Wait.UntilAsync(() => Task.FromResult(fed.HasExited), Seen);
+        File.Delete(PathOf("slow"));
+        Say($"{fed}");
+        Assert.True(fed.ExitCode == 0, Seen());
+    }
+
     /// <summary>Each group reads a further record of each producer.</summary>
     private Task AllContinueAsync()
     {
@@ -184,9 +197,8 @@ public sealed class MigrationTests : IAsyncDisposable
             producer.Flush(Wait.Limit);
             _lines.Enqueue(commits ? $"wrote {topic} {i % 2} {offset} {name}-{i} {(long)Stopwatch.GetElapsedTime(began).TotalMilliseconds}" : "left");
 
-            // A mirror on Apache Kafka needs as many round trips for a transaction as its producer. So the pause grows with the round trip:
-            // otherwise the move back would never catch up on a busy machine. Load.java does the same.
-            producer.Poll(TimeSpan.FromMilliseconds(Math.Clamp(3 * Stopwatch.GetElapsedTime(began).TotalMilliseconds, 20, 1_000)));
+            // Load.java has the same rates. Poll would not keep them, because it returns at once after a delivery report.
+            TestContext.Current.CancellationToken.WaitHandle.WaitOne(File.Exists(PathOf("slow")) ? 2_000 : isTransactional ? 100 : 20);
             began = commits ? Stopwatch.GetTimestamp() : began;
         }
     }

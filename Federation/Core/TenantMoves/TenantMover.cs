@@ -84,7 +84,8 @@ public sealed class TenantMover
                 _ => [run.GoTo(Copying, reason: work.SwitchProblem ?? "the region's control node has changed")],
             }) with { MayFail = true };
             yield return step;
-            var problem = step.Failure?.Message ?? (run.Present?.Phase == Copying ? work.CopyProblem ?? work.SwitchProblem : null);
+            var problem = step.Failure?.Message
+                ?? (run.Present?.Phase == Copying ? work.CopyProblem ?? work.CatchUp.Problem ?? work.SwitchProblem : null);
             if (problem is not null && problem != work.Progress.Problem && run.Present?.Phase == move.Phase)
             {
                 yield return new Log($"move of tenant {run.Tenant} to {run.To}: {problem}", IsWarning: true);
@@ -111,6 +112,14 @@ public sealed class TenantMover
         // The target may have changed since the command's own check.
         var present = run.Target();
         yield return present.Read();
+
+        // Brokers list the topics of a deleted copy until they have heard from their controller.
+        for (var end = _machine.Now + (10 * RetryAfter); run.Options.Replaces && present.Topics.Count > 0 && _machine.Now < end;)
+        {
+            yield return run.Wait(RetryAfter);
+            yield return (present = run.Target()).Read();
+        }
+
         yield return present.Topics.Count == 0 ? run.GoTo(Copying)
             : new Fail($"{run.To} has topics of tenant {run.Tenant} that this move has not created: {MovePlan.NamedOn(_machine.Image, run.To, present.Topics.Keys)}. "
                 + "Save their records, and delete them on that cluster");
@@ -131,16 +140,21 @@ public sealed class TenantMover
             yield return All.One(topics.Follow());
         }
 
-        var logs = source.Topics.Values.SelectMany(topic => topic.Logs.Select((log, i) => (Log: log, Status: topics.Status.GetValueOrDefault((topic.Name, i))))).ToList();
+        var logs = source.Topics.Values.SelectMany(topic => topic.Logs.Select((log, i) =>
+            (Name: $"{topic.Name}-{i}", Log: log, Status: topics.Status.GetValueOrDefault((topic.Name, i))))).ToList();
+        var behind = logs.ConvertAll(static one =>
+            (one.Name, Left: Math.Max(0, one.Log.End - Math.Max(one.Log.Start, one.Status?.CopyLogEnd ?? 0))));
+        var isBehind = topics.WhyBehind(source, Stable) is not null;
+        work.CatchUp.Observe(isBehind ? behind : [], _machine.Now);
         _progress = _progress.SetItem(work.Progress.Number, work.Progress = work.Progress with
         {
             Topics = source.Topics.Count,
             Records = logs.Sum(static one => one.Log.End - one.Log.Start),
-            LeftRecords = logs.Sum(static one => Math.Max(0, one.Log.End - Math.Max(one.Log.Start, one.Status?.CopyLogEnd ?? 0))),
+            LeftRecords = behind.Sum(static one => one.Left),
         });
         work.CopyProblem = MoveConflicts.WhyNoSwitch(_machine.Image, _machine.Region, run.Tenant, run.Move)
             ?? logs.Select(static one => one.Status).Where(static status => status?.Error is not null).Select(static status => $"{status!.Topic}-{status.Partition} is not copied: {status.Error}").FirstOrDefault();
-        if (work.CopyProblem is not null || topics.WhyBehind(source, Stable) is not null || _machine.Now < work.NextAttempt)
+        if (work.CopyProblem is not null || isBehind || _machine.Now < work.NextAttempt)
         {
             // Reading a tenant with many topics takes the clusters' time.
             yield return run.Wait(Poll + (4 * reading));
@@ -235,6 +249,8 @@ public sealed class TenantMover
         public TopicCopies Topics { get; } = new(run, number);
 
         public GroupCopies Groups { get; } = new(run);
+
+        public CatchUpWatch CatchUp { get; } = new(run.To, run.IsToKafka);
 
         public MoveProgress Progress { get; set; } = new(run.Tenant.Name, number);
 

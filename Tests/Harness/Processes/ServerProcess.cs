@@ -55,6 +55,8 @@ internal sealed class ServerProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
+    public int ExitCode => _process.ExitCode;
+
     /// <summary>Everything that it has printed.</summary>
     public override string ToString()
     {

@@ -58,7 +58,7 @@ public class Load {
                 long began = System.nanoTime();
                 var at = transactionalId == null ? producer.send(record).get() : commit(producer, record);
                 say("wrote " + topic + " " + at.partition() + " " + at.offset() + " " + record.value() + " " + (System.nanoTime() - began) / 1_000_000);
-                Thread.sleep(Math.min(1000, Math.max(20, 3 * (System.nanoTime() - began) / 1_000_000)));
+                Thread.sleep(Files.exists(folder.resolve("slow")) ? 2000 : transactionalId != null ? 100 : 20);
             }
         }
 

@@ -71,7 +71,10 @@ internal sealed class ProducerEntry(long producerId)
             {
                 if (_batches[i].LastSequence == batch.LastSequence && _batches[i].BaseSequence == batch.BaseSequence)
                 {
-                    return i;
+                    // No producer repeats a batch after its transaction has ended. But a coordinator with an old disk gives out
+                    // an epoch again, and that producer's new records must not be acknowledged as the old ones.
+                    var hasEnded = OpenTransactionOffset < 0 || _batches[i].BaseOffset < OpenTransactionOffset;
+                    return batch.IsTransactional && hasEnded ? -1 : i;
                 }
             }
         }

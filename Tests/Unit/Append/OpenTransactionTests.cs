@@ -48,6 +48,21 @@ public class OpenTransactionTests
         Assert.Equal(expected, _states.CheckMarker(new(1, epoch, IsCommit: true, coordinatorEpoch, version)).Error);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_batch_is_never_acknowledged_as_one_of_an_ended_transaction(bool commit)
+    {
+        Write(1);
+        Assert.True(_states.Check(Batch(1)).IsDuplicate);
+        End(1, commit);
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _states.Check(Batch(1)).Error);
+        Write(1, sequence: 1);
+        Reload();
+        Assert.Equal(ErrorCode.OutOfOrderSequenceNumber, _states.Check(Batch(1)).Error);
+        Assert.True(_states.Check(Batch(1, sequence: 1)).IsDuplicate);
+    }
+
     [Fact]
     public void An_abort_marker_without_records_lists_no_transaction()
     {

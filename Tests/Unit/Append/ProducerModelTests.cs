@@ -87,7 +87,8 @@ public class ProducerModelTests
 
             var epoch = mine[^1].Batch.Epoch;
             var known = Known(mine);
-            if (known.FirstOrDefault(a => batch.Epoch == epoch && a.Batch.BaseSequence == batch.BaseSequence && a.Batch.LastSequence == batch.LastSequence) is { } duplicate)
+            if (known.FirstOrDefault(a => batch.Epoch == epoch && a.Batch.BaseSequence == batch.BaseSequence && a.Batch.LastSequence == batch.LastSequence) is { } duplicate
+                && (!batch.IsTransactional || IsInOpenTransaction(duplicate, mine)))
             {
                 return (ErrorCode.None, duplicate.Offset);
             }
@@ -144,6 +145,9 @@ public class ProducerModelTests
         /// <summary>The last five data batches of the present epoch.</summary>
         private static List<Applied> Known(List<Applied> mine) =>
             [.. mine.Skip(mine.FindLastIndex(a => a.Batch.Epoch != mine[^1].Batch.Epoch) + 1).Where(a => !a.Batch.IsControl && !a.IsForgotten).TakeLast(5)];
+
+        private static bool IsInOpenTransaction(Applied one, List<Applied> mine) =>
+            mine.Skip(mine.FindLastIndex(a => a.Batch.IsControl) + 1).SkipWhile(a => !a.Batch.IsTransactional).Contains(one);
 
         private static bool IsOpen(List<Applied> mine) =>
             mine.FindLastIndex(a => a.Batch.IsTransactional && !a.Batch.IsControl) > mine.FindLastIndex(a => a.Batch.IsControl);

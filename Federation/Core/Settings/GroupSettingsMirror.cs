@@ -46,7 +46,7 @@ internal sealed class GroupSettingsMirror
 
     /// <summary>Whether the region takes another region's value. Null stands for no value.</summary>
     /// <param name="earlier">The other region's value at the last reading.</param>
-    /// <param name="isAfterGap">One of the clusters has not answered in between, and may have lost its disk.</param>
+    /// <param name="isAfterGap">One of the clusters has not answered or has restarted in between, and may have lost its disk.</param>
     internal static bool Follows(string? own, string? earlier, GroupSetting other, bool isAfterGap)
     {
         if (own == other.Value || (isAfterGap && other.Value is null))
@@ -88,6 +88,14 @@ internal sealed class GroupSettingsMirror
         yield return reader.Read();
         var own = ByKey(reader.Result);
         source.Clusters = [.. other.Clusters, .. reader.Result.Clusters];
+
+        // A restart can be shorter than the time between two rounds.
+        foreach (var (cluster, position) in other.Positions.Concat(reader.Result.Positions))
+        {
+            before.ExceptWith(source.Positions.TryGetValue(cluster, out var last) && position.MayLack(last) ? [cluster] : []);
+            source.Positions[cluster] = position;
+        }
+
         _copied = _copied.RemoveRange(_copied.Keys.Where(key => own.GetValueOrDefault(key)?.Value != _copied[key]));
 
         // A cluster that refuses the dead-letter topic still gets the group's other settings.
@@ -151,6 +159,8 @@ internal sealed class GroupSettingsMirror
 
         /// <summary>The settings that this region lacks, and that its cluster has not accepted yet.</summary>
         public HashSet<Key> Missing { get; } = [];
+
+        public Dictionary<string, MetadataPosition> Positions { get; } = [];
 
         /// <summary>The clusters of both regions that have answered in the last round.</summary>
         public HashSet<string> Clusters { get; set; } = [];

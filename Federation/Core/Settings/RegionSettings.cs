@@ -9,7 +9,18 @@ namespace Federation.Core.Settings;
 /// <param name="Topics">The settings of the topics that were asked for, with their <see cref="Protocol.Wire.HomeDefaults"/>.</param>
 /// <param name="Readers">The groups of those topics' tenants that have settings.</param>
 public sealed record RegionSettings(
-    List<string> Clusters, List<GroupSetting> Groups, Dictionary<string, Dictionary<string, string>> Topics, List<ReadingGroup> Readers);
+    List<string> Clusters, List<GroupSetting> Groups, Dictionary<string, Dictionary<string, string>> Topics, List<ReadingGroup> Readers)
+{
+    /// <summary>Where the metadata log of each cluster was after the reading, if the cluster says that.</summary>
+    public Dictionary<string, MetadataPosition> Positions { get; set; } = [];
+}
+
+/// <summary>The leader epoch and the high watermark of a cluster's metadata log.</summary>
+public sealed record MetadataPosition(int Epoch, long End)
+{
+    /// <summary>Whether the cluster may have returned with an empty or an old disk since an earlier reading.</summary>
+    internal bool MayLack(MetadataPosition earlier) => Epoch != earlier.Epoch || End < earlier.End;
+}
 
 /// <summary>One setting of a group.</summary>
 /// <param name="Value">Null if it was deleted.</param>

@@ -59,11 +59,31 @@ internal sealed class SettingsReader(FederationImage image, RegionId region, IRe
 
     private string ClusterOf(string name) => image.PlacementOf(region, TenantOf(name));
 
+    private IEnumerable<RegionCall> ReadPosition(string cluster)
+    {
+        // The federation's user may lack the right on Apache Kafka, which promises nothing about lost disks anyway.
+        var kind = new ReadKind();
+        yield return kind;
+        if (kind.Result == ClusterKind.ApacheKafka)
+        {
+            yield break;
+        }
+
+        var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TenantNames.MetadataTopic, Partitions = [new()] }] };
+        var describe = new KafkaCall<DescribeQuorumRequest, DescribeQuorumResponse>(null, request, 0) { Limit = AnswerLimit / 3 };
+        yield return describe;
+        if (describe.Answer.Topics is [{ Partitions: [{ ErrorCode: 0 } log] }])
+        {
+            Result.Positions[cluster] = new(log.LeaderEpoch, log.HighWatermark);
+        }
+    }
+
     private IEnumerable<RegionCall> Read(string cluster, IEnumerable<string> names)
     {
         var groups = new List<GroupSetting>();
         var described = Describe(ResourceTypes.Topic, names, one => Result.Topics[one.ResourceName] = new(HomeDefaults.Read(one)));
         yield return new All([GroupSettings.Read(groups), described]);
+        yield return All.One(topics.Count == 0 ? ReadPosition(cluster) : []) with { MayFail = true };
         groups.RemoveAll(setting => !TenantId.IsLegal(TenantOf(setting.Group)) || ClusterOf(setting.Group) != cluster);
         var withSettings = groups.Select(static setting => setting.Group).ToHashSet(StringComparer.Ordinal);
         Result.Groups.AddRange(groups);

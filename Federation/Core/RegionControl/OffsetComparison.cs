@@ -25,6 +25,7 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
 
     // The offsets that have not arrived, as both regions had them at the first reading.
     private List<(RegionOffset Source, long? Target)>? _missing;
+    private HashSet<(string, TopicPartition)> _inBothRegions = [];
     private string? _failure;
 
     /// <summary>Only the groups whose names begin with this are compared.</summary>
@@ -55,6 +56,9 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
 
             yield return new Pause(pause);
         }
+
+        // Crashed members look like running ones at first, but do not hold the commit back for long. So these groups read in both regions.
+        _missing?.RemoveAll(offset => _inBothRegions.Contains(KeyOf(offset.Source)));
     }
 
     private static (string, TopicPartition) KeyOf(RegionOffset offset) => (offset.Group, offset.Partition);
@@ -68,7 +72,8 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
 
         var isEqual = target.Offset == source.Offset || target.Offset == first.Source.Offset;
         var followsSource = source.Offset > first.Source.Offset && target.Offset > first.Source.Offset && target.Offset != first.Target;
-        var hasOwnOffsets = target.IsShare != source.IsShare || (target.HasMembers && (source.HasMembers || target.Offset != first.Target));
+        var hasOwnOffsets = target.IsShare != source.IsShare
+            || (target.HasMembers && (target.Offset != first.Target || (source.HasMembers && target.Offset > source.Offset)));
         return isEqual || followsSource || hasOwnOffsets;
     }
 
@@ -78,6 +83,7 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
         _missing ??= [.. source.Select(offset => (offset.Value, target.GetValueOrDefault(offset.Key)?.Offset))];
         _missing.RemoveAll(first =>
             HasArrived(first, source.GetValueOrDefault(KeyOf(first.Source)), target.GetValueOrDefault(KeyOf(first.Source))));
+        _inBothRegions = [.. source.Keys.Where(key => source[key].HasMembers && target.GetValueOrDefault(key)?.HasMembers == true)];
         return _missing.Count == 0;
     }
 

@@ -99,6 +99,21 @@ public sealed class PlannedMoveTests
         Assert.All(request.MissingOffsets.Values, static why => Assert.Contains("group billing", why, StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void A_move_waits_for_a_group_with_members_in_both_regions_because_they_may_have_crashed()
+    {
+        _open.Clear();
+        var last = new RegionOffset("billing", new("demo.orders", 0), 110, HasMembers: true, IsShare: false);
+        (_offsets[Eu], _offsets[Us]) = ([last], [last with { Offset = 10 }]);
+        var request = Move(seconds: 1);
+        _ledger.Report([5, 5], Us, Us);
+        Run(seconds: 16);
+        _calls.Clear();
+        Run(seconds: 10);
+        Assert.Contains(_calls, static call => call is ReadGroupOffsets);
+        Assert.Empty(request.MissingOffsets);
+    }
+
     private void Create(string topic)
     {
         _ledger.Do(new FederationCommand.CreateTopic("demo", topic, 2, "eu", ["us"], new Dictionary<string, string>()));

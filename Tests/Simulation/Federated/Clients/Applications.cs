@@ -79,11 +79,12 @@ internal sealed class Applications
 
         await StopAsync(Member);
 
-        // A move does not wait for the offsets of a group that has members in both regions, even if they have crashed.
-        var hasLeft = await Member.LeaveAsync();
+        // Otherwise the member has crashed. Apache Kafka would take no offsets until the crashed members there have timed out.
+        var leaves = _world.Plan.Has(Feature.ApacheKafka) || _world.Random.Chance(0.5);
+        var hasStopped = await Member.StopAsync(leaves);
         var before = _world.Find(Member.Topic)!;
         var code = await move();
-        if (code == 0 && hasLeft && before.Home.Name == Member.Region && _world.HomeOf(Member.Topic) is var home)
+        if (code == 0 && hasStopped && before.Home.Name == Member.Region && _world.HomeOf(Member.Topic) is var home)
         {
             var offset = await _world.AskAsync(home, "read offsets", client => client.CommittedAsync(GroupMember.Group, Member.Topic));
             var hasFailedOver = _world.Find(Member.Topic)!.LastFailover != before.LastFailover;

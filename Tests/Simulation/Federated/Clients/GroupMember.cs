@@ -35,12 +35,12 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
             || (World.Plan.Has(Feature.ApacheKafka) && times.Any(time => time > last.SentMs + World.ControlOf(last.Region).SkewMs));
     }
 
-    /// <summary>Removes its members in the region of its last commit. Returns false if that fails.</summary>
-    public async Task<bool> LeaveAsync()
+    /// <summary>Crashes, or removes its members in the region of its last commit. Returns false if that fails.</summary>
+    public async Task<bool> StopAsync(bool leaves)
     {
         using var client = new KafkaClient(World, Region!);
         Restart();
-        foreach (var member in _joined.FindAll(member => member.Region == Region))
+        foreach (var member in _joined.FindAll(member => leaves && member.Region == Region))
         {
             var leave = new ConsumerGroupHeartbeatRequest { GroupId = Group, MemberId = member.Id, MemberEpoch = -1 };
             try

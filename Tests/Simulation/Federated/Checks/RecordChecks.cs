@@ -83,8 +83,9 @@ internal sealed class RecordChecks(World world, Round round)
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);
                 found.UnionWith(records.Select(static record => record.Id));
 
-                // Apache Kafka compacts without waiting for mirrors.
-                found.UnionWith(fork.InTopic is null ? [] : records.SelectMany(ReplacedBy));
+                // Apache Kafka compacts without waiting for mirrors. Our brokers wait, but a mirror may lose its disk afterwards.
+                var replaced = records.SelectMany(ReplacedBy);
+                found.UnionWith(replaced.Where(id => fork.InTopic is not null || round.WasRemoved(world.History.Writes[id])));
             }
         }
 

@@ -59,6 +59,10 @@ public static class ServiceChannel
         {
             StatusCode.DeadlineExceeded => $"the {service} {address.Authority} does not answer",
             StatusCode.Unimplemented or StatusCode.Internal when causes.Count == 0 => $"{address.Authority} is no {service} of this federation: {reason}",
+
+            // .NET reports a ping without an answer as PROTOCOL_ERROR too.
+            _ when reason.Contains(nameof(SocketsHttpHandler.KeepAlivePingDelay), StringComparison.Ordinal) =>
+                $"the {service} {address.Authority} does not answer",
             _ when causes.Exists(static cause => cause is HttpProtocolException { ErrorCode: ProtocolError or Http11Required }) =>
                 $"{address.Authority} is no {service} of this federation: another service uses this port",
 

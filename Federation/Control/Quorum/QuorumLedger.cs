@@ -174,7 +174,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
         var answer = call.ResponseAsync;
         while (await Task.WhenAny(answer, Task.Delay(RetryDelay, _clock.Provider, cancel)).ConfigureAwait(false) != answer)
         {
-            if (_host!.Status.Leader is { } now && now.Key != leader.Key)
+            if (cancel.IsCancellationRequested || (_host!.Status.Leader is { } now && now.Key != leader.Key))
             {
                 await replaced.CancelAsync().ConfigureAwait(false);
                 break;

@@ -21,6 +21,18 @@ public sealed class ServiceChannelTests
     }
 
     [Fact]
+    public async Task A_machine_that_answers_no_ping_is_not_taken_for_another_service()
+    {
+        using var silent = new TcpListener(System.Net.IPAddress.Loopback, 0);
+        silent.Start();
+        var url = new Uri($"http://{silent.LocalEndpoint}");
+        using var channel = ServiceChannel.Open(
+            url, secure: null, static handler => handler.KeepAlivePingDelay = handler.KeepAlivePingTimeout = TimeSpan.FromSeconds(1));
+        var e = await Assert.ThrowsAsync<RpcException>(async () => await new ControlPeer.ControlPeerClient(channel).ReportAsync(new()));
+        Assert.DoesNotContain("another service", ServiceChannel.Explain(e, "link", url), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_connection_that_ends_without_an_answer_has_one_explanation_whoever_notices_it()
     {
         Exception[] causes =

@@ -13,6 +13,12 @@ namespace Broker.Node.Partitions;
 internal sealed class PartitionHome(Partition partition) : PartitionPart(partition)
 {
     /// <summary>
+    /// The leader epoch in which this home has continued after the records in its bucket; 0 if it has not. The ends of the transactions
+    /// that are open there were lost with the disk.
+    /// </summary>
+    public int ContinuedInEpoch { get; set; }
+
+    /// <summary>
     /// Whether a marker from this cluster is appended. A home that hands the topic over takes only those that end a transaction, so its log grows no more once none is open.
     /// Other mirrors take none, because their home has ended the transaction. The caller holds the lock.
     /// </summary>
@@ -30,7 +36,8 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     public ErrorCode EndInherited()
     {
         var image = Topic.Image;
-        if (Log.Producers is null || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || FailoverEpoch(image) is not (> 0 and var failoverEpoch))
+        var failoverEpoch = Math.Max(FailoverEpoch(image), ContinuedInEpoch);
+        if (Log.Producers is null || image.Mirror is not null || !Partition.IsLeader || Log.Current is not { } log || failoverEpoch == 0)
         {
             return ErrorCode.None;
         }
@@ -49,7 +56,7 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
             }
 
             Services.Options.Logger.LogWarning(
-                "{Partition}: the transaction of producer {ProducerId} from offset {Offset} on was open at a failover, and is {Outcome}",
+                "{Partition}: the transaction of producer {ProducerId} from offset {Offset} on was open at a failover or a restore, and is {Outcome}",
                 Name,
                 producer.ProducerId,
                 producer.OpenTransactionOffset,

@@ -167,7 +167,7 @@ internal sealed class PartitionUpkeep(PartitionTable table, PartitionServices se
     private void Look(Partition partition, long nowMs, long manyBytes, bool isRetention, bool isUnload)
     {
         partition.NoteHighWatermark();
-        if (partition.Topic.Settings.FailoverEpoch > 0 && partition.IsWritable)
+        if ((partition.Topic.Settings.FailoverEpoch > 0 || partition.Home.ContinuedInEpoch > 0) && partition.IsWritable)
         {
             // AlterHome does this at a failover, but not in versions without transactions.
             partition.Home.EndInherited();

@@ -34,9 +34,10 @@ internal sealed class GroupNode : IAsyncDisposable
     }
 
     /// <summary>Returns when the groups of every partition of the offsets topic are loaded. Each partition loads by itself, and ListGroups asks all of them.</summary>
-    public async Task RestartAsync()
+    public async Task RestartAsync(Action? whileStopped = null)
     {
         await _node.DisposeAsync();
+        whileStopped?.Invoke();
         await StartNodeAsync();
         using var late = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         while ((await Call<ListGroupsRequest, ListGroupsResponse>(4, new())).ErrorCode == (short)ErrorCode.CoordinatorLoadInProgress)

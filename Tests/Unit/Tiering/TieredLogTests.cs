@@ -4,6 +4,7 @@ using Broker.Node;
 using Broker.Node.Tiering;
 using Hosting;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 using Tests.Unit.Partitions;
 
 namespace Tests.Unit.Tiering;
@@ -31,6 +32,23 @@ public class TieredLogTests
         }
 
         Assert.Equal([0, 1, 2, 3, 4, 5, 6], await node.ConsumeAsync());
+    }
+
+    [Fact]
+    public async Task A_transaction_whose_end_was_lost_with_the_disk_does_not_block_consumers()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(1);
+        var open = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        open.Append(node.TimeOf(1), (byte[]?)null, new byte[1]);
+        Assert.Equal(ErrorCode.None, node.Partition.AppendInternal(open.Build()).Error);
+        await node.UntilAllIsRemoteAsync();
+        var folder = node.Partition.Log.Current!.Folder;
+
+        await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
+
+        await Wait.UntilAsync(() => node.Partition.IsWritable && node.Partition.LastStableOffset == 3, "the transaction stays open");
+        Assert.Equal(1, Assert.Single(node.Partition.FindAborted(2, 3)).FirstOffset);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ internal static class ApplyCommand
         {
             Description = "Folder for new credentials, one file each, for `fed client-config`. Without it, their passwords are discarded: see `fed credential rotate`",
         };
-        return new Command("apply", "Changes tenants to match files. What a file does not mention stays as it is") { path, dryRun, secrets }
+        return new Command("apply", "Changes tenants to match files. Sections that a file lacks stay as they are") { path, dryRun, secrets }
             .Does(async (client, parsed, format, cancel) =>
             {
                 var (tenants, mistakes) = TenantFile.Read(parsed.GetValue(path)!);

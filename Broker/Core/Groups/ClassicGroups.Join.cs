@@ -1,5 +1,7 @@
+using Broker.Core.Groups.Modern;
 using Kernel;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
 namespace Broker.Core.Groups;
 
@@ -179,12 +181,13 @@ internal sealed partial class ClassicGroups
     private void ReplaceStatic(ClassicGroup group, ClassicMember old, string memberId, GroupInput.Join join)
     {
         var formerLeader = group.LeaderId ?? "";
+        var isSettled = group.State == GroupState.Stable && !OwesRebalance(group, old);
         AnswerWaiting(group, old, ErrorCode.FencedInstanceId);
         var member = group.Replace(old, memberId, join.ClientId, join.ClientHost);
         group.SetProtocols(member, join.Protocols);
         member.SessionTimeoutMs = join.SessionTimeoutMs;
         group.SetRebalanceTimeout(member, join.RebalanceTimeoutMs);
-        if (group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName)
+        if (isSettled && group.SelectProtocol() == group.ProtocolName)
         {
             KeepAssignment(group, member, formerLeader, join);
             return;
@@ -205,6 +208,28 @@ internal sealed partial class ClassicGroups
             // The leader may be assigning partitions to the member's old id, so a new rebalance is needed.
             PrepareRebalance(group);
         }
+    }
+
+    /// <summary>
+    /// Whether a cooperative consumer has to give up partitions that no member has got yet (KIP-429). It would join again after that, but
+    /// its next incarnation does not know of them.
+    /// </summary>
+    private static bool OwesRebalance(ClassicGroup group, ClassicMember member)
+    {
+        if (!group.IsConsumerGroup
+            || ConsumerProtocol.Read<ConsumerProtocolSubscription>(member.MetadataFor(group.ProtocolName)) is not { } said)
+        {
+            return false;
+        }
+
+        var waiting = said.OwnedPartitions.SelectMany(static owned => owned.Partitions.Select(index => (owned.Topic, index))).ToHashSet();
+        foreach (var owner in group.Members.Prepend(member).TakeWhile(_ => waiting.Count > 0))
+        {
+            var assigned = ConsumerProtocol.Read<ConsumerProtocolAssignment>(owner.Assignment)?.AssignedPartitions ?? [];
+            waiting.ExceptWith(assigned.SelectMany(static topic => topic.Partitions.Select(index => (topic.Topic, index))));
+        }
+
+        return waiting.Count > 0;
     }
 
     /// <summary>The restarted static member can stay in the current generation. It gets its assignment back once its new id is in the log.</summary>

@@ -1,5 +1,7 @@
 using Broker.Core.Groups;
 using Protocol.Wire;
+using Protocol.Wire.Codec;
+using Protocol.Wire.Messages;
 
 namespace Tests.Unit.Groups;
 
@@ -48,6 +50,28 @@ public class StaticMemberTests
         world.JoinAlone(instance: "i");
         Assert.Equal(2, world.Join(instance: "i", protocols: [new MemberProtocol("sticky", default), .. GroupWorld.Range("t")]).Generation);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, world.Join(instance: "i", protocols: [new MemberProtocol("other", default)]).Error);
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 2)]
+    public void A_restart_rebalances_if_the_member_was_giving_up_a_partition_that_nobody_has(int assigned, int generation)
+    {
+        var world = new GroupWorld();
+        var owned = Bytes(new ConsumerProtocolSubscription { Topics = ["t"], OwnedPartitions = [new() { Topic = "t", Partitions = [0] }] });
+        var assignment = Bytes(new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = "t", Partitions = [assigned] }] });
+        var first = world.Join(instance: "i", protocols: [new("range", owned)]).MemberId;
+        world.Send(request => new GroupInput.Sync(request, GroupWorld.Group, first, "i", 1, null, null, [new(first, assignment)]));
+        world.Restart();
+        Assert.Equal(generation, world.Join(instance: "i").Generation);
+
+        static byte[] Bytes(IWireMessage message)
+        {
+            using var writer = new FrameWriter();
+            writer.WriteInt16(1);
+            message.Write(writer, 1);
+            return writer.ToArray();
+        }
     }
 
     [Fact]

@@ -98,6 +98,11 @@ public sealed class PartitionTable
     {
         var topic = _byId.GetValueOrDefault(image.Id) ?? new Topic(image, settings);
         var added = topic.Update(image, settings, Options.NodeId, index => new(topic, index, _services, AssignmentOf(topic, index, leaderEpoch, mayLead)));
+        if (mayLead)
+        {
+            DeleteEarlierLogs(topic, added);
+        }
+
         foreach (var partition in topic.Created)
         {
             Assign(partition, AssignmentOf(topic, partition.Index, leaderEpoch, mayLead), isNew: added.Contains(partition.Index));
@@ -106,6 +111,24 @@ public sealed class PartitionTable
         _byId[image.Id] = topic;
         _byName[image.Name] = topic;
         return topic;
+    }
+
+    /// <summary>See <see cref="AddedReplicas"/>.</summary>
+    /// <param name="added">Gets the indexes of the empty replicas that take their places.</param>
+    private void DeleteEarlierLogs(Topic topic, HashSet<int> added)
+    {
+        (var before, topic.RegisteredImage) = (topic.RegisteredImage, topic.Image);
+        foreach (var partition in topic.Settings.IsCompacted ? topic.Created : [])
+        {
+            if (AddedReplicas.MustBeginEmpty(Options.NodeId, before?.Find(partition.Index), topic.Image.Partitions[partition.Index]))
+            {
+                // The folder goes first. Otherwise another thread could open it for the new replica.
+                partition.KeepDiverged();
+                Delete([partition], $"{partition.Name}");
+                topic.Remove(partition.Index);
+                added.Add(topic.Partitions[partition.Index].Index);
+            }
+        }
     }
 
     /// <param name="isNew">The partition was created with this assignment.</param>

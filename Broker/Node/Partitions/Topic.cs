@@ -45,6 +45,9 @@ public sealed class Topic
     /// <summary>Whether this is an internal topic: clients can read it, but not write to it.</summary>
     public bool IsInternal => _image.IsInternal;
 
+    /// <summary>The last <see cref="Image"/> from metadata with the registration of this start of the broker; null before that.</summary>
+    internal TopicImage? RegisteredImage { get; set; }
+
     /// <summary>The partitions of which this broker has a replica, by index.</summary>
     internal IEnumerable<Partition> Replicas => Created.Where(static partition => partition.Role != ReplicaRole.None);
 

@@ -65,10 +65,9 @@ public sealed partial class SourceMachine
 
         if (partition.Position < found.LogStart)
         {
-            // Retention took what the copy has not seen, or the copy is new.
+            // Retention took what the copy has not seen, or the copy is new. The destination learns both ends from the next fetch:
+            // with this start and an earlier high watermark, a log that has records could look empty.
             partition.Seek(found.LogStart);
-            partition.LogStart = found.LogStart;
-            EndDue(partition);
         }
 
         Place(partition);

@@ -95,6 +95,21 @@ public partial class SourceMachineTests
         Assert.Equal((50, 50), (_effects.OfType<SourceEffect.SendBatches>().Single().FromOffset, _effects.OfType<SourceEffect.SendBatches>().Single().LogStart));
     }
 
+    [Theory]
+    [InlineData(50)]
+    [InlineData(80)]
+    public void A_new_log_start_is_not_sent_with_an_earlier_high_watermark(long end)
+    {
+        Fetched(Reading(), Found(7, 12, hw: 50));
+        Fetched(Take<SourceEffect.Fetch>(), new FetchedPartition(Id, 0, ErrorCode.OffsetOutOfRange, -1, -1, null));
+        Step(new SourceInput.BoundsFound(Id, 0, LogStart: 50, LogEnd: end));
+        Assert.Empty(SentEnds());
+        Fetched(Take<SourceEffect.Fetch>(), new FetchedPartition(Id, 0, ErrorCode.None, end, 50, null));
+        Assert.Equal([new SourceEnd(1, 0, end, 50)], SentEnds());
+
+        IEnumerable<SourceEnd> SentEnds() => _effects.OfType<SourceEffect.SendHeartbeat>().SelectMany(static beat => beat.Ends);
+    }
+
     [Fact]
     public void A_copy_that_is_ahead_is_told_so_only_when_it_stays_ahead()
     {

@@ -19,6 +19,9 @@ internal sealed class TieringFaults(TieringSimulation world)
     // A lost manifest is replaced from a replica's copy. So a run that loses manifests neither loses all disks, nor fills one, which would refuse a newer copy.
     private readonly bool _losesManifests = world.Random.Chance(0.3);
     private (CrashingDisk Disk, TopicImage Topic)? _backup;
+
+    // The offsets that were written, but not committed, when the backup was made.
+    private (long From, long To) _uncommittedInBackup;
     private (TieredBroker Broker, int Life, int Epoch)? _cutBy;
     private long? _cutAt;
     private long _restoredEnd;
@@ -70,6 +73,11 @@ internal sealed class TieringFaults(TieringSimulation world)
     /// <summary>Appends a batch as a producer, or as the link if the topic is a mirror.</summary>
     public void Append(Partition leader, byte[] batch, long homeStart)
     {
+        if (MayLoseRecords && leader.IsWritable)
+        {
+            FollowBackup(leader);
+        }
+
         var end = leader.LogEndOffset;
         if (leader.Topic.Mirror is { } mirror)
         {
@@ -81,7 +89,25 @@ internal sealed class TieringFaults(TieringSimulation world)
         {
             Invariant.Require("S3", end >= _restoredEnd, $"the store had records up to {_restoredEnd}, and the home continues at {end}. {world}");
             world.Truth.TruncateTo(end);
-            (MayLoseRecords, _restoredEnd, _backup) = (false, 0, null);
+            (MayLoseRecords, _restoredEnd, _backup, _uncommittedInBackup) = (false, 0, null, default);
+        }
+    }
+
+    /// <summary>
+    /// A power cut after the backup may have removed uncommitted batches, so that others got their offsets. The old disk brings the
+    /// first ones back, and its log counts.
+    /// </summary>
+    private void FollowBackup(Partition leader)
+    {
+        var to = Math.Min(_uncommittedInBackup.To, leader.LogEndOffset);
+        for (var offset = Math.Max(_uncommittedInBackup.From, leader.LocalStartOffset); offset < Math.Min(to, world.Truth.End); offset++)
+        {
+            if (leader.EpochAt(offset) < world.Truth.EpochAt(offset))
+            {
+                world.Count("old disk with replaced records");
+                world.Truth.TruncateTo(offset);
+                world.Truth.Extend(leader);
+            }
         }
     }
 
@@ -257,6 +283,7 @@ internal sealed class TieringFaults(TieringSimulation world)
         if (_backup is not var (disk, topic))
         {
             _backup = (new CrashPoint(broker.Disk, broker.Disk.Operations.Count).After(world.Random), Controller.Topic);
+            _uncommittedInBackup = (world.Truth.End, broker.Partition.LogEndOffset);
             return;
         }
 

@@ -26,8 +26,10 @@ namespace Federation.Control.Peers;
 /// </summary>
 internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock clock) : IRegionPeer, IDisposable
 {
+    /// <summary>For this long, all callers get the same report.</summary>
+    internal static readonly TimeSpan ReportAge = TimeSpan.FromMilliseconds(500);
+
     private static readonly TimeSpan ReportLimit = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan ReportAge = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan TryLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReadLimit = TimeSpan.FromMinutes(1);
 
@@ -473,6 +475,7 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             var askedMs = clock.WallMs;
             var reply = await channel.Client.ReportAsync(new() { Region = region.Name, OmitRepeats = true }, deadline: Deadline(ReportLimit)).ConfigureAwait(false);
             report = PeerCodec.Read(reply, region.Name);
+            report = report with { Mirrors = new IndexedMirrors(report.Mirrors) };
             if (WhyClocksDiffer(reply.NowMs, askedMs, clock.WallMs) is { } difference)
             {
                 report = report with { Findings = [.. report.Findings, FindingKind.ClockSkew.About(FindingSubject.OwnRegion, difference)] };

@@ -38,7 +38,9 @@ internal sealed class InboundCheck
         var isUnheard = read.Result is { } reports
             && leased.TrueForAll(topic => topic.Mirrors.All(region => Waits(reports, topic, region)));
         _unreachableSince = isUnheard ? _unreachableSince ?? _machine.Now : null;
-        yield return new Pause(Interval);
+
+        // A report has the mirrors of a whole region. All clusters of this process ask at the same moments, so that they share one.
+        yield return new Pause(Interval - TimeSpan.FromTicks(_machine.Now.Ticks % Interval.Ticks));
     }
 
     private static bool Waits(MirrorReports reports, FederatedTopic topic, RegionId region) => reports.IsUsable(topic, region)

@@ -8,19 +8,21 @@ namespace Federation.Core.RegionControl;
 /// <summary>What some regions know about their mirrors and about the homes of these, and what follows from it for the choice of a new home. Immutable. Pure.</summary>
 public sealed class MirrorReports
 {
-    private readonly Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>> _mirrors;
+    private readonly Dictionary<RegionId, IndexedMirrors> _reported;
+
+    // The mirrors whose ends their clusters have told. They count instead of the reported ones.
+    private readonly Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>> _completed = [];
 
     /// <param name="regions">Each region with what its links and its gateways report. The latter is null if the region did not answer.</param>
     public MirrorReports(IReadOnlyList<(RegionId Region, IReadOnlyList<PartitionMirrorStatus> Mirrors, GatewayReport? Gateways)> regions)
         : this(
-            regions.SelectMany(static region => region.Mirrors.GroupBy(mirror => (region.Region, mirror.Topic)))
-                .ToDictionary(static topic => topic.Key, static topic => (IReadOnlyList<PartitionMirrorStatus>)[.. topic]),
+            regions.ToDictionary(static region => region.Region, static region => region.Mirrors as IndexedMirrors ?? new(region.Mirrors)),
             new GatewayReports(regions.Select(static region => (region.Region, region.Gateways))))
     {
     }
 
-    private MirrorReports(Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>> mirrors, GatewayReports gateways) =>
-        (_mirrors, Gateways) = (mirrors, gateways);
+    private MirrorReports(Dictionary<RegionId, IndexedMirrors> reported, GatewayReports gateways) =>
+        (_reported, Gateways) = (reported, gateways);
 
     /// <summary>What the regions' gateways know.</summary>
     public GatewayReports Gateways { get; }
@@ -40,7 +42,7 @@ public sealed class MirrorReports
             .GroupBy(replica => (replica.Region, image.PlacementOf(replica.Region, replica.Topic.Tenant.Name)), static replica => replica.Topic)
             .Select(static some => (Topics: some, Ask: new ReadReplicas(some.Key.Region, [.. some.Select(static topic => topic.HomeId!.Value)]) { MayFail = true })).ToList();
         yield return All.Calls(unknown.Select(static region => region.Ask));
-        var all = new Dictionary<(RegionId Region, string Topic), IReadOnlyList<PartitionMirrorStatus>>(read.Result._mirrors);
+        var all = new MirrorReports(read.Result._reported, read.Result.Gateways);
         foreach (var (some, ask) in unknown.Where(static region => region.Ask is { Failure: null, Result: not null }))
         {
             foreach (var (topic, replica) in some.Join(ask.Result!, static topic => topic.HomeId!.Value, static replica => replica.TopicId, static (topic, replica) => (topic, replica)))
@@ -52,15 +54,16 @@ public sealed class MirrorReports
                     known[partition] = mirror with { CopyLogEnd = Math.Max(mirror.CopyLogEnd, end) };
                 }
 
-                all[(some.Key.Region, topic.ClusterName)] = [.. known.Values.OrderBy(static mirror => mirror.Partition)];
+                all._completed[(some.Key.Region, topic.ClusterName)] = [.. known.Values.OrderBy(static mirror => mirror.Partition)];
             }
         }
 
-        result(new(all, read.Result.Gateways));
+        result(all);
     }
 
     /// <summary>The partitions of a region's mirror of a topic; empty if the region reports none.</summary>
-    public IReadOnlyList<PartitionMirrorStatus> Of(FederatedTopic topic, RegionId region) => _mirrors.GetValueOrDefault((region, topic.ClusterName)) ?? [];
+    public IReadOnlyList<PartitionMirrorStatus> Of(FederatedTopic topic, RegionId region) =>
+        _completed.GetValueOrDefault((region, topic.ClusterName)) ?? _reported.GetValueOrDefault(region)?.Of(topic.ClusterName) ?? [];
 
     /// <summary>Whether a region reports a mirror, and does not have to remove records before it can become the home.</summary>
     public bool IsUsable(FederatedTopic topic, RegionId region) => topic.CutOf(region) is null && Of(topic, region).Count > 0;

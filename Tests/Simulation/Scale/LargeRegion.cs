@@ -1,8 +1,10 @@
 using Federation.Control.Moves;
+using Federation.Control.Peers;
 using Federation.Control.Regions;
 using Federation.Core.Clusters;
 using Federation.Core.Cuts;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Gateway;
 using Federation.Gateway.Upstream;
@@ -16,6 +18,7 @@ namespace Tests.Simulation.Scale;
 internal sealed class LargeRegion(LargeFederation world, RegionId id) : IFederationView
 {
     private readonly List<RunningMachine> _machines = [];
+    private readonly Dictionary<RegionId, (Instant At, IndexedMirrors Mirrors)> _reports = [];
     private RemoteHomes _homes = RemoteHomes.None;
     private ClusterImages _images = new(id);
 
@@ -72,6 +75,7 @@ internal sealed class LargeRegion(LargeFederation world, RegionId id) : IFederat
     {
         (IsUp, Changed, _homes) = (false, null, RemoteHomes.None);
         _machines.Clear();
+        _reports.Clear();
         Links.Clear();
         world.Meter.Run(LargeFederation.Links, () => Array.ForEach(world.Regions, region => region.Links.ForEach(link => link.Lose(this))));
     }
@@ -189,8 +193,21 @@ internal sealed class LargeRegion(LargeFederation world, RegionId id) : IFederat
     private MirrorReports ReadReports(IReadOnlyList<RegionId> regions)
     {
         MirrorReports reports = null!;
-        world.Meter.Run(LargeFederation.Machines, () => reports = new([.. regions.Select(region => (region, world.RegionOf(region).Report().Mirrors, (GatewayReport?)null))]));
+        world.Meter.Run(
+            LargeFederation.Machines,
+            () => reports = new([.. regions.Select(region => (region, MirrorsOf(region), (GatewayReport?)null))]));
         return reports;
+    }
+
+    /// <summary>Keeps another region's report for as long as <see cref="RemoteRegion"/> does.</summary>
+    private IndexedMirrors MirrorsOf(RegionId region)
+    {
+        if (region == id || !_reports.TryGetValue(region, out var last) || world.Time.Monotonic - last.At >= RemoteRegion.ReportAge)
+        {
+            _reports[region] = last = (world.Time.Monotonic, new(world.RegionOf(region).Report().Mirrors));
+        }
+
+        return last.Mirrors;
     }
 
     private sealed class RunningMachine(RegionMachine machine, string? cluster)

@@ -76,6 +76,29 @@ public sealed class LeasedTopicTests
         Assert.Null(renewal.Problem);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Clusters_read_the_reports_at_the_same_moments_whenever_they_have_started(int startSeconds)
+    {
+        Run(startSeconds);
+        _ = new LeaseRenewal(_driver.Machine);
+        Run(7 - startSeconds);
+        _driver.Calls.Clear();
+        Run(seconds: 1);
+        Assert.Single(_driver.Calls.OfType<RegionCall.ReadReports>());
+    }
+
+    [Fact]
+    public void The_readers_of_a_report_share_its_index()
+    {
+        var report = new IndexedMirrors([_link!]);
+        Assert.Equal(_link, Assert.Single(Read()));
+        Assert.Same(Read(), Read());
+
+        IReadOnlyList<PartitionMirrorStatus> Read() => new MirrorReports([(Us, report, null)]).Of(_ledger.Orders, Us);
+    }
+
     private void Run(int seconds) => _driver.Run(_ledger, seconds, call => call switch
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),

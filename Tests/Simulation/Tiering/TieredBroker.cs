@@ -115,7 +115,7 @@ internal sealed class TieredBroker(TieringSimulation world, int id) : SimulatedP
         world.Observe(this);
         if (world.Random.Chance(0.05))
         {
-            _partitions.RunUpkeep();
+            world.Write(Partition, _partitions.RunUpkeep);
             world.Observe(this);
         }
 

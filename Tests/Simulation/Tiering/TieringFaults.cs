@@ -73,11 +73,6 @@ internal sealed class TieringFaults(TieringSimulation world)
     /// <summary>Appends a batch as a producer, or as the link if the topic is a mirror.</summary>
     public void Append(Partition leader, byte[] batch, long homeStart)
     {
-        if (MayLoseRecords && leader.IsWritable)
-        {
-            FollowBackup(leader);
-        }
-
         var end = leader.LogEndOffset;
         if (leader.Topic.Mirror is { } mirror)
         {
@@ -85,7 +80,24 @@ internal sealed class TieringFaults(TieringSimulation world)
             _homeBatches.TryAdd(end, batch);
             leader.AppendMirrored(_homeBatches[end], mirror.FencingEpoch, homeStart);
         }
-        else if (leader.IsWritable && leader.AppendInternal(batch).Error == ErrorCode.None && MayLoseRecords)
+        else if (leader.IsWritable)
+        {
+            Write(leader, () => leader.AppendInternal(batch));
+        }
+    }
+
+    /// <summary>Runs what may append to a log. A home's first append after the loss of its disk decides which records are lost.</summary>
+    public void Write(Partition leader, Action write)
+    {
+        var decides = MayLoseRecords && leader is { IsLeader: true, IsWritable: true, Topic.Mirror: null };
+        if (decides)
+        {
+            FollowBackup(leader);
+        }
+
+        var end = leader.LogEndOffset;
+        write();
+        if (decides && leader.LogEndOffset > end)
         {
             Invariant.Require("S3", end >= _restoredEnd, $"the store had records up to {_restoredEnd}, and the home continues at {end}. {world}");
             world.Truth.TruncateTo(end);

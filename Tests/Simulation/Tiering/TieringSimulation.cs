@@ -104,6 +104,9 @@ internal sealed class TieringSimulation : SimulatedWorld
 
     public void OnCrash(TieredBroker broker) => _faults.OnCrash(broker);
 
+    /// <inheritdoc cref="TieringFaults.Write"/>
+    public void Write(Partition partition, Action write) => _faults.Write(partition, write);
+
     /// <summary>Call this whenever a broker may have committed records.</summary>
     public void Observe(TieredBroker broker)
     {

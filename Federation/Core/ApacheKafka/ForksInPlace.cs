@@ -29,7 +29,10 @@ internal static class ForksInPlace
         }
 
         var name = TopicFork.NameOf(topic, cut.Region, cut.FencingEpoch);
-        var note = new Execute(new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, cut.Region, cut.FencingEpoch, ranges, name) { IsInPlace = true });
+        var note = new Execute(new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, cut.Region, cut.FencingEpoch, ranges, name)
+        {
+            IsInPlace = true, SeenTopicId = topic.HomeId,
+        });
         yield return note;
         yield return note.Result.Error != FederationError.None ? new Fail($"the control ledger refuses the fork {name}: {note.Result.Message}")
             : new Log($"{topic.ClusterName}: {ranges.Sum(static range => range.To - range.From)} records of {cut.Region} are not in its home's log; they stay in its replica, as fork {name}", IsWarning: true);
@@ -43,7 +46,8 @@ internal static class ForksInPlace
     {
         if (topic.ForkInPlace(region) is { } fork)
         {
-            yield return new Execute(new FederationCommand.NoteForkEnds(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), []));
+            yield return new Execute(
+                new FederationCommand.NoteForkEnds(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), []).About(topic));
         }
     }
 }

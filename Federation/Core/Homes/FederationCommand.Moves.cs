@@ -6,7 +6,18 @@ namespace Federation.Core.Homes;
 public abstract partial record FederationCommand
 {
     /// <summary>A command about the home of an existing topic. The rules ignore a repeated one, so the ledger does not remember its id.</summary>
-    public abstract record OfMove(string Tenant, string Name) : FederationCommand;
+    public abstract record OfMove(string Tenant, string Name) : FederationCommand
+    {
+        /// <summary>
+        /// The id of the topic that the sender means; null for whichever has the name. A topic that is created again repeats the fencing
+        /// epochs of the deleted one, and the sender's copy of the ledger may be old.
+        /// </summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public Guid? SeenTopicId { get; init; }
+
+        /// <summary>The same command, which the ledger refuses for any other topic with this name.</summary>
+        internal OfMove About(FederatedTopic topic) => this with { SeenTopicId = topic.HomeId };
+    }
 
     /// <summary>Moves a topic's home to a region that replicates it, without losing a record. The reconcilers of both regions carry it out. Repeating it changes nothing.</summary>
     public sealed record MoveTopic(string Tenant, string Name, string To) : OfMove(Tenant, Name)

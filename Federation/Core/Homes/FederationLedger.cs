@@ -44,6 +44,12 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
     /// <summary>Decides a command. Never changes anything.</summary>
     public Decision<FederationRecord, FederationReply> Decide(FederationCommand command, Now now)
     {
+        if (command is FederationCommand.OfMove { SeenTopicId: { } seen } move
+            && Image.Topics.TryGetValue(QualifiedName.Of(move.Tenant, move.Name), out var named) && named.HomeId != seen)
+        {
+            return Refuse(FederationError.NotFound, $"topic {move.Name} was deleted, and another one has its name");
+        }
+
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
 

@@ -38,5 +38,6 @@ public sealed record FormerMirror(RegionId Region, long Since, FormerMirrorState
     public bool HasReplica() => State is FormerMirrorState.Kept or FormerMirrorState.Deleting;
 
     /// <summary>The command with which the region tells the ledger another state.</summary>
-    internal FederationCommand.NoteFormerMirror Report(FederatedTopic topic, FormerMirrorState state) => new(topic.Tenant.Name, topic.Name, Region, topic.FencingEpoch, Since, state);
+    internal FederationCommand.NoteFormerMirror Report(FederatedTopic topic, FormerMirrorState state) =>
+        new(topic.Tenant.Name, topic.Name, Region, topic.FencingEpoch, Since, state) { SeenTopicId = topic.HomeId };
 }

@@ -56,7 +56,10 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
 
     /// <summary>The command that reports the step to the ledger; null if there is nothing to report.</summary>
     /// <param name="ends">The committed end offsets of the region's partitions; empty if it has no replica.</param>
-    public FederationCommand? Report(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends) => Step switch
+    public FederationCommand? Report(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends) =>
+        NoteOf(topic, region, ends)?.About(topic);
+
+    private FederationCommand.OfMove? NoteOf(FederatedTopic topic, RegionId region, IReadOnlyList<long> ends) => Step switch
     {
         HomeStep.Fenced => new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, FencingEpoch, ends)
         {

@@ -161,8 +161,9 @@ internal sealed class BundleHandOver(RegionMachine machine)
 
     private IEnumerable<RegionCall> Report(FederatedBundle bundle, HomeStep step, List<MemberState> members)
     {
-        var report = new Execute(new FederationCommand.NoteBundleStep(
-            bundle.Tenant.Name, bundle.LogName, machine.Region, step, [.. members.Select(static member => new MemberEnds(member.Topic.Name, member.Task.FencingEpoch, member.Ends))]));
+        var ends = members.ConvertAll(static member => new MemberEnds(member.Topic.Name, member.Task.FencingEpoch, member.Ends));
+        var report = new Execute(
+            new FederationCommand.NoteBundleStep(bundle.Tenant.Name, bundle.LogName, machine.Region, step, ends).About(members[0].Topic));
         yield return report;
         if (report.Result.Error is not (FederationError.None or FederationError.NotFound))
         {

@@ -19,8 +19,8 @@ internal static class ForkKeeping
             }
         }
 
-        var note = new Execute(
-            new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, fork.Region, fork.FencingEpoch, fork.Ranges, fork.Topic));
+        var kept = new FederationCommand.NoteFork(topic.Tenant.Name, topic.Name, fork.Region, fork.FencingEpoch, fork.Ranges, fork.Topic);
+        var note = new Execute(kept.About(topic));
         yield return note;
         if (note.Result.Error != FederationError.None)
         {

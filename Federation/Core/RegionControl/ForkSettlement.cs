@@ -28,7 +28,7 @@ public sealed class ForkSettlement
         var discard = new DiscardFork(topic, fork);
         yield return discard;
         yield return discard.Result is { } refusal ? new Fail($"it cannot be deleted: {refusal}") : new Log($"{fork.Topic} is deleted");
-        yield return All.One(Note(new FederationCommand.NoteDiscarded(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork))));
+        yield return All.One(Note(topic, new FederationCommand.NoteDiscarded(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork))));
     }
 
     private static IEnumerable<RegionCall> Reconcile(FederatedTopic topic, TopicFork fork)
@@ -44,13 +44,14 @@ public sealed class ForkSettlement
             }
 
             yield return new Log($"{topic.ClusterName} partition {done.Partition}: appended {done.Appended} records of {fork.Topic}; the topic already had {done.Present}");
-            yield return All.One(Note(new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done)));
+            yield return All.One(
+                Note(topic, new FederationCommand.NoteReconciled(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), done)));
         }
     }
 
-    private static IEnumerable<RegionCall> Note(FederationCommand command)
+    private static IEnumerable<RegionCall> Note(FederatedTopic topic, FederationCommand.OfMove command)
     {
-        var note = new Execute(command);
+        var note = new Execute(command.About(topic));
         yield return note;
         if (note.Result.Message is { } refusal)
         {

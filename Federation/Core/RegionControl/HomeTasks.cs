@@ -243,7 +243,8 @@ public sealed class HomeTasks
         if (task.Step == HomeStep.Promoted && topic.Move is { IsFailover: true }
             && alter.Result.Skipped.Where(static skipped => skipped.Aborted is not null).Select(static skipped => skipped with { Records = 0 }).ToList() is { Count: > 0 } aborted)
         {
-            yield return new Execute(new FederationCommand.NoteSkipped(topic.Tenant.Name, topic.Name, task.FencingEpoch, aborted));
+            yield return new Execute(
+                new FederationCommand.NoteSkipped(topic.Tenant.Name, topic.Name, task.FencingEpoch, aborted).About(topic));
         }
     }
 

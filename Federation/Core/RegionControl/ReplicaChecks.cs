@@ -225,7 +225,8 @@ public sealed class ReplicaChecks
             var ends = replicas.GetValueOrDefault(fork.IdOf(topic))?.Ends ?? [];
             if (!ForkRules.MissingOf(fork, ends).SequenceEqual(fork.Missing))
             {
-                yield return new Execute(new FederationCommand.NoteForkEnds(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), ends));
+                yield return new Execute(
+                    new FederationCommand.NoteForkEnds(topic.Tenant.Name, topic.Name, ForkRules.KeyOf(topic, fork), ends).About(topic));
             }
         }
     }

@@ -44,7 +44,8 @@ public static class SkippedRecordsCount
         yield return ask;
         if (SkippedRules.AreNew(topic.LastMove!, ask.Result.Skipped))
         {
-            yield return new Execute(new FederationCommand.NoteSkipped(topic.Tenant.Name, topic.Name, topic.LastMove!.FencingEpoch, ask.Result.Skipped));
+            var note = new FederationCommand.NoteSkipped(topic.Tenant.Name, topic.Name, topic.LastMove!.FencingEpoch, ask.Result.Skipped);
+            yield return new Execute(note.About(topic));
         }
     }
 }

@@ -63,7 +63,7 @@ internal sealed class TransactionDrain(RegionMachine machine)
     private static string NameOf(OpenTransaction transaction) => QualifiedName.Parse(transaction.Id).Name;
 
     private static Execute Record(FederatedTopic topic, string? id) =>
-        new(new FederationCommand.AwaitTransaction(topic.Tenant.Name, topic.Name, topic.FencingEpoch, topic.Move!.Round, id));
+        new(new FederationCommand.AwaitTransaction(topic.Tenant.Name, topic.Name, topic.FencingEpoch, topic.Move!.Round, id).About(topic));
 
     /// <summary>During an upgrade, the ledger refuses this. The move waits all the same.</summary>
     private static IEnumerable<RegionCall> Announce(FederatedTopic topic, OpenTransaction transaction) =>
@@ -82,7 +82,8 @@ internal sealed class TransactionDrain(RegionMachine machine)
 
         var reason = $"the transaction of {NameOf(open[0])} stays open{(open.Count > 1 ? $", with {open.Count - 1} more" : "")}. "
             + "A longer --max-pause waits for it, and --abort-transactions aborts it";
-        return [new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, UnitOf(topic).Name) { Reason = reason })];
+        var unit = machine.Image.BundleOf(topic) is { } bundle ? machine.Image.LogOf(bundle) : topic;
+        return [new Execute(new FederationCommand.CancelMove(topic.Tenant.Name, unit.Name) { Reason = reason }.About(unit))];
     }
 
     /// <summary>Waits for a recent reading that began after a time.</summary>

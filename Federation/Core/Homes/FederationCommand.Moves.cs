@@ -48,6 +48,10 @@ public abstract partial record FederationCommand
 
         /// <summary>For the commit log of a bundle: what is known about the other members, by their names.</summary>
         public IReadOnlyDictionary<string, FailoverEvidence>? MembersAtRisk { get; init; }
+
+        /// <summary>The fencing epoch of the last move that had ended when the evidence was collected, or 0; null if unknown.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public long? SeenLastMove { get; init; }
     }
 
     /// <summary>The home's cluster refuses writes, and has committed all earlier ones. In a planned move this is the old home, after a failover the new one.</summary>

@@ -50,6 +50,7 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return Refuse(FederationError.NotFound, $"topic {move.Name} was deleted, and another one has its name");
         }
 
+        command = command is FederationCommand.FailOverTopic failover ? MoveRules.WithoutOldEvidence(Image, failover) : command;
         var members = new MemberRules(Image, one => DecideOnce(one, now));
         var decision = Events.EventRules.WithEvents(Image, Quotas.PartitionQuota.Check(Image, members.Decide(command)), now);
 

@@ -55,6 +55,23 @@ internal static class MoveRules
                 _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
             };
 
+    /// <summary>
+    /// If another failover has ended since the evidence was collected, the links' offsets may be those of an earlier home's records. The
+    /// present home never had these, so its loss report would stay open although it returns with all that it had.
+    /// </summary>
+    public static FederationCommand.FailOverTopic WithoutOldEvidence(FederationImage image, FederationCommand.FailOverTopic failover)
+    {
+        static FailoverEvidence Unheard(FailoverEvidence old) => new([], SilentMs: -1) { Gateways = old.Gateways };
+
+        var isOld = image.Topics.TryGetValue(QualifiedName.Of(failover.Tenant, failover.Name), out var topic)
+            && failover.SeenLastMove < Math.Min(topic.LastFailover, topic.LastMove?.FencingEpoch ?? 0);
+        return !isOld ? failover : failover with
+        {
+            AtRisk = failover.AtRisk is null ? null : Unheard(failover.AtRisk),
+            MembersAtRisk = failover.MembersAtRisk?.ToDictionary(static member => member.Key, static member => Unheard(member.Value)),
+        };
+    }
+
     /// <summary>The ledger after a record about a topic's home.</summary>
     public static FederationImage Apply(FederationImage image, FederationRecord.OfMove record) =>
         image.Topics.TryGetValue(QualifiedName.Of(record.Tenant, record.Name), out var topic)

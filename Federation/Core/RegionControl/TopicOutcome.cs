@@ -68,6 +68,7 @@ public sealed class TopicOutcome(FederatedTopic topic, string to)
         return new(present.Tenant.Name, present.Name, present.Home.Name, To, EvidenceOf(present))
         {
             SeenTopicId = present.HomeId,
+            SeenLastMove = present.LastMove?.FencingEpoch ?? 0,
             MembersAtRisk = present.IsCommitLog ? image.LedBy(present).Skip(1).ToDictionary(static member => member.Name, EvidenceOf) : null,
         };
     }

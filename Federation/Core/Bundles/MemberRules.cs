@@ -51,6 +51,8 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
                 Refuse(FederationError.Conflict, $"{name} is the commit log of bundle {bundle.Name}: `fed bundle delete {bundle.Arguments}` deletes both"),
             FederationCommand.NoteBundleStep step => Step(bundle, step),
 
+            FederationCommand.NoteFenced raised when topic.StartsBefore(raised.Ends) => decideAlone(command),
+
             // The new home reports these steps for all members at once.
             FederationCommand.NoteDrained => Unchanged(topic),
             FederationCommand.NoteFenced or FederationCommand.NotePromoted when topic.IsPromoting => Unchanged(topic),

@@ -140,6 +140,8 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         var transactions = tail.Since(checkpoint.ReplayFrom).Where(static record => !record.IsCheckpoint).ToList();
         var describe = new BundleCall.DescribeRanges([.. members.Skip(1).Select(static member => member.Topic)]);
         yield return describe;
+        var epochs = describe.Result.Epochs.ToLookup(static epoch => (epoch.TopicId, epoch.Index));
+        yield return new All(members.Select(member => Gathering.RaiseStart(member.Topic, StartOf(member, epochs))), PartitionsAtOnce);
         var committed = new CommittedRanges(transactions);
         var open = describe.Result.Open.Where(found => committed.Contains((found.TopicId, found.Index), found.ProducerId, found.First, found.End) && Bug != CutBug.OpenNotCommitted);
         yield return new All(open.GroupBy(static found => (found.TopicId, found.Index)).Select(same => AppendMarkers([.. same], describe.Result)), PartitionsAtOnce);
@@ -149,6 +151,13 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
             yield return new BundleCall.ReplaceOffsets(last.ConvertAll(static offset => (offset, -1L)));
         }
     }
+
+    /// <summary>A member's end offsets without the markers that an earlier attempt has appended.</summary>
+    private static List<long> StartOf(MemberState member, ILookup<(Guid, int), DescribeRangesResponse.PartitionEpoch> epochs) =>
+    [
+        .. member.Ends.Select((end, index) => epochs[(member.Topic.HomeId!.Value, index)]
+            .FirstOrDefault(epoch => epoch.LeaderEpoch >= HomeEpochs.FirstLeaderEpochOf(member.Topic.FencingEpoch))?.StartOffset ?? end),
+    ];
 
     /// <param name="tail">Was read back to its last checkpoint.</param>
     private static LoggedOffsets LastOffsets(RegionMachine machine, FederatedBundle bundle, CommitLogTail tail)

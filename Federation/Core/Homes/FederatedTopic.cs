@@ -126,6 +126,12 @@ public sealed record FederatedTopic(
     /// <summary>After a failover, the new home must report its start offsets before it accepts writes. Later it could not tell its own records from replicated ones.</summary>
     internal bool IsStartUnknown => Move is { IsFailover: true, Phase: MovePhase.Promoting, FencedEnds.IsEmpty: true };
 
+    /// <summary>Whether the new home of a failover, which still refuses writes, has more records than it has reported.</summary>
+    internal bool StartsBefore(IReadOnlyList<long> ends) =>
+        Move is { IsFailover: true, Phase: MovePhase.Promoting, FencedEnds: { IsEmpty: false } start }
+        && ends.Where((end, i) => end > start.ElementAtOrDefault(i)).Any()
+        && !start.Where((offset, i) => ends.ElementAtOrDefault(i) < offset).Any();
+
     /// <summary>What a region has to remove from its replica; null for nothing.</summary>
     public ReplicaCut? CutOf(RegionId region) => Cuts.FirstOrDefault(cut => cut.Region == region);
 

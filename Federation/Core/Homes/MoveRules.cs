@@ -95,7 +95,7 @@ internal static class MoveRules
             topic with { Move = move with { Phase = MovePhase.Draining, FencedEnds = [.. fenced.Ends] } },
 
         // The new home may lack the newest partitions. It writes them from offset 0 on.
-        FederationRecord.HomeFenced fenced when topic.IsStartUnknown => topic with
+        FederationRecord.HomeFenced fenced when topic.IsStartUnknown || topic.StartsBefore(fenced.Ends) => topic with
         {
             Move = topic.Move! with { FencedEnds = [.. fenced.Ends, .. Enumerable.Repeat(0L, Math.Max(0, topic.Partitions - fenced.Ends.Count))] },
         },
@@ -324,11 +324,13 @@ internal static class MoveRules
     /// A failover and the next planned move have the same fencing epoch. So a late report about the failover must not count for the move: the home has accepted writes since.
     /// </summary>
     private static Decision<FederationRecord, FederationReply> Fenced(FederatedTopic topic, FederationCommand.NoteFenced fenced) =>
-        (topic.Move is not { Phase: MovePhase.Fencing } || fenced.IsFailover) && !topic.IsStartUnknown ? Unchanged(topic)
+        (topic.Move is not { Phase: MovePhase.Fencing } || fenced.IsFailover) && !topic.IsStartUnknown
+            && !(fenced.IsFailover && topic.StartsBefore(fenced.Ends)) ? Unchanged(topic)
         : fenced.FencingEpoch != topic.FencingEpoch || fenced.Round != topic.Move!.Round ? Unchanged(topic)
 
         // After a failover, the new home may lack the newest partitions. Its cluster adds them when it accepts writes.
-        : fenced.Ends.Count < topic.Partitions && !topic.IsStartUnknown ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")
+        : fenced.Ends.Count < topic.Partitions && !topic.IsPromoting
+            ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")
         : Decided(topic, new FederationRecord.HomeFenced(topic.Tenant.Name, topic.Name, fenced.Ends));
 
     private static Decision<FederationRecord, FederationReply> Drained(FederatedTopic topic, FederationCommand.NoteDrained drained) =>

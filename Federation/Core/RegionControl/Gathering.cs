@@ -105,6 +105,20 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
         yield return new All(Enumerable.Range(0, partitions).Select(partition => Fill(partition, ends.ElementAtOrDefault(partition), sources)), PartitionsAtOnce);
     }
 
+    /// <summary>
+    /// Before the new home accepts writes: reports the records that it has got after the ledger noted its start. A process that has missed
+    /// that note gathers again, and other mirrors may answer then. Loss reports would count these records as lost.
+    /// </summary>
+    /// <param name="ends">Where the records of earlier homes end in the region's replica.</param>
+    public static IEnumerable<RegionCall> RaiseStart(FederatedTopic topic, IReadOnlyList<long> ends)
+    {
+        if (topic.StartsBefore(ends))
+        {
+            var note = new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, topic.FencingEpoch, ends) { IsFailover = true };
+            yield return new Execute(note.About(topic));
+        }
+    }
+
     /// <summary>The first batches, as far as they end at an offset or before it, and the offset after them; -1 if there are none.</summary>
     private static (ReadOnlyMemory<byte> Records, long Next) UpTo(byte[] records, long end)
     {

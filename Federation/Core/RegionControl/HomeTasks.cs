@@ -166,6 +166,11 @@ public sealed class HomeTasks
                 yield return new Fail(restore.Cause);
             }
 
+            if (own.Result is [{ Source: not null } fenced] && fenced.FencingEpoch == topic.FencingEpoch)
+            {
+                yield return All.One(Gathering.RaiseStart(topic, fenced.Ends));
+            }
+
             if (task.Step == HomeStep.Fenced && own.Result is [{ Source: null, Ends: [var end] }])
             {
                 yield return end < 0 ? Refused("the commit log has no leader") : All.One(CutSteps.RecordOffsets(_machine, topic, end));

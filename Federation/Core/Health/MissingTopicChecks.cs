@@ -66,5 +66,9 @@ public static class MissingTopicChecks
     /// <summary>Unlike a deletion, this is refused while a mirror has the topic. It also works for one region's part of an active-active topic.</summary>
     private static string HowToBeginAgain(FederatedTopic topic) => topic.IsSchemaLog ? ""
         : $" If the mirrors have lost it too, and no disk with it will return, create an empty topic {topic.ClusterName} with {Phrases.Count(topic.Partitions, "partition")} at a broker "
-            + $"of {topic.Home}, and take it over with `fed topic create {Phrases.Arguments(topic)} --adopt` and the --home, --mirror and --failover that it had.";
+            + $"of {topic.Home}{NeededSettings(topic)}, and take it over with `fed topic create {Phrases.Arguments(topic)} --adopt` "
+            + "and the --home, --mirror and --failover that it had.";
+
+    private static string NeededSettings(FederatedTopic topic) => !topic.IsCommitLog ? ""
+        : $" with the settings {string.Join(", ", Bundles.FederatedBundle.LogConfigs().Select(static one => $"{one.Key}={one.Value}"))}";
 }

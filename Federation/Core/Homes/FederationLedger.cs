@@ -311,7 +311,9 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             return $"tenant {create.Tenant} was deleted";
         }
 
-        if (WhyIllegalTopic(create.Tenant, create.Name) is { } why)
+        // A bundle's commit log has a reserved name, and can be lost like any topic.
+        var known = image.Topics.GetValueOrDefault(QualifiedName.Of(create.Tenant, create.Name));
+        if ((create.Replaces is null || create.Replaces != known?.HomeId) && WhyIllegalTopic(create.Tenant, create.Name) is { } why)
         {
             return why;
         }
@@ -324,6 +326,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
         if (create.Name == FederatedTopic.SchemaLogName && create.Partitions != 1)
         {
             return $"{create.Name} is the log of the schema registry, which needs exactly one partition";
+        }
+
+        if (FederatedBundle.IsLog(create.Name) && create.Partitions != 1)
+        {
+            return $"{create.Name} is the commit log of a bundle, which needs exactly one partition";
         }
 
         if (create.Configs.FirstOrDefault(config => config.Value is null) is { Key: { } unset })

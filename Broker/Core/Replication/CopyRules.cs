@@ -77,7 +77,8 @@ public static class CopyRules
     /// <param name="stored">The log's first batch that ends after the copied one begins.</param>
     /// <param name="isCompacted">Whether the topic is compacted, so that the log may lack the whole batch.</param>
     public static bool DifferByCompaction(RecordBatchHeader copied, RecordBatchHeader stored, bool isCompacted) =>
-        IsCompactionOf(copied, stored) || IsCompactionOf(stored, copied) || (isCompacted && stored.BaseOffset >= copied.NextOffset);
+        IsCompactionOf(copied, stored) || IsCompactionOf(stored, copied)
+        || (isCompacted && stored.BaseOffset >= copied.NextOffset && stored.PartitionLeaderEpoch >= copied.PartitionLeaderEpoch);
 
     /// <summary>
     /// Whether log compaction turned one batch into the other: both have the same offsets, epoch and producer, and records are missing or a delete horizon is

@@ -191,8 +191,12 @@ public sealed partial class MirrorMachine
 
         Observe(partition, push.CommittedEnd, push.LogStart, push.SourceMs, outbox);
         var range = push.Payload.Range;
-        switch (range.IsMalformed ? PushVerdict.Malformed : partition.Judge(push))
+        switch (range.IsMalformed ? PushVerdict.Malformed : partition.Judge(push, LooksBack(partition)))
         {
+            case PushVerdict.LookBack:
+                Drop(push.Payload, now, outbox);
+                outbox.Add(new MirrorEffect.SendResume(push.Handle, [new(partition.Index, partition.AskedFrom, ++partition.Session)]));
+                break;
             case PushVerdict.Append:
                 partition.Waiting.Enqueue(push.Payload);
                 StartAppend(partition, outbox);
@@ -210,6 +214,10 @@ public sealed partial class MirrorMachine
                 break;
         }
     }
+
+    // Rebuilt batches can be compared only at the mirror's end.
+    private bool LooksBack(MirroredPartition partition) => partition is { IsTailCompared: false, Topic.Target: var topic }
+        && topic.HasEqualBytes(region) && RegionControl.ForkSearch.IsCompacted(topic);
 
     // An append without records shows whether a mirror has lost records, or a client has written to one on Apache Kafka.
     private void CheckMirrors(Now now, Outbox<MirrorEffect> outbox)

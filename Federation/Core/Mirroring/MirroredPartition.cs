@@ -14,6 +14,9 @@ internal enum PushVerdict
     /// <summary>Something between the copy's end and them is missing: ask again from the end.</summary>
     Gap,
 
+    /// <summary>Compaction has removed the batch to compare: ask again from <see cref="MirroredPartition.AskedFrom"/>.</summary>
+    LookBack,
+
     /// <summary>The pushed bytes are not record batches.</summary>
     Malformed,
 }
@@ -34,6 +37,8 @@ internal enum CopyPhase
 /// <summary>One partition of a copy, as its <see cref="MirrorMachine"/> knows it. At most one append is under way; what comes meanwhile waits and goes together.</summary>
 internal sealed class MirroredPartition(MirroredTopic topic, int index)
 {
+    private const int LookBackFactor = 8;
+
     private readonly LagMarks _marks = new();
 
     public MirroredTopic Topic => topic;
@@ -72,6 +77,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>The copy's last batch has been compared with the source's, or there is none.</summary>
     public bool IsTailCompared { get; private set; }
 
+    /// <summary>Where the pushes of this session begin.</summary>
+    public long AskedFrom { get; private set; } = -1;
+
     /// <summary>The mirror had records when it was opened, and no batch was appended since.</summary>
     public bool IsFirstAppendDue { get; set; }
 
@@ -109,6 +117,9 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     private long _backlogEnd = -1;
     private long _newestTimestamp = -1;
 
+    // The end of the earlier batches that were accepted for a comparison.
+    private long _comparedTo;
+
     /// <summary>
     /// The copy's log start lags behind the source's, and nothing is on its way that would bring it along. Beyond the mirror's end only if the source's
     /// log is empty. Otherwise its first batch says where the mirror begins again, because a log start may lie within a batch.
@@ -136,13 +147,31 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
         _isFirstObservation = true;
         Phase = CopyPhase.Following;
         _marks.Reached(logEnd);
-        return IsTailCompared ? logEnd : logEnd - 1;
+        return AskedFrom = _comparedTo = IsTailCompared ? logEnd : logEnd - 1;
     }
 
     /// <summary>Decides about pushed batches, and takes them into account when they are to be appended.</summary>
-    public PushVerdict Judge(MirrorInput.BatchesPushed push)
+    /// <param name="looksBack">Whether earlier batches are compared if the source lacks the copy's last one.</param>
+    public PushVerdict Judge(MirrorInput.BatchesPushed push, bool looksBack)
     {
         var range = push.Payload.Range;
+        if (looksBack && !IsTailCompared)
+        {
+            // A home with an old disk may have written other records at these offsets. Compaction keeps the first of them.
+            var start = Math.Max(CopyStart, push.LogStart);
+            if (range.BaseOffset >= Expected && _comparedTo == AskedFrom && AskedFrom > start)
+            {
+                AskedFrom = _comparedTo = Math.Max(start, Expected - (LookBackFactor * (Expected - AskedFrom)));
+                return PushVerdict.LookBack;
+            }
+
+            if (range.NextOffset < Expected && range.NextOffset > _comparedTo)
+            {
+                _comparedTo = range.NextOffset;
+                return PushVerdict.Append;
+            }
+        }
+
         if (range.BaseOffset > Expected)
         {
             // If the source read from the expected offset or from its log start, compaction or retention removed the missing records there: no gap.

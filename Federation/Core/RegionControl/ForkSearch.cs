@@ -19,13 +19,16 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     // Compaction has removed the batches of this range from one of the logs, so the next batch that both have decides about them.
     private (long From, long To)? _gap;
 
+    // The same from here up to the expected offset. No later batch can decide about them, so the earlier ones do.
+    private long? _lastGap;
+
     /// <summary>The logs differ from this offset on at the latest. It is the result once <see cref="Next"/> is null.</summary>
     public long DiffersFrom { get; private set; } = end;
 
     /// <summary>The offset whose batches are to be compared next; null when the search has ended.</summary>
     public long? Next => _equalTo >= DiffersFrom ? null
         : _gap is { } gap ? gap.To
-        : _equalTo < _expected && DiffersFrom >= _expected ? _expected - 1
+        : _equalTo < _expected && DiffersFrom >= _expected ? (_equalTo + ((_lastGap - _equalTo) / 2)) ?? (_expected - 1)
         : _equalTo == _expected ? _expected
         : _equalTo + ((DiffersFrom - _equalTo) / 2);
 
@@ -38,6 +41,15 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     /// <param name="own">At least the batch with the offset. If it was deleted: no batches, and the offset at which the log starts.</param>
     /// <param name="home">The same for the home's log. No batches if it ends before.</param>
     public void Take((byte[] Records, long From) own, (byte[] Records, long From) home)
+    {
+        Compare(own, home);
+        if (_equalTo >= _lastGap && DiffersFrom >= _expected)
+        {
+            (_equalTo, _lastGap) = (Math.Max(_equalTo, _expected), null);
+        }
+    }
+
+    private void Compare((byte[] Records, long From) own, (byte[] Records, long From) home)
     {
         var (next, theirs) = (Next!.Value, FirstOf(home.Records));
         var from = _gap?.From ?? next;
@@ -90,13 +102,17 @@ public sealed class ForkSearch(long expected, long end, bool isCompacted)
     /// <summary>One log has no batch from <paramref name="next"/> up to <paramref name="to"/>. It may have had other records there, if its home has had an old disk.</summary>
     private void PassGap(long from, long next, long to)
     {
-        if (to < Math.Min(_expected, DiffersFrom))
+        if (to < Math.Min(_lastGap ?? _expected, DiffersFrom))
         {
             _gap = (from, to);
         }
         else if (DiffersFrom < _expected)
         {
             DiffersFrom = Math.Max(_equalTo, from);
+        }
+        else if (next < _expected)
+        {
+            _lastGap = from;
         }
         else
         {

@@ -151,8 +151,10 @@ public static class RepairRules
             return $"the cluster of {topic.Home} had an older state of the topic than the control ledger";
         }
 
-        // The new epoch of a cancelled move would hide that the bundle has left and returned since the backup.
-        if (topic is { IsCommitLog: true, Move.IsCancelled: true } && own.FencingEpoch <= topic.ReservedEpoch && topic.FencingEpoch > topic.ReservedEpoch)
+        // The new epoch of a cancelled move would hide that the bundle has left and returned since the backup. The cluster's epoch
+        // does not tell: a repair that the ledger has forgotten may have left out as many epochs as the restore.
+        if (topic is { IsCommitLog: true, Move.IsCancelled: true, ReservedEpoch: > 0 }
+            && topic.HomeSince <= topic.ReservedEpoch && topic.FencingEpoch > topic.ReservedEpoch)
         {
             return "the control ledger was restored from a backup, and may not have known all moves";
         }

@@ -153,6 +153,11 @@ public sealed class HomeSimulationTests(ITestOutputHelper output)
                 return $"{e.Message}\n{Replay(seed, test)}\n\n{run.Describe()}\n{e}";
             }
 
+            if (count == 1)
+            {
+                output.WriteLine(run.Describe());
+            }
+
             lock (gate)
             {
                 foreach (var topic in run.AllTopics)

@@ -156,6 +156,40 @@ public sealed class BundleRulesTests
     }
 
     [Fact]
+    public void A_cancelled_move_of_an_old_ledger_becomes_a_failover_although_the_cluster_has_its_epoch()
+    {
+        _ledger.Do(new MoveTopic("acme", Log, "us"));
+        _ledger.Return(RepairRules.AfterRestore(Image));
+        _ledger.Do(new CancelMove("acme", Log));
+        var log = Members[0];
+        Assert.IsType<RestoreHome>(RepairRules.RepairOf(log, Eu, new(log.HomeId!.Value, null, log.FencingEpoch, [7]), []));
+    }
+
+    [Fact]
+    public void A_commit_log_is_replaced_only_if_all_regions_have_lost_it()
+    {
+        var create = new CreateTopic("acme", Log, 1, "eu", ["us"], NoConfigs);
+        Refuses(RepairRules.Adoption(create, Members[0], [false, true]), "reserved", FederationError.Invalid);
+        var adoption = RepairRules.Adoption(create, Members[0], [false, false]);
+        Refuses(adoption with { Partitions = 2 }, "exactly one partition", FederationError.Invalid);
+        Refuses(adoption with { Mirrors = [] }, "--home eu --mirror us", FederationError.Invalid);
+        _ledger.Do(adoption);
+        Assert.Equal((3, null), (Members.Count, Members[0].HomeId));
+    }
+
+    [Fact]
+    public void A_member_can_raise_its_start_until_the_failover_ends()
+    {
+        _ledger.Do(new FailOverTopic("acme", Log, "eu", "us", new([], 0)));
+        _ledger.Do(Step(HomeStep.Fenced));
+        _ledger.Do(new NoteFenced("acme", "orders", 2, [9]) { IsFailover = true });
+        Ignores(new NoteFenced("acme", "orders", 2, [8]) { IsFailover = true });
+        _ledger.Do(Step(HomeStep.Promoted));
+        Ignores(new NoteFenced("acme", "orders", 2, [10]) { IsFailover = true });
+        Assert.Equal(9, Members[2].HomeStart[0]);
+    }
+
+    [Fact]
     public void A_process_that_has_missed_the_end_of_a_failover_does_not_begin_another_one()
     {
         _ledger.Do(new FailOverTopic("acme", Log, "eu", "us", new([], 0)));

@@ -57,6 +57,13 @@ public sealed class ForkPointTests
     public async Task A_compacted_batch_counts_as_equal_only_if_a_later_one_is(int removed) =>
         Assert.Equal(8, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches: 4, 0, removed), End, isCompacted: true));
 
+    [Theory]
+    [InlineData(4, 8)]
+    [InlineData(7, 14)]
+    [InlineData(10, 18)]
+    public async Task Earlier_batches_decide_if_the_home_has_compacted_the_last_one(int equalBatches, long found) =>
+        Assert.Equal(found, await ForkPoint.FindAsync(Log(10, 0), Log(equalBatches, 0, removed: 8), end: 18, isCompacted: true));
+
     /// <summary>The replica has compacted its batch at offset 2. The home has one there whose leader epoch is above that of the replica's next batch.</summary>
     [Fact]
     public async Task Leader_epochs_show_that_a_compacted_batch_was_another_one()

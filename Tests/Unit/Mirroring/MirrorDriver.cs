@@ -29,6 +29,7 @@ internal sealed class MirrorDriver
     public List<MirrorEffect> Effects { get; } = [];
 
     public FederationImage Image { get; private set; } = FederationImage.Empty;
+    public ImmutableSortedDictionary<string, string> Configs { get; set; } = ImmutableSortedDictionary<string, string>.Empty;
     public int Stream { get; private set; }
     public uint Handle { get; private set; }
     public uint Session { get; private set; }
@@ -81,7 +82,7 @@ internal sealed class MirrorDriver
     public MirrorDriver Declare(int partitions = 1, long epoch = 1, string home = "eu", string mirror = "us")
     {
         var topic = new FederatedTopic(
-            new TenantId("demo"), "orders", partitions, new(home), [new RegionId(mirror)], epoch, ImmutableSortedDictionary<string, string>.Empty);
+            new TenantId("demo"), "orders", partitions, new(home), [new RegionId(mirror)], epoch, Configs);
         Image = Image with { Version = Image.Version + 1, Topics = Image.Topics.SetItem(topic.ClusterName, topic) };
         return Step(new MirrorInput.ImageChanged(Image));
     }

@@ -1,3 +1,4 @@
+using Broker.Core.Replication;
 using Federation.Core.Mirroring;
 using Protocol.Wire;
 
@@ -26,6 +27,32 @@ public class MirrorResumeTests
         Assert.Single(_mirror.Push(5, 7, from: 6).Effects.OfType<MirrorEffect.Append>());
         Assert.DoesNotContain(_mirror.Effects, e => e is MirrorEffect.Log);
         Assert.Null(_mirror.Status().Error);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Earlier_batches_are_compared_if_the_source_has_compacted_the_last_one(bool hasEarlierBatch)
+    {
+        _mirror.Configs = _mirror.Configs.Add("cleanup.policy", "compact");
+        _mirror.Follow(copyEnd: 20).Push(22, 24, from: 19).Push(22, 24, from: 12);
+        Assert.Empty(_mirror.Effects.OfType<MirrorEffect.Append>());
+        Assert.Equal([19, 12, 0], _mirror.Take<MirrorEffect.SendResume>().Select(static resume => resume.Positions[0].Offset));
+        if (hasEarlierBatch)
+        {
+            Assert.Single(_mirror.Push(5, 7, from: 0, end: 24).Appended(20).Take<MirrorEffect.Append>());
+        }
+
+        Assert.Single(_mirror.Push(22, 24, from: hasEarlierBatch ? 7 : 0).Take<MirrorEffect.Append>());
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_mirror_cannot_have_compacted_a_batch_with_a_higher_epoch_than_its_next_one(int epoch, bool isExplained)
+    {
+        var (copied, stored) = (MirrorDriver.Payload(5, 7, leaderEpoch: epoch), MirrorDriver.Payload(9, 11, leaderEpoch: 1));
+        Assert.Equal(isExplained, CopyRules.DifferByCompaction(new(copied.Bytes.Span), new(stored.Bytes.Span), isCompacted: true));
     }
 
     /// <summary>The topic is asked for again before the failed partition's turn comes, and its other partition goes on.</summary>

@@ -48,7 +48,8 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
             // The topic's metadata arrives before the partition's leader epoch. A marker must not have the epoch of the old home, whose log differs here.
             var leaderEpoch = Replication.AssignedEpoch;
             var fenced = (short)Math.Min(producer.Epoch + 1, short.MaxValue);
-            var marker = new MarkerWrite(producer.ProducerId, fenced, IsCommit: !image.AbortsAfterFailover, producer.CoordinatorEpoch, TransactionVersion: 1);
+            var commits = !image.AbortsAfterFailover && failoverEpoch != ContinuedInEpoch;
+            var marker = new MarkerWrite(producer.ProducerId, fenced, commits, producer.CoordinatorEpoch, TransactionVersion: 1);
             var error = leaderEpoch < failoverEpoch ? ErrorCode.NotLeaderOrFollower : Partition.Appender.StoreMarker(marker, waiter: null, tag: 0, leaderEpoch).Error;
             if (error != ErrorCode.None)
             {

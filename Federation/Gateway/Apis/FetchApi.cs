@@ -30,7 +30,10 @@ internal sealed class FetchApi : LeaderApi<FetchRequest, FetchResponse, Topic, T
         // With a rack, the broker could send the client to a follower (KIP-392). The client would look for it at the same virtual broker.
         request.RackId = "";
         r.ToCluster(request);
-        return r.Cluster.Routes.IsSingle && request is { SessionId: 0, SessionEpoch: -1 } ? ServeWholeAsync(r, request) : GatherAsync(r, request);
+
+        // Any broker refuses an unknown isolation level, with an error for each partition.
+        var isWhole = r.Cluster.Routes.IsSingle || request.IsolationLevel is not (0 or 1);
+        return isWhole && request is { SessionId: 0, SessionEpoch: -1 } ? ServeWholeAsync(r, request) : GatherAsync(r, request);
     }
 
     protected override bool Knows(GatewayRequest r, FetchRequest request) => base.Knows(r, request) && (ClientFetches.IsFull(request) || WithoutLeaders(r) is []);

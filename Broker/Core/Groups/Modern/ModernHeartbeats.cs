@@ -114,7 +114,7 @@ internal sealed class ModernHeartbeats(GroupTable table, ModernGroups groups, Gr
 
         var before = present?.Current.Assigned;
         var isSame = before is not null && (ReferenceEquals(before, after.Assigned) || HasExactly(after, [.. before.Keys]));
-        session.HasConfirmed &= isSame;
+        session.HasConfirmed &= isSame || present is null;
 
         // Any response may be lost. A consumer confirms an assignment by naming its partitions, a member of a share group with its epoch.
         var isShare = beat.Type == GroupType.Share;

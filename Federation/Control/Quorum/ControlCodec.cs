@@ -49,7 +49,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
         FederationRecord.BundleSet => Bundles,
-        FederationRecord.TransactionAwaited => Guarantees,
+        FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
         FederationRecord.GroupChanged => Groups,
         FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,

@@ -34,7 +34,12 @@ public abstract partial record FederationRecord
     public sealed record TransactionAwaited(string Tenant, string Name, string? TransactionalId) : OfMove(Tenant, Name);
 
     /// <summary>The old home accepts no more writes; the new home must first replicate up to these end offsets. After a failover: the new home's start offsets.</summary>
-    public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name);
+    public sealed record HomeFenced(string Tenant, string Name, IReadOnlyList<long> Ends) : OfMove(Tenant, Name)
+    {
+        /// <summary>The new home of a failover corrects its earlier report. Older versions would ignore this record.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool RaisesStart { get; init; }
+    }
 
     /// <summary>
     /// The home is now another region, with a higher fencing epoch. The old home becomes a mirror. In a failover, it may also be the same region: see

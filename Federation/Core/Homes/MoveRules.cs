@@ -95,7 +95,7 @@ internal static class MoveRules
             topic with { Move = move with { Phase = MovePhase.Draining, FencedEnds = [.. fenced.Ends] } },
 
         // The new home may lack the newest partitions. It writes them from offset 0 on.
-        FederationRecord.HomeFenced fenced when topic.IsStartUnknown || topic.StartsBefore(fenced.Ends) => topic with
+        FederationRecord.HomeFenced fenced when topic.IsStartUnknown || fenced.RaisesStart => topic with
         {
             Move = topic.Move! with { FencedEnds = [.. fenced.Ends, .. Enumerable.Repeat(0L, Math.Max(0, topic.Partitions - fenced.Ends.Count))] },
         },
@@ -331,7 +331,10 @@ internal static class MoveRules
         // After a failover, the new home may lack the newest partitions. Its cluster adds them when it accepts writes.
         : fenced.Ends.Count < topic.Partitions && !topic.IsPromoting
             ? Refuse(FederationError.Invalid, $"{fenced.Ends.Count} end offsets for {topic.Partitions} partitions of {topic.Name}")
-        : Decided(topic, new FederationRecord.HomeFenced(topic.Tenant.Name, topic.Name, fenced.Ends));
+        : Decided(topic, new FederationRecord.HomeFenced(topic.Tenant.Name, topic.Name, fenced.Ends)
+        {
+            RaisesStart = topic.StartsBefore(fenced.Ends),
+        });
 
     private static Decision<FederationRecord, FederationReply> Drained(FederatedTopic topic, FederationCommand.NoteDrained drained) =>
         topic.Move is { Phase: MovePhase.Draining } move && move.To == drained.Region && drained.FencingEpoch == topic.FencingEpoch

@@ -115,7 +115,9 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
         if (topic.StartsBefore(ends))
         {
             var note = new FederationCommand.NoteFenced(topic.Tenant.Name, topic.Name, topic.FencingEpoch, ends) { IsFailover = true };
-            yield return new Execute(note.About(topic));
+
+            // During an upgrade, the ledger refuses this. Producers must not wait for a report that only errs on the safe side.
+            yield return new Execute(note.About(topic)) { MayFail = true };
         }
     }
 

@@ -121,7 +121,9 @@ internal sealed class ControlClient(Uri address, AuthenticationHeaderValue? cred
         catch (Exception e) when (e is HttpRequestException or SocketException)
         {
             // .NET lets a bare SocketException through when the other side resets a connection just made.
-            throw new CliException($"{address} is unreachable: {HttpFailure.ReasonOf(e)}. Is it running (./fed up)? Another address: --url or FED_URL.", ExitCode.Unreachable);
+            throw new CliException(
+                $"{address} is unreachable: {HttpFailure.ReasonOf(e)}. {HttpFailure.AdviceFor(e)} Another address: --url or FED_URL.",
+                ExitCode.Unreachable);
         }
         catch (TaskCanceledException) when (!cancel.IsCancellationRequested)
         {

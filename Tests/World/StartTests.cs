@@ -94,6 +94,16 @@ public sealed partial class StartTests
     }
 
     [Fact]
+    public async Task A_misspelled_broker_property_is_refused_before_anything_starts()
+    {
+        await using var federation = new FederationProcess(["eu"]);
+        var program = Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll");
+        var ended = await Run.AsyncToEnd("dotnet", [program, "up", "--data", federation.DataFolder, "--set", "num.partition=1"], Run.Limit);
+        Assert.Equal((2, ""), (ended.ExitCode, ended.Output));
+        Assert.Contains("did you mean num.partitions?", ended.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task With_logs_as_JSON_the_addresses_and_the_reason_are_JSON_too()
     {
         await using var federation = new FederationProcess(["eu"]);

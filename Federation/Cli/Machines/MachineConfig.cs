@@ -59,7 +59,7 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         # Health and metrics, without TLS. For Prometheus on another machine, write "*:{{MetricsPort + portOffset}}".
         metrics: "{{_inside}}:{{MetricsPort + portOffset}}"
 
-        # Mutual TLS between the machines of the federation. Changed files are used without a restart.
+        # Mutual TLS between the machines of the federation. A new certificate needs no restart, but a new authority does.
         tls: { certificate: certificate.pem, key: key.pem, authority: authority.pem }
 
         # These machines keep the control ledger. Changes need a majority of them. The list is the same on all machines.

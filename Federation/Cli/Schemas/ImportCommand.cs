@@ -28,6 +28,11 @@ internal static class ImportCommand
 
             var import = new RegistryImport(session.Registry, session.Error, isDryRun);
             Print(session, await import.RunAsync(plan, file, session.Cancel).ConfigureAwait(false));
+            if (file.Settings.Any(static line => line.Mode?.StartsWith("READONLY", StringComparison.Ordinal) == true))
+            {
+                session.Say("the file sets the mode READONLY. To register schemas there, set READWRITE with the registry's PUT /mode");
+            }
+
             return ExitCode.Ok;
         });
     }

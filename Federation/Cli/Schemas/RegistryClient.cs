@@ -131,7 +131,7 @@ internal sealed class RegistryClient : IDisposable
         {
             // .NET lets a bare SocketException through when the other side resets a connection just made.
             throw new CliException(
-                $"the schema registry {Address} is unreachable: {HttpFailure.ReasonOf(e)}. Is it running (./fed up)? "
+                $"the schema registry {Address} is unreachable: {HttpFailure.ReasonOf(e)}. {HttpFailure.AdviceFor(e)} "
                 + $"Another address: --registry or {RegistryAccess.AddressVariable}.",
                 ExitCode.Unreachable);
         }

@@ -53,7 +53,7 @@ public sealed partial class SchemaLogs(
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            reason = "another region did not answer in time";
+            reason = "a cluster or another region did not answer in time";
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {

@@ -36,7 +36,8 @@ internal static class BrokerProperties
         return all;
     }
 
-    private static string? WhyRefused(string name, string value, string? wrongUnit)
+    /// <summary>What is wrong with a property, in words that follow its name; null if nothing is.</summary>
+    public static string? WhyRefused(string name, string value, string? wrongUnit)
     {
         if (BrokerConfigs.Find(name) is not { } property)
         {

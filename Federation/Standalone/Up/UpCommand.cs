@@ -25,7 +25,7 @@ internal static class UpCommand
 
     private static readonly Option<int> Brokers = new("--brokers")
     {
-        Description = "Brokers in each region's cluster: 1, or 3 to survive the loss of any one (default: as in the data folder, or 1)",
+        Description = "Brokers in each region's cluster, up to 9. Three survive the loss of one (default: as in the data folder, or 1)",
         CustomParser = NumberOption.Read,
     };
 
@@ -163,6 +163,7 @@ internal static class UpCommand
             }
 
             (properties[pair[..at]], var why) = SettingUnits.Convert(pair[..at], pair[(at + 1)..]);
+            why ??= BrokerProperties.WhyRefused(pair[..at], properties[pair[..at]], wrongUnit: null);
             if (why is not null)
             {
                 wrong = $"--set {pair[..at]}: {why}";

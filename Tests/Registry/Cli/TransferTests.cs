@@ -85,7 +85,7 @@ public class TransferTests
             }
 
             await using var to = await RegistryHost.StartAsync(storage: left);
-            (await At(to, "import", path)).Ends(0);
+            Assert.Contains("sets the mode READONLY", (await At(to, "import", path)).Ends(0).Error);
             var second = folder.Path("second.jsonl");
             (await At(to, "export", "--out", second)).Ends(0);
             Assert.Equal(whole, await File.ReadAllTextAsync(second));

@@ -173,6 +173,7 @@ public sealed class ControlApiTests
     {
         var reason = new AuthenticationException("The remote certificate is invalid.");
         Assert.Equal("The remote certificate is invalid", HttpFailure.ReasonOf(new HttpRequestException("See inner exception.", reason)));
+        Assert.Contains("FED_AUTHORITY", HttpFailure.AdviceFor(new HttpRequestException("", reason)), StringComparison.Ordinal);
     }
 
     [Fact]

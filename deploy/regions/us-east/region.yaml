@@ -25,7 +25,7 @@ control-nodes:
   ap-south-2: ap-south-2
   ap-south-3: ap-south-3
 
-# Files for mutual TLS between the machines of the federation. `fed cert` creates them. Changed files are used without a restart.
+# Files for mutual TLS between the machines of the federation. `fed cert` creates them. Only a new authority needs a restart.
 tls:
   certificate: /certs/us-east/certificate.pem
   key: /certs/us-east/key.pem

@@ -72,7 +72,7 @@ public sealed partial class RaftMachine
     /// </summary>
     private void RaiseLevel()
     {
-        var mayHaveUnknownObservers = !IsWholeQuorum && _leaderSince + (2 * _settings.FetchTimeout) > _now.Monotonic;
+        var mayHaveUnknownObservers = _leaderSince + (IsWholeQuorum ? _settings.ObserverWait : 2 * _settings.FetchTimeout) > _now.Monotonic;
         if (!_settings.RaisesLevel || WhyNoChange() is not null || mayHaveUnknownObservers)
         {
             return;

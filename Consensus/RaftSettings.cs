@@ -40,6 +40,9 @@ public sealed record RaftSettings
     /// <summary>Raises the feature level as soon as all replicas can read it.</summary>
     public bool RaisesLevel { get; init; } = true;
 
+    /// <summary>How long a voter that <see cref="IsAlone"/> lets observers connect before it raises the feature level.</summary>
+    public TimeSpan ObserverWait { get; init; }
+
     /// <summary>
     /// No other replica can connect to this one. While it is also the only voter, what it has on disk is committed, and no other replica needs its epoch or its vote.
     /// </summary>

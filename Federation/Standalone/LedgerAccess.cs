@@ -37,7 +37,8 @@ internal sealed class LedgerAccess : IAsyncDisposable
 
         if (options.ControlNode is not { } control)
         {
-            var store = ControlStore.Open(folder, options.ControlName, clock, logger, options.HoldsFeatureLevel);
+            var hasFollowers = options.Regions.Any(static region => region.Control?.Peers is not null);
+            var store = ControlStore.Open(folder, options.ControlName, clock, logger, options.HoldsFeatureLevel, hasFollowers);
             try
             {
                 return new(store, FederationSecret.ReadOrCreate(folder));

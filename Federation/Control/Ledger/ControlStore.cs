@@ -20,6 +20,9 @@ public sealed class ControlStore : IControlLedger, IDisposable
     /// <summary>No election depends on these fetches, so they can be rare.</summary>
     internal static readonly RaftSettings Fetches = new() { MaxFetchWait = TimeSpan.FromSeconds(3), RequestTimeout = TimeSpan.FromSeconds(10) };
 
+    // Followers can connect only when this process has started its region.
+    private static readonly TimeSpan FollowerWait = TimeSpan.FromMinutes(1);
+
     private readonly Host _host;
     private readonly string _node;
 
@@ -54,11 +57,12 @@ public sealed class ControlStore : IControlLedger, IDisposable
     /// </summary>
     /// <param name="node">The node's name, if it creates the ledger.</param>
     public static ControlStore Open(string folder, string node, Clock clock, ILogger logger) =>
-        Open(folder, node, clock, logger, holdsLevel: false);
+        Open(folder, node, clock, logger, holdsLevel: false, hasFollowers: false);
 
     /// <inheritdoc cref="Open(string, string, Clock, ILogger)"/>
     /// <param name="holdsLevel">Whether an existing ledger keeps its feature level, so that the previous version can still read it.</param>
-    public static ControlStore Open(string folder, string node, Clock clock, ILogger logger, bool holdsLevel)
+    /// <param name="hasFollowers">Whether other processes may follow the ledger. A new level would lock out the older ones.</param>
+    public static ControlStore Open(string folder, string node, Clock clock, ILogger logger, bool holdsLevel, bool hasFollowers)
     {
         Disk.CreateDirectory(folder);
         var log = Path.Combine(Path.GetFullPath(folder), ControlLog.Name);
@@ -74,7 +78,7 @@ public sealed class ControlStore : IControlLedger, IDisposable
             ledger.Return(StoredCopy.Read(folder) ?? ledger.Image);
         }
 
-        var raft = Fetches with { RaisesLevel = !holdsLevel };
+        var raft = Fetches with { RaisesLevel = !holdsLevel, ObserverWait = hasFollowers ? FollowerWait : default };
 
         // `fed up` may name its regions in another order than before, so the id of the first start counts.
         var id = moved ?? QuorumOptions.IdOf(node);

@@ -24,4 +24,22 @@ public sealed class RaftStartTests
 
         Assert.Equal(isCandidate ? (RaftRole.Candidate, 100) : (RaftRole.Prospective, 1), (machine.Role, machine.Epoch));
     }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void The_only_voter_raises_the_feature_level_no_higher_than_its_observers_can_read(int readable)
+    {
+        var settings = new RaftSettings { IsAlone = true, Level = 2, ObserverWait = TimeSpan.FromSeconds(60) };
+        var stored = new StoredReplica(new VoteState(1, null), new LogPosition(1, 1), new QuorumConfig([Voters[0]], 1), []);
+        var machine = new RaftMachine(settings, Voters[0], stored, seed: 1);
+        void Step(int second, RaftInput input) => machine.Step(input, new(default(Instant) + TimeSpan.FromSeconds(second), 0), new());
+
+        Step(0, new RaftInput.Started(1));
+        Step(50, new RaftInput.DeadlineReached());
+        Step(55, new RaftInput.Received(2, new RaftMessage.FetchRequest(Voters[1].Key, 1, machine.Epoch, 1, 1, 1, readable)));
+        Step(61, new RaftInput.DeadlineReached());
+
+        Assert.Equal(readable, machine.Log.Config.Level);
+    }
 }

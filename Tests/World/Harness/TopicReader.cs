@@ -14,6 +14,7 @@ internal sealed class TopicReader : IAsyncDisposable
     private readonly ConcurrentDictionary<TopicPartition, long> _next = [];
     private readonly ConcurrentQueue<(TopicPartition Partition, long At)> _reads = [];
     private readonly ConcurrentQueue<string> _failures = [];
+    private readonly ConcurrentQueue<string> _resets = [];
     private readonly Task _running;
 
     /// <param name="isDisturbed">
@@ -72,7 +73,7 @@ internal sealed class TopicReader : IAsyncDisposable
     public void Check()
     {
         Assert.Null(_running.Exception);
-        Assert.Empty(_failures);
+        Assert.True(_failures.IsEmpty, string.Join('\n', _failures.Concat(_resets)));
     }
 
     public ValueTask DisposeAsync() => _stop.AbandonAsync(_running);
@@ -83,7 +84,7 @@ internal sealed class TopicReader : IAsyncDisposable
     {
         var client = _isDisturbed ? CheckedLoad.Client(_bootstrap) : new ClientConfig { BootstrapServers = _bootstrap };
         using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false })
-            .SetLogHandler((_, _) => { }).SetErrorHandler((_, error) => OnError(error)).Build();
+            .SetLogHandler((_, line) => OnLog(line)).SetErrorHandler((_, error) => OnError(error)).Build();
         consumer.Assign(_next.Keys.Select(partition => new TopicPartitionOffset(partition, Offset.Beginning)));
         while (!_stop.IsCancellationRequested && _failures.IsEmpty)
         {
@@ -107,6 +108,15 @@ internal sealed class TopicReader : IAsyncDisposable
                 // The region does not serve the partition at present. The consumer asks again.
                 OnError(e.Error);
             }
+        }
+    }
+
+    /// <summary>librdkafka says only in its log why it has changed its position.</summary>
+    private void OnLog(LogMessage line)
+    {
+        if (line.Facility is "OFFSET" or "VALIDATE")
+        {
+            _resets.Enqueue(line.Message);
         }
     }
 

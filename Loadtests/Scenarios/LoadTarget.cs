@@ -60,7 +60,9 @@ public sealed class LoadTarget : IDisposable
             http.Dispose();
             var why = e is HttpRequestException ? HttpFailure.ReasonOf(e) : e.Message.TrimEnd('.');
             throw new LoadException(
-                $"{options.Url} did not return the regions: {why}. {HttpFailure.AdviceFor(e)} Set another address with --url or FED_URL", e);
+                $"{options.Url} did not return the regions: {why}. {HttpFailure.AdviceFor(e)} "
+                    + "Set another address with --url or FED_URL",
+                e);
         }
         catch
         {

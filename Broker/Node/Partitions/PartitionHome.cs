@@ -57,7 +57,8 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
             }
 
             Services.Options.Logger.LogWarning(
-                "{Partition}: the transaction of producer {ProducerId} from offset {Offset} on was open at a failover or a restore, and is {Outcome}",
+                "{Partition}: the transaction of producer {ProducerId} from offset {Offset} on was open at a failover or a restore, "
+                    + "and is {Outcome}",
                 Name,
                 producer.ProducerId,
                 producer.OpenTransactionOffset,

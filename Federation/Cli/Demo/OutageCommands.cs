@@ -29,7 +29,8 @@ internal static class OutageCommands
             var changed = await ChangeAsync(server, name, verb, cancel).ConfigureAwait(false);
 
             var text = changed.Ready ? $"{name} runs." : $"{name} is stopped. `fed demo start {name}` starts it again.";
-            text += other is null ? "" : $"{Environment.NewLine}For that and all other commands, use another region: export FED_URL={other}";
+            text += other is null ? ""
+                : $"{Environment.NewLine}For that and all other commands, use another region: export FED_URL={other}";
             await parsed.InvocationConfiguration.Output.WriteLineAsync(
                 format == Output.Json ? JsonSerializer.Serialize(changed, ControlJson.Default.RegionResource) : text).ConfigureAwait(false);
             return ExitCode.Ok;

@@ -87,7 +87,8 @@ public class ProducerModelTests
 
             var epoch = mine[^1].Batch.Epoch;
             var known = Known(mine);
-            if (known.FirstOrDefault(a => batch.Epoch == epoch && a.Batch.BaseSequence == batch.BaseSequence && a.Batch.LastSequence == batch.LastSequence) is { } duplicate
+            if (known.FirstOrDefault(a => batch.Epoch == epoch && a.Batch.BaseSequence == batch.BaseSequence
+                    && a.Batch.LastSequence == batch.LastSequence) is { } duplicate
                 && (!batch.IsTransactional || IsInOpenTransaction(duplicate, mine)))
             {
                 return (ErrorCode.None, duplicate.Offset);

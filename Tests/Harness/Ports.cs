@@ -11,6 +11,7 @@ internal static class Ports
 {
     private const int First = 12_000;
     private const int End = 32_000;
+    private const int ConnectMillis = 1_000;
 
     /// <summary>
     /// A UDP socket for each given port, with the same number. No test needs UDP, so this reserves the port until this process ends, and the server can still bind it.
@@ -52,6 +53,10 @@ internal static class Ports
                 socket.Bind(new IPEndPoint(IPAddress.Loopback, port));
                 using var listener = new TcpListener(IPAddress.Loopback, port);
                 listener.Start();
+
+                // The containers of a killed test leave rules behind that send the connections of a free port elsewhere.
+                using var client = new TcpClient(AddressFamily.InterNetwork) { SendTimeout = ConnectMillis };
+                client.Connect(IPAddress.Loopback, port);
             }
         }
         catch (SocketException)

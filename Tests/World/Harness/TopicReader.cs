@@ -73,7 +73,7 @@ internal sealed class TopicReader : IAsyncDisposable
     public void Check()
     {
         Assert.Null(_running.Exception);
-        Assert.True(_failures.IsEmpty, string.Join('\n', _failures.Concat(_resets)));
+        Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
     }
 
     public ValueTask DisposeAsync() => _stop.AbandonAsync(_running);
@@ -83,7 +83,8 @@ internal sealed class TopicReader : IAsyncDisposable
     private void Read()
     {
         var client = _isDisturbed ? CheckedLoad.Client(_bootstrap) : new ClientConfig { BootstrapServers = _bootstrap };
-        using var consumer = new ConsumerBuilder<Ignore, Ignore>(new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false })
+        var config = new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false, Debug = _isDisturbed ? "fetch" : null };
+        using var consumer = new ConsumerBuilder<Ignore, Ignore>(config)
             .SetLogHandler((_, line) => OnLog(line)).SetErrorHandler((_, error) => OnError(error)).Build();
         consumer.Assign(_next.Keys.Select(partition => new TopicPartitionOffset(partition, Offset.Beginning)));
         while (!_stop.IsCancellationRequested && _failures.IsEmpty)
@@ -97,7 +98,10 @@ internal sealed class TopicReader : IAsyncDisposable
 
                 if (record.Offset.Value != _next[record.TopicPartition])
                 {
-                    _failures.Enqueue($"{_bootstrap} gave {record.TopicPartitionOffset} where offset {_next[record.TopicPartition]} comes next");
+                    var name = $"{record.Topic} {record.Partition}";
+                    var log = _resets.Where(line => line.Contains(name, StringComparison.Ordinal)).TakeLast(20);
+                    _failures.Enqueue($"{_bootstrap} gave {name} at {record.Offset} (leader epoch {record.LeaderEpoch}), "
+                        + $"where offset {_next[record.TopicPartition]} comes next:\n{string.Join('\n', log)}");
                 }
 
                 _next[record.TopicPartition] = record.Offset.Value + 1;
@@ -114,7 +118,7 @@ internal sealed class TopicReader : IAsyncDisposable
     /// <summary>librdkafka says only in its log why it has changed its position.</summary>
     private void OnLog(LogMessage line)
     {
-        if (line.Facility is "OFFSET" or "VALIDATE")
+        if (line.Facility is "OFFSET" or "VALIDATE" or "OFFSETVALID")
         {
             _resets.Enqueue(line.Message);
         }

@@ -144,6 +144,7 @@ internal static class GroupCommands
         if (group.IsActiveInSeveralRegions)
         {
             yield return $"{group.Name} has members in {string.Join(" and ", group.Regions.Where(r => r.Members > 0).Select(r => r.Region))}: each region keeps its own positions";
+            yield return $"If {group.Name} reads the same mirrored topic in these regions, each of them processes all its records";
         }
 
         foreach (var region in group.Regions)

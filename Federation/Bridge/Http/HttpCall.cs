@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Federation.Bridge.Sessions;
+using Federation.Bridge.Writing;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.WebUtilities;
@@ -128,6 +129,15 @@ internal sealed class HttpCall(HttpContext context, BridgeServices services, str
         return body.CanGetUnflushedBytes && page.Memory?.TryGrow(body.UnflushedBytes) == false
             ? throw new ConnectionAbortedException(Allowance.NoMemory.Message)
             : FlushAsync();
+    }
+
+    /// <summary>Adds the <see cref="KeyWarning"/> if it applies. Call it when the gateway has shown the topic to the caller.</summary>
+    public void WarnAboutKey()
+    {
+        if (KeyWarning.Applies(services.Options, Session.Tenant, Topic, IdempotencyKey))
+        {
+            context.Response.Headers[KeyWarning.Header] = KeyWarning.Text;
+        }
     }
 
     /// <summary>Begins the answer. Flush the writer before <see cref="FlushAsync"/>, and dispose it.</summary>

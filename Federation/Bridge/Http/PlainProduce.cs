@@ -45,6 +45,11 @@ internal static class PlainProduce
 
         // A batch of events may be empty.
         var write = list.Records.Count == 0 ? null : await call.Session.Writers.WriteAsync(call.Topic, list.Records, call.IdempotencyKey, call.Aborted).ConfigureAwait(false);
+        if (write is not null)
+        {
+            call.WarnAboutKey();
+        }
+
         var failure = write?.Failure();
         using (var json = call.Begin(failure))
         {

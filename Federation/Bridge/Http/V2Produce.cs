@@ -65,6 +65,7 @@ internal static class V2Produce
         // Other requests can use its memory while this one waits for the brokers.
         document.Dispose();
         var write = await call.Session.Writers.WriteAsync(call.Topic, list.Records, call.IdempotencyKey, call.Aborted).ConfigureAwait(false);
+        call.WarnAboutKey();
 
         // Clients repeat a request after an error. That would store the other records again and again, while a refused one stays refused.
         var failure = write.Failure() is { } problem && (write.Stored == 0 || problem.IsRetriable || problem.MayBeWritten || problem.HttpStatus is 401 or 403 or Unprocessable) ? problem : null;

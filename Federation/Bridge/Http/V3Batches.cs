@@ -54,6 +54,7 @@ internal static class V3Batches
         if (notes.Count > 0)
         {
             Write.Check(list.Records, call.IdempotencyKey);
+            call.WarnAboutKey();
             var write = await writer.Begin(list.Records, call.IdempotencyKey).Completion.ConfigureAwait(false);
             reports.AddRange(notes.Zip(write.Results));
             failure = write.Results.Select(static result => result.Problem).FirstOrDefault(static problem => problem is { IsRetriable: true } || problem?.Kind == ProblemKind.KeyReused);

@@ -26,6 +26,7 @@ internal sealed class V3Stream(HttpCall call, V3Records records, Sessions.Allowa
         var records = await V3Records.OpenAsync(call).ConfigureAwait(false);
         Write.CheckKey(call.IdempotencyKey);
         await records.WriterAsync(highestPartition: 0).ConfigureAwait(false);
+        call.WarnAboutKey();
         using var whole = RequestBody.IsCompressed(call) ? await RequestBody.ReadAsync(call).ConfigureAwait(false) : null;
         if (whole is null)
         {

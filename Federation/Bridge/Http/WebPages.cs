@@ -18,7 +18,7 @@ internal sealed class WebPages(IReadOnlyList<string> origins, TrustedHosts hosts
         {
             headers.AccessControlAllowOrigin = request.Headers.Origin;
             headers.AccessControlAllowCredentials = "true";
-            headers.AccessControlExposeHeaders = "Retry-After";
+            headers.AccessControlExposeHeaders = $"Retry-After, {Writing.KeyWarning.Header}";
             return null;
         }
 

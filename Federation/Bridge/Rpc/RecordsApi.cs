@@ -32,6 +32,11 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
             memory.Grow((records.Sum(static record => record.SizeBytes) * Allowance.CopiesOfRequest) + objectBytes);
             var write = await session.Writers.WriteAsync(request.Topic, records, GrpcMessages.KeyOf(request), context.CancellationToken).ConfigureAwait(false);
             memory.Count(objectBytes);
+            if (NeedsWarning(session, request))
+            {
+                Warn(context);
+            }
+
             response = write.Failure() is { } failure ? throw new ProblemException(failure) : GrpcMessages.ResponseOf(write, null);
         }).ConfigureAwait(false);
         return response!;
@@ -50,11 +55,19 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
                     var request = requestStream.Current;
                     BodyOf(context).ReleaseMessage();
                     await writes.AddAsync(request.Topic, GrpcMessages.TakeRecords(request),
-                        GrpcMessages.KeyOf(request), note: false, cancel).ConfigureAwait(false);
+                        GrpcMessages.KeyOf(request), note: NeedsWarning(session, request), cancel).ConfigureAwait(false);
                 }
             }
 
-            ValueTask AnswerAsync(bool note, Write? write, Problem? refusal) => new(SendAsync(responseStream, GrpcMessages.ResponseOf(write, refusal ?? write!.Failure()), context));
+            ValueTask AnswerAsync(bool needsWarning, Write? write, Problem? refusal)
+            {
+                if (needsWarning && write is not null)
+                {
+                    Warn(context);
+                }
+
+                return new(SendAsync(responseStream, GrpcMessages.ResponseOf(write, refusal ?? write!.Failure()), context));
+            }
         });
 
     public override Task Read(ReadRequest request, IServerStreamWriter<ReadResponse> responseStream, ServerCallContext context) => ServeAsync(context, async session =>
@@ -94,6 +107,23 @@ internal sealed class RecordsApi(BridgeServices services) : RecordService.Record
         });
 
     private static CountedBody BodyOf(ServerCallContext context) => context.GetHttpContext().Features.GetRequiredFeature<CountedBody>();
+
+    private static bool NeedsWarning(Session session, ProduceRequest request) =>
+        KeyWarning.Applies(session.Services.Options, session.Tenant, request.Topic, GrpcMessages.KeyOf(request));
+
+    /// <summary>A stream may stay open for days, so the warning is a trailer only if it is too late for a header.</summary>
+    private static void Warn(ServerCallContext context)
+    {
+        var response = context.GetHttpContext().Response;
+        if (!response.HasStarted)
+        {
+            response.Headers[KeyWarning.Header] = KeyWarning.Text;
+        }
+        else if (!response.Headers.ContainsKey(KeyWarning.Header) && context.ResponseTrailers.Get(KeyWarning.Header) is null)
+        {
+            context.ResponseTrailers.Add(KeyWarning.Header, KeyWarning.Text);
+        }
+    }
 
     /// <summary>Passes on the acknowledgements of the present request and of all further ones.</summary>
     private static async Task ReceiveAsync(

@@ -21,7 +21,9 @@ public sealed class FederationDoctor(IFederationView ledger, ControlOptions opti
     {
         var health = HealthAsync();
         var regions = await RegionAnswers.AskAsync(options, audience, new MeasureCall.Examine(audience), cancel).ConfigureAwait(false);
+        var readings = regions.Answers.SelectMany(static one => one.Answer.Readings.Select(reading => (one.Region, reading)));
         var findings = FindingSummary.Of(Doctor.OfHealth((await health.WaitAsync(cancel).ConfigureAwait(false)).Findings, audience, ledger.Image))
+            .Concat(FindingSummary.Of(ReadingChecks.Join(readings)))
             .Concat(Doctor.Join(regions.Answers.SelectMany(static region => region.Answer.Findings.Select(finding => finding.In(new(region.Region))))));
         return new([.. findings.OrderByDescending(static finding => finding.Severity).Select(Describe)], regions.Unknown);
     }

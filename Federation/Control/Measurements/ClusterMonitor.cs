@@ -121,9 +121,11 @@ internal sealed class ClusterMonitor : IAsyncDisposable
     private MeasureAnswer Examine(Audience audience)
     {
         var groups = Groups.All;
+        var facts = Facts() with { Producers = _traffic.Producers(_clock.WallMs), Groups = groups ?? [] };
         return new()
         {
-            Findings = Doctor.Examine(Facts() with { Producers = _traffic.Producers(_clock.WallMs), Groups = groups ?? [] }, audience),
+            Findings = Doctor.Examine(facts, audience),
+            Readings = ReadingChecks.In(facts, audience),
             Problem = groups is null ? "the lag of its groups has not been measured lately" : null,
         };
     }

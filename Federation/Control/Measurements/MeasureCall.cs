@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using Federation.Control.Clusters;
+using Federation.Core.Consumers;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Measurements;
@@ -60,7 +61,7 @@ public abstract record MeasureCall
     /// <summary>Returns <see cref="MeasureAnswer.Brokers"/>.</summary>
     public sealed record ReadBrokers : MeasureCall;
 
-    /// <summary>Returns <see cref="MeasureAnswer.Findings"/>.</summary>
+    /// <summary>Returns <see cref="MeasureAnswer.Findings"/> and <see cref="MeasureAnswer.Readings"/>.</summary>
     public sealed record Examine(Audience Audience) : MeasureCall;
 
     /// <summary>Returns <see cref="MeasureAnswer.Versions"/>: the sheets of these days, including both.</summary>
@@ -134,6 +135,9 @@ public sealed record MeasureAnswer
     public IReadOnlyList<OldCopyProblem> OldCopies { get; init; } = [];
 
     public IReadOnlyList<Finding> Findings { get; init; } = [];
+
+    /// <summary>The mirrored topics that groups outside bundles read in the region. Older versions send none.</summary>
+    public IReadOnlyList<GroupReading> Readings { get; init; } = [];
 
     public IReadOnlyList<SheetVersion> Versions { get; init; } = [];
 

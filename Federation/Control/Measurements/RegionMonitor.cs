@@ -112,6 +112,7 @@ public sealed class RegionMonitor : IAsyncDisposable
         Topic = answers.Select(static answer => answer.Topic).OfType<TopicInRegion>().FirstOrDefault(),
         Brokers = [.. answers.SelectMany(static answer => answer.Brokers)],
         Findings = [.. answers.SelectMany(static answer => answer.Findings)],
+        Readings = [.. answers.SelectMany(static answer => answer.Readings)],
     };
 
     /// <summary>The samples of a cluster begin when it was added.</summary>

@@ -74,6 +74,9 @@ public sealed record GroupLag(
     /// <summary>The topics of which members have partitions; null if it has no members, or their assignments are unknown.</summary>
     public IReadOnlySet<string>? AssignedTopics { get; init; }
 
+    /// <summary>The topics that its members read. A rebalance does not interrupt that.</summary>
+    internal IReadOnlyList<GroupReading> Readings { get; init; } = [];
+
     /// <summary>The lag in all partitions whose ends are known. A group in a crash loop is stalled, also between two restarts, and also if it has never committed.</summary>
     public Lag Total { get; } =
         Lag.Of(Partitions.Where(static at => !at.IsUnsubscribed).Select(static at => at.Lag).OfType<Lag>()) is var lag

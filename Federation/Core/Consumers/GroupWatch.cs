@@ -33,7 +33,7 @@ public sealed class GroupWatch
         {
             var group = _groups.TryGetValue(sample.Name, out var known) && now - known.SampledAt <= MaxGap ? known : _groups[sample.Name] = new();
             var partitions = PartitionsOf(sample).ToDictionary(static partition => partition, partition => group.Partitions.GetValueOrDefault(partition) ?? new(ArrivalsOf(partition)));
-            group.ObserveTopics(sample);
+            group.ObserveTopics(sample, now);
             foreach (var (partition, watch) in partitions)
             {
                 var hasReaders = sample.Members.Count > 0 && group.Reads(partition.Topic);
@@ -54,6 +54,7 @@ public sealed class GroupWatch
         foreach (var group in _groups.Values)
         {
             group.Crashes.ForgetMembers();
+            group.ReadSince.Clear();
         }
     }
 
@@ -87,6 +88,7 @@ public sealed class GroupWatch
     {
         var group = _groups[name];
         var (sample, partitions, crashes) = (group.Sample!, group.Partitions, group.Crashes);
+        var hasClassic = sample.Members.Any(static member => member.Type == GroupType.Classic);
 
         // The lag of a group without any commit is unknown: it may store its offsets elsewhere.
         var commits = partitions.Values.Any(static watch => watch.Committed.Offset >= 0);
@@ -106,6 +108,7 @@ public sealed class GroupWatch
             [.. partitions.Keys.Select(static partition => partition.Topic).Distinct().Order(StringComparer.Ordinal)],
             [.. crashes.Judge(partitions).OrderBy(static loop => loop.Partition.Topic, StringComparer.Ordinal).ThenBy(static loop => loop.Partition.Partition)])
         {
+            Readings = [.. group.ReadSince.Select(since => new GroupReading(name, since.Key, group.SampledAt - since.Value, hasClassic))],
             IdleMembers = sample.Members.Count(static member => member.Assigned is []),
             AssignedTopics = sample.Members.Count > 0 && sample.Members.All(static member => member.Assigned is not null)
                 ? sample.Members.SelectMany(static member => member.Assigned!).Select(static partition => partition.Topic).ToHashSet()
@@ -128,10 +131,13 @@ public sealed class GroupWatch
 
         public CrashWatch Crashes { get; } = new();
 
+        /// <summary>The topics that the present members read, with the time since which the group has had such members.</summary>
+        public Dictionary<string, Instant> ReadSince { get; private set; } = [];
+
         /// <summary>A group keeps its offsets for some time in a topic that its members no longer subscribe to.</summary>
         public bool Reads(string topic) => _topics?.Contains(topic) != false;
 
-        public void ObserveTopics(GroupSample sample)
+        public void ObserveTopics(GroupSample sample, Instant now)
         {
             var ofMembers = sample.Members.Select(static m => m.Subscribed ?? m.Assigned?.Select(static at => at.Topic)).ToList();
             var topics = ofMembers.SelectMany(static own => own ?? []).ToHashSet(StringComparer.Ordinal);
@@ -144,6 +150,10 @@ public sealed class GroupWatch
                 // During a rebalance, a topic may have no owner.
                 _topics?.UnionWith(topics);
             }
+
+            ReadSince = sample.Members.Count > 0 && _topics is not null
+                ? _topics.ToDictionary(static topic => topic, topic => ReadSince.GetValueOrDefault(topic, now))
+                : [];
         }
     }
 }

@@ -151,6 +151,19 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         IsLikely = true,
     };
 
+    /// <summary>A share group's dead letters with one key replace each other.</summary>
+    public static readonly FindingKind DeadLettersCompacted = new(
+        "dead-letters-compacted",
+        Severity.Notice,
+        "Check that retention.ms and retention.bytes keep the dead letters that you need, and then set cleanup.policy=delete.");
+
+    /// <summary>Several regions process the same records for one group. Only the doctor finds it.</summary>
+    public static readonly FindingKind GroupInSeveralRegions = new(
+        "group-in-several-regions", Severity.Notice, "Unless that is intended, stop the members in all regions but one, or use a bundle.")
+    {
+        IsLikely = true,
+    };
+
     // The doctor's findings about usage. `fed status` does not have them.
     public static readonly FindingKind ProducerNotIdempotent = new("producer-not-idempotent", Severity.Warning, "Turn on idempotence in the producer.");
     public static readonly FindingKind ProducerWeakAcks = ProducerNotIdempotent with { Code = "producer-weak-acks" };

@@ -37,6 +37,8 @@ internal sealed class BridgePart : IRegionPart
             Registry = () => GatewayPart.RegistryOf(context, context.Region),
             SecureConnections = context.Federation.SecureConnections,
             IsMirror = (tenant, topic) => gateway.Options.HomeOfCopy(QualifiedName.Of(tenant, ActiveActiveTopic.NameIn(context.Region, context.Ledger.Image, new(tenant), topic) ?? topic)) is not null,
+            IsActiveActive = (tenant, topic) =>
+                context.Ledger.Image.ActiveActive.GetValueOrDefault(QualifiedName.Of(tenant, topic)) is { Regions.Length: > 1 },
             Examine = context.Federation.Control.Doctor.ExamineAsync,
             IsReady = () => gateway.IsReady,
             Clock = context.Clock,

@@ -106,7 +106,9 @@ internal sealed class ClusterPart : IRegionPart
     [
         .. _brokers.SelectMany(static broker => broker.Problems().Select(problem => FindingOf(broker.Options.NodeId, problem))),
 
-        // Only the controller reports it, so that the region has it once.
+        // Only the controller reports these, so that the region has them once.
+        .. _brokers.Where(static broker => broker.Metadata.ControllerId == broker.Options.NodeId)
+            .SelectMany(static broker => CompactedDeadLetters.Examine(broker.Metadata.Image, broker.Settings)),
         .. _brokers.Where(static broker => broker.Metadata.ControllerId == broker.Options.NodeId)
             .Select(static broker => SingleReplicas.Examine(ReplicasOf(broker), ConfiguredMinInSyncOf(broker), broker.Settings.Long(MinInSync))).OfType<Finding>(),
     ]);

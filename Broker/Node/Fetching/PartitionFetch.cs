@@ -200,6 +200,14 @@ internal static class PartitionFetch
         var slice = partition.IsFollower
             ? found.ReadForFollower(partition.FetchOffset, partition.IsHeldBack ? 0 : limit, budget.MinOneBatch && !partition.IsHeldBack)
             : found.Read(partition.FetchOffset, limit, budget.MinOneBatch, partition.ReadsCommitted);
+
+        // No lock covers both the check above and the read. A log that was truncated between them may have other records at this offset.
+        if (IsWrongEpoch(partition, found))
+        {
+            slice.Records.External?.Dispose();
+            return ErrorCode.FencedLeaderEpoch;
+        }
+
         if (slice.Error == ErrorCode.None)
         {
             partition.HighWatermark = slice.HighWatermark;
@@ -212,12 +220,6 @@ internal static class PartitionFetch
             {
                 partition.Records = ConsumerBatches.Of(partition.Records);
             }
-        }
-
-        // The log was truncated after the check above.
-        if (slice.Error == ErrorCode.OffsetOutOfRange && IsWrongEpoch(partition, found))
-        {
-            return ErrorCode.FencedLeaderEpoch;
         }
 
         // This follower lacks records that its leader has. After OFFSET_OUT_OF_RANGE, some clients would reset the consumer's position.

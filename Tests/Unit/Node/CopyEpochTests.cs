@@ -37,6 +37,27 @@ public sealed class CopyEpochTests : IDisposable
     }
 
     [Fact]
+    public async Task A_fetch_gets_no_records_of_an_epoch_that_begins_during_it()
+    {
+        Action? beforeRead = null;
+        await using var node = await StartAsync(expectedEnd: (_, _) =>
+        {
+            Interlocked.Exchange(ref beforeRead, null)?.Invoke();
+            return 0;
+        });
+        await node.Metadata.ExecuteAsync(
+            new ClusterCommand.CreateTopics([Ledgers.Topic("t") with { Mirror = new MirrorOrigin("eu", FencingEpoch: 1) }], false, 1));
+        beforeRead = () => node.Partitions.Find("t", 0)!.AppendMirrored(PartitionWorld.Batch(records: 2, leaderEpoch: SourceEpoch), 1, 0);
+
+        var request = new FetchRequest { SessionEpoch = -1, Topics = [new() { Topic = "t" }] };
+        request.Topics[0].Partitions.Add(new() { CurrentLeaderEpoch = 0, FetchOffset = 1, PartitionMaxBytes = int.MaxValue });
+        await using var client = await FrameClient.ConnectAsync("127.0.0.1", node.EndPoints[0].Port, "test");
+        using var fetched = await client.CallAsync<FetchRequest, FetchResponse>(request, 12);
+        var read = fetched.Message.Responses[0].Partitions[0];
+        Assert.Equal((ErrorCode.FencedLeaderEpoch, 0), ((ErrorCode)read.ErrorCode, read.Records.LengthBytes));
+    }
+
+    [Fact]
     public async Task A_copy_of_which_all_is_deleted_keeps_its_epoch()
     {
         await using (var node = await StartAsync())
@@ -116,10 +137,11 @@ public sealed class CopyEpochTests : IDisposable
         Assert.Equal((ErrorCode.None, end), ((ErrorCode)read.ErrorCode, read.HighWatermark));
     }
 
-    private Task<BrokerNode> StartAsync() => BrokerNode.StartAsync(new BrokerOptions
+    private Task<BrokerNode> StartAsync(Func<Guid, int, long>? expectedEnd = null) => BrokerNode.StartAsync(new BrokerOptions
     {
         DataDirectory = _directory,
         Listeners = [new Listener("PLAINTEXT", new IPEndPoint(IPAddress.Loopback, 0), "127.0.0.1", 0)],
         Flush = FlushMode.Os,
+        ExpectedEnd = expectedEnd,
     });
 }

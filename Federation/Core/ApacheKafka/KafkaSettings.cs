@@ -53,6 +53,11 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
     public static ImmutableSortedDictionary<string, string> OfMirror(ImmutableSortedDictionary<string, string> home) =>
         HomeDefaults.Effective(home).SetItems(ForMirrors);
 
+    /// <summary>Takes back what <see cref="OfMirror"/> has replaced, for a mirror that leaves Apache Kafka.</summary>
+    internal static ImmutableSortedDictionary<string, string> Restore(
+        ImmutableSortedDictionary<string, string> mirror, ImmutableSortedDictionary<string, string> home) =>
+        mirror.RemoveRange(ForMirrors.Keys).SetItems(HomeDefaults.Effective(home).Where(static one => IsReplacedInMirrors(one.Key)));
+
     /// <summary>Whether a mirror has another value for this setting than its home.</summary>
     internal static bool IsReplacedInMirrors(string name) => ForMirrors.ContainsKey(name);
 

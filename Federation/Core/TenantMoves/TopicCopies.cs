@@ -113,9 +113,20 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     /// <summary>Gives the copies the settings with which they accept writes. Call it after the mirror has stopped. When that starts again, it sets its own.</summary>
     /// <param name="target">With the topics' settings.</param>
-    public All Settle(ClusterTopics target) => new All(_copied.Values.Where(static copy => !copy.Entry.IsMirror).Select(copy =>
+    public All Settle(ClusterTopics target) => new All(_copied.Values.Select(copy =>
     {
         var topic = copy.Topic with { Configs = DefaultsOf(copy.Sample).SetItems(copy.Sample.Settings) };
+        if (copy.Entry.IsMirror)
+        {
+            if (run.IsToKafka || run.Machine.Image.Topics.GetValueOrDefault(topic.ClusterName) is not { } known || !known.IsOnKafka(Region))
+            {
+                return [];
+            }
+
+            // It may become the home before the link has given it the home's settings again.
+            topic = topic with { Configs = KafkaSettings.Restore(topic.Configs, MirroredConfigs.Of(known)) };
+        }
+
         return target.Topics[topic.ClusterName].Settings.SequenceEqual(topic.Configs) ? [] : Settle(topic);
     }), 2 * TopicsAtOnce) { Cluster = run.To };
 

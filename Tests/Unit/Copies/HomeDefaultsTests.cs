@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Broker.Core.Configs;
 using Broker.Core.Metadata;
 using Federation.Control.Quorum;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Protocol.Wire;
@@ -32,6 +33,14 @@ public sealed class HomeDefaultsTests
         // An older link, or a ledger that does not know the defaults, opens the mirror again.
         Open(None);
         Assert.Equal([KeyValuePair.Create(Retention, "-1")], Promote());
+    }
+
+    [Fact]
+    public void A_mirror_that_leaves_Apache_Kafka_has_the_rules_of_its_home_for_new_records()
+    {
+        var home = HomeDefaults.With(None.Add("message.timestamp.type", "LogAppendTime"), HomeDefaults.Standard);
+        var mirror = KafkaSettings.OfMirror(home).SetItem(Retention, "5");
+        Assert.Equal(HomeDefaults.Effective(home).SetItem(Retention, "5"), KafkaSettings.Restore(mirror, home));
     }
 
     [Fact]

@@ -14,7 +14,8 @@ namespace Federation.Mirror.Groups;
 /// Reads __consumer_offsets of the region's cluster from given positions, using only the public Kafka protocol. Owned by one stream. Methods throw the same
 /// exceptions as <see cref="ClusterConnection.CallAsync"/>.
 /// </summary>
-internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsyncDisposable
+/// <param name="times">Those that it shares with other readers.</param>
+internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaCommitTimes? times = null) : IAsyncDisposable
 {
     private const string TopicName = "__consumer_offsets";
     private const int MaxWaitMs = 500;
@@ -37,7 +38,7 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsy
     private readonly SortedDictionary<int, ReadPosition> _positions = [];
     private readonly Dictionary<int, long> _newestMs = [];
     private readonly HashSet<int> _finished = [];
-    private readonly KafkaCommitTimes _times = new();
+    private readonly KafkaCommitTimes _times = times ?? new();
     private IReadOnlyList<DnsEndPoint> _clusterBrokers = [];
     private Dictionary<int, DnsEndPoint> _leaders = [];
 
@@ -193,7 +194,11 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId) : IAsy
                 {
                     if (reader.Offset >= next && !reader.Key.IsNull && ReadCommit(reader.Key.Span, reader.Value) is { } commit && IsNew(commit, reader.Timestamp, position))
                     {
-                        commit = _times.Next(commit);
+                        lock (_times)
+                        {
+                            commit = _times.Next(commit, TopicId, reader.Offset);
+                        }
+
                         commits.Add(Qualified(batches.Header.IsTransactional ? commit with { IsTransactional = true } : commit));
                     }
                 }

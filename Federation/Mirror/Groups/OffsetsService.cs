@@ -1,3 +1,4 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
 using Federation.Core.Links;
 using Grpc.Core;
@@ -11,7 +12,7 @@ namespace Federation.Mirror.Groups;
 
 /// <summary>
 /// Sends the offsets that consumer groups commit in this region to other regions, for topics that both regions have. Each stream reads the cluster's
-/// __consumer_offsets independently and keeps no other state.
+/// __consumer_offsets independently.
 /// </summary>
 internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.GroupOffsetsBase, IDisposable
 {
@@ -31,6 +32,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(5);
 
     private readonly CancellationTokenSource _stopping = new();
+    private readonly KafkaCommitTimes _times = new();
 
     /// <summary>Ends all streams. Otherwise the server would wait for them when it stops.</summary>
     public void Stop() => _stopping.Cancel();
@@ -69,7 +71,8 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     private LinkRoute RouteOf(FollowOffsets request) =>
         new(LinkEnd.Of(options.Region, request.SourceCluster), LinkEnd.Of(new(request.DestinationRegion), request.DestinationCluster));
 
-    private OffsetsLog NewLog(FollowOffsets request) => new(options.AddressOf(RouteOf(request).Source), $"federation-offsets-{request.DestinationRegion}");
+    private OffsetsLog NewLog(FollowOffsets request) =>
+        new(options.AddressOf(RouteOf(request).Source), $"federation-offsets-{request.DestinationRegion}", _times);
 
     private async Task SendAsync(OffsetsLog log, FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
     {

@@ -97,7 +97,21 @@ public sealed class LastCommitTests
         var own = new GroupCommit(Group, Topic, 0, 110, -1, "", CommittedMs: 50);
         GroupCommit[] log = [own with { CommittedMs = 900, IsImported = true }, own, own, own with { CommittedMs = 2000 }];
         var times = new KafkaCommitTimes();
-        Assert.Equal([900L, 901L, 902L, 2000L], Array.ConvertAll(log, commit => times.Next(commit).CommittedMs));
+        Assert.Equal([900L, 901L, 902L, 2000L], log.Select((commit, at) => times.Next(commit, Guid.Empty, at).CommittedMs));
+    }
+
+    [Fact]
+    public void All_readers_of_the_commits_on_Apache_Kafka_give_the_last_one_the_latest_time()
+    {
+        var own = new GroupCommit(Group, Topic, 0, 110, -1, "", CommittedMs: 50);
+        GroupCommit[] log = [own, own with { CommittedMs = 900, IsImported = true }, own, own];
+        var times = new KafkaCommitTimes();
+        long[] Read(params int[] offsets) => Array.ConvertAll(offsets, at => times.Next(log[at], Guid.Empty, at).CommittedMs);
+
+        Assert.Equal([50, 900, 901], Read(0, 1, 2));
+        Assert.Equal([901, 902], Read(2, 3));
+        Assert.Equal([50, 900, 50, 902], Read(0, 1, 2, 3));
+        Assert.Equal(own, times.Next(own, Guid.NewGuid(), 4));
     }
 
     [Fact]

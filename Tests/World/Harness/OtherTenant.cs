@@ -154,6 +154,9 @@ internal sealed class OtherTenant : IAsyncDisposable
 
             Interlocked.Increment(ref _actions);
         }
+
+        // With the consumer protocol, librdkafka's Dispose waits for ever if the application has not taken the last assignment yet.
+        modernConsumer.Close();
     }
 
     /// <summary>Joins a share group, and opens a share session. It lasts as long as the connection. Confluent.Kafka has no share consumer.</summary>

@@ -1,5 +1,8 @@
+using System.Collections.Concurrent;
+using Federation.Clusters;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Groups;
+using Federation.Core.Homes;
 using Federation.Core.Links;
 using Grpc.Core;
 using Kernel.Ids;
@@ -33,6 +36,9 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
 
     private readonly CancellationTokenSource _stopping = new();
     private readonly KafkaCommitTimes _times = new();
+
+    // The logs whose past has been read for these times, or need not be.
+    private readonly ConcurrentDictionary<Guid, bool> _learnt = [];
 
     /// <summary>Ends all streams. Otherwise the server would wait for them when it stops.</summary>
     public void Stop() => _stopping.Cancel();
@@ -90,6 +96,12 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
                 continue;
             }
 
+            if (request.Positions.Count > 0 && log.HasAllLeaders && !_learnt.ContainsKey(log.TopicId)
+                && await LearnTimesAsync(request, stream, cancel).ConfigureAwait(false))
+            {
+                _learnt[log.TopicId] = true;
+            }
+
             // The destination may know earlier than this region that a topic is shared.
             if (newTopics.Count > 0 && log.HasAllLeaders && newTopics.All(topic => IsShared(topic, route))
                 && await SendStoredAsync(log, newTopics, request, stream, cancel).ConfigureAwait(false))
@@ -124,6 +136,40 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     private async Task<bool> SendStoredAsync(OffsetsLog log, HashSet<string> topics, FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
     {
         await using var past = NewLog(request);
+        if (await ReadStoredAsync(past, topics, stream, cancel).ConfigureAwait(false) is not { } stored)
+        {
+            return false;
+        }
+
+        await WriteAsync(stream, past, stored, cancel).ConfigureAwait(false);
+        if (request.Positions.Count == 0)
+        {
+            // All topics are new to the destination, and it has received all commits before these positions.
+            foreach (var (partition, position) in past.Positions)
+            {
+                log.Seek(partition, position);
+            }
+        }
+
+        var end = NewPositions(log);
+        end.NewTopicsSent = true;
+        await stream.WriteAsync(end, cancel).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>After a restart, the times of Apache Kafka's commits depend on records before the destination's positions.</summary>
+    private async Task<bool> LearnTimesAsync(FollowOffsets request, IServerStreamWriter<Commits> stream, CancellationToken cancel)
+    {
+        var kind = new KindProbe(options.AddressOf(RouteOf(request).Source), "federation-offsets", options.Clock.Provider);
+        await using var past = NewLog(request);
+        return await kind.AskAsync(cancel).ConfigureAwait(false) != ClusterKind.ApacheKafka
+            || await ReadStoredAsync(past, [], stream, cancel).ConfigureAwait(false) is not null;
+    }
+
+    /// <summary>Reads a whole log, and returns its last commits for some topics. Null: they cannot all be read now.</summary>
+    private static async Task<IEnumerable<GroupCommit>?> ReadStoredAsync(
+        OffsetsLog past, HashSet<string> topics, IServerStreamWriter<Commits> stream, CancellationToken cancel)
+    {
         var stored = new Dictionary<(string Group, string Topic, int Partition), GroupCommit>();
         var isCurrent = await past.FindAsync().ConfigureAwait(false);
         while (isCurrent && !past.IsFinished)
@@ -146,25 +192,7 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
             await stream.WriteAsync(NewMessage(past), cancel).ConfigureAwait(false);
         }
 
-        if (!isCurrent)
-        {
-            return false;
-        }
-
-        await WriteAsync(stream, past, stored.Values, cancel).ConfigureAwait(false);
-        if (request.Positions.Count == 0)
-        {
-            // All topics are new to the destination, and it has received all commits before these positions.
-            foreach (var (partition, position) in past.Positions)
-            {
-                log.Seek(partition, position);
-            }
-        }
-
-        var end = NewPositions(log);
-        end.NewTopicsSent = true;
-        await stream.WriteAsync(end, cancel).ConfigureAwait(false);
-        return true;
+        return isCurrent ? stored.Values : null;
     }
 
     private static async Task ReportActiveGroupsAsync(OffsetsLog log, IServerStreamWriter<Commits> stream, CancellationToken cancel)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Broker.Core.Groups;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Mirror;
 using Grpc.Net.Client;
@@ -46,6 +47,7 @@ public class OffsetsServiceTests
         {
             MetadataRequest => OffsetsLogTests.Described(broker, 1),
             FetchRequest => new FetchResponse { Responses = [new() { TopicId = Guid.AllBitsSet, Partitions = [new() { HighWatermark = 4, Records = records }] }] },
+            MirrorAppendRequest => new MirrorAppendResponse(),
             _ => null,
         });
         var view = new TestView();
@@ -102,6 +104,40 @@ public class OffsetsServiceTests
         while (call.ResponseStream.Current.Positions.Count == 0);
 
         Assert.Equal(("new", $"{created}"), Assert.Single(sent));
+    }
+
+    /// <summary>Kafka's clock is behind that of the region whose commit it has stored, and the link process has restarted since.</summary>
+    [Fact]
+    public async Task After_a_restart_a_commit_on_Apache_Kafka_is_still_later_than_the_copied_one_that_it_replaces()
+    {
+        var mark = ImportedCommits.MetadataOf(new("g", "demo.t", 0, 5, -1, "", CommittedMs: 900));
+        var copied = new GroupRecord.OffsetStored("g", "demo.t", 0, new CommittedOffset(5, -1, mark, 40, -1, Guid.Empty));
+        var records = OffsetsBatch.Of(50, copied, OffsetsBatch.Commit("g", "demo.t", committedMs: 50));
+        await using var kafka = new FakeBroker(port: Ports.Free());
+        kafka.Answer = received => new(received.Message switch
+        {
+            MetadataRequest => OffsetsLogTests.Described(kafka, 1),
+            FetchRequest => new FetchResponse
+            {
+                Responses = [new() { TopicId = Guid.AllBitsSet, Partitions = [new() { HighWatermark = 2, Records = records }] }],
+            },
+            _ => throw new IOException("unknown request"),
+        });
+        var view = new TestView();
+        var topic = new FederatedTopic(new("demo"), "t", 1, new("eu"), [new("us")], 1, ImmutableSortedDictionary<string, string>.Empty);
+        view.Swap(image => image with { Topics = image.Topics.SetItem(topic.ClusterName, topic) });
+
+        await using var eu = await StartAsync(kafka, view, Clock.System);
+        using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{eu.LinkEndPoint.Port}");
+        var request = new FollowOffsets { SourceRegion = "eu", DestinationRegion = "us", Positions = { new Position { Offset = 1 } } };
+        using var call = new GroupOffsets.GroupOffsetsClient(channel).Follow(request);
+        do
+        {
+            Assert.True(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
+        }
+        while (call.ResponseStream.Current.Commits_.Count == 0);
+
+        Assert.Equal(901, Assert.Single(call.ResponseStream.Current.Commits_).CommittedMs);
     }
 
     private static Task<MirrorNode> StartAsync(FakeBroker broker, TestView view, Clock clock) => MirrorNode.StartAsync(new MirrorOptions

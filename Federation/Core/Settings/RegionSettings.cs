@@ -16,10 +16,12 @@ public sealed record RegionSettings(
 }
 
 /// <summary>The leader epoch and the high watermark of a cluster's metadata log.</summary>
-public sealed record MetadataPosition(int Epoch, long End)
+/// <param name="OffsetsId">The id of __consumer_offsets, or zero. It shows an empty disk whose log has grown as far as before.</param>
+public sealed record MetadataPosition(int Epoch, long End, Guid OffsetsId = default)
 {
     /// <summary>Whether the cluster may have returned with an empty or an old disk since an earlier reading.</summary>
-    internal bool MayLack(MetadataPosition earlier) => Epoch != earlier.Epoch || End < earlier.End;
+    internal bool MayLack(MetadataPosition earlier) =>
+        Epoch != earlier.Epoch || End < earlier.End || (earlier.OffsetsId != Guid.Empty && OffsetsId != earlier.OffsetsId);
 }
 
 /// <summary>One setting of a group.</summary>

@@ -18,6 +18,7 @@ internal sealed class SettingsReader(FederationImage image, RegionId region, IRe
     public static readonly TimeSpan AnswerLimit = TimeSpan.FromSeconds(3);
 
     private const short DescribeVersion = 4;
+    private const short MetadataVersion = 12;
     private const int PerRequest = 200;
 
     public RegionSettings Result { get; } = new([], [], [], []);
@@ -71,10 +72,14 @@ internal sealed class SettingsReader(FederationImage image, RegionId region, IRe
 
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = TenantNames.MetadataTopic, Partitions = [new()] }] };
         var describe = new KafkaCall<DescribeQuorumRequest, DescribeQuorumResponse>(null, request, 0) { Limit = AnswerLimit / 3 };
-        yield return describe;
+        var offsets = new KafkaCall<MetadataRequest, MetadataResponse>(null, MetadataLookUp.Of([TenantNames.OffsetsTopic]), MetadataVersion)
+        {
+            Limit = describe.Limit,
+        };
+        yield return All.Calls([describe, offsets]);
         if (describe.Answer.Topics is [{ Partitions: [{ ErrorCode: 0 } log] }])
         {
-            Result.Positions[cluster] = new(log.LeaderEpoch, log.HighWatermark);
+            Result.Positions[cluster] = new(log.LeaderEpoch, log.HighWatermark, offsets.Answer.Topics.FirstOrDefault()?.TopicId ?? default);
         }
     }
 

@@ -12,7 +12,7 @@ namespace Federation.Core.Tenancy;
 public sealed class TenantNames
 {
     // Kafka's own topics. A tenant has no topic of such a name: its clients would take it for the cluster's.
-    private static readonly string[] InternalTopics = ["__consumer_offsets", "__transaction_state", "__share_group_state"];
+    private static readonly string[] InternalTopics = [OffsetsTopic, "__transaction_state", "__share_group_state"];
 
     // No topic's name has this character. So a client that names a commit log gets the cluster's answer for a topic that does not exist.
     private const string NoTopic = "#";
@@ -38,6 +38,8 @@ public sealed class TenantNames
 
     /// <summary>The name of Kafka's metadata log, which is no topic but may not be made either.</summary>
     public const string MetadataTopic = "__cluster_metadata";
+
+    internal const string OffsetsTopic = "__consumer_offsets";
 
     /// <summary>Whose names these are.</summary>
     public TenantId Tenant { get; }

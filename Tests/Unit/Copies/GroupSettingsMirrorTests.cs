@@ -14,13 +14,15 @@ public sealed class GroupSettingsMirrorTests
     [Theory]
     [InlineData("a client has deleted it", 3, 51, false)]
     [InlineData("an empty disk", 3, 4, true)]
+    [InlineData("an empty disk that has got many topics again", 3, 51, true, true)]
     [InlineData("an old disk", 4, 51, true)]
-    public void It_is_copied_again_if_the_cluster_has_lost_it(string why, int epoch, long end, bool isCopied)
+    public void It_is_copied_again_if_the_cluster_has_lost_it(string why, int epoch, long end, bool isCopied, bool hasNewId = false)
     {
         var ledger = new OrdersLedger();
         var (machine, outbox, copies) = (new RegionMachine(new("eu"), 8), new Outbox<RegionCall>(), 0);
         _ = new GroupSettingsMirror(machine);
-        foreach (var position in (MetadataPosition[])[new(3, 50), new(3, 50), new(epoch, end)])
+        var first = new MetadataPosition(3, 50, Guid.NewGuid());
+        foreach (var position in (MetadataPosition[])[first, first, new(epoch, end, hasNewId ? Guid.NewGuid() : first.OffsetsId)])
         {
             var (calls, now) = (new Queue<RegionCall?>([null]), machine.Deadline ?? default);
             while (calls.TryDequeue(out var call))
@@ -40,6 +42,7 @@ public sealed class GroupSettingsMirrorTests
         ReadRegionSettings { Region.Name: "us" } => new RegionSettings(["us"], [new("demo.g", "x", "a")], [], []),
         RegionCall.ReadKind => ClusterKind.Federation,
         KafkaCall<ApiVersionsRequest, ApiVersionsResponse> => new ApiVersionsResponse(),
+        KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Topics = [new() { TopicId = position.OffsetsId }] },
         KafkaCall<DescribeQuorumRequest, DescribeQuorumResponse> => new DescribeQuorumResponse
         {
             Topics = [new() { Partitions = [new() { LeaderEpoch = position.Epoch, HighWatermark = position.End }] }],

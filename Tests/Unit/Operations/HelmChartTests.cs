@@ -77,6 +77,16 @@ public sealed class HelmChartTests : IDisposable
         Assert.Equal(("10000000000", "r", 3), (broker.Properties["log.retention.bytes"], broker.Rack, broker.Controllers.Count));
     }
 
+    [Theory]
+    [InlineData("eu-west")]
+    [InlineData("witness")]
+    public async Task The_pods_can_hold_the_feature_level(string name)
+    {
+        var example = await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, name, "values.yaml"));
+        var release = await HelmRelease.RenderAsync($"{example}\nconfig: {{feature-level: hold}}");
+        Assert.True((await release.CheckAsync(1, _folder)).HoldsFeatureLevel);
+    }
+
     [Fact]
     public async Task With_node_ports_each_gateway_advertises_the_port_of_its_Service()
     {

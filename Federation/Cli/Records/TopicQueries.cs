@@ -102,9 +102,24 @@ internal sealed class TopicQueries : IDisposable
                 {
                     throw KafkaErrors.Of($"cannot find the offsets of {_topic}", error);
                 }
+
+                RefreshLeaders();
             }
         }
     }
 
     public void Dispose() => _admin.Dispose();
+
+    /// <summary>librdkafka's admin client keeps the leaders and their epochs for minutes, also after a broker has refused them.</summary>
+    private void RefreshLeaders()
+    {
+        try
+        {
+            _admin.GetMetadata(_topic, AnswerLimit / 4);
+        }
+        catch (KafkaException)
+        {
+            // The next attempt fails too, and asks again.
+        }
+    }
 }

@@ -81,6 +81,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Shares = new ShareBroker(options, Partitions, metadata, Groups, Wheel);
         Markers = new MarkerWriter(Partitions, Groups.WriteMarkerAsync);
         CommitParts = new CommitParts(Partitions, Groups);
+        InputCheck = new InputCheck(options, metadata, Bundles, new(Partitions));
         Transactions = new TransactionCoordinator(options, Partitions, metadata, ProducerIds, Wheel, Markers, new CommitRecorder(options, metadata, Bundles, CommitParts));
         _verifier = new TransactionVerifier(options, metadata, Transactions);
         TransactionCheck = new TransactionCheck(_verifier);
@@ -124,6 +125,8 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     /// <summary>Describes and appends what the commit logs of bundles need from this broker's partitions.</summary>
     internal CommitParts CommitParts { get; }
+
+    internal InputCheck InputCheck { get; }
 
     /// <summary>The incremental fetch sessions.</summary>
     internal FetchSessions FetchSessions { get; }
@@ -461,6 +464,7 @@ public sealed partial class BrokerNode : IAsyncDisposable
         await (Cluster?.LeaveAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         await _listeners.CloseAsync(Drain).ConfigureAwait(false);
         await _verifier.DisposeAsync().ConfigureAwait(false);
+        await InputCheck.DisposeAsync().ConfigureAwait(false);
         await Transactions.DisposeAsync().ConfigureAwait(false);
         await Shares.DisposeAsync().ConfigureAwait(false);
         Groups.Dispose();

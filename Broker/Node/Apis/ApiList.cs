@@ -63,7 +63,7 @@ public static class ApiList
         new ShareFetchApi(node.Shares, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
         new ShareAcknowledgeApi(node.Shares, (id, listener) => brokers.Find(node.Metadata.Image, id, listener)),
         .. TransactionApis.Create(node.Transactions, node.Groups),
-        new TxnOffsetCommitApi(node.Groups, node.TransactionCheck),
+        new TxnOffsetCommitApi(node.Groups, node.TransactionCheck, node.InputCheck),
 
         // Private
         new MirrorAppendApi(node.Partitions, node.Options.FederationSecret),

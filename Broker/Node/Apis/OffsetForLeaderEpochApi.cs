@@ -14,7 +14,7 @@ public sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<Off
 {
     private const int NoEpoch = -1;
 
-    protected override ValueTask<OffsetForLeaderEpochResponse?> HandleAsync(RequestContext context, OffsetForLeaderEpochRequest request)
+    internal OffsetForLeaderEpochResponse Answer(OffsetForLeaderEpochRequest request)
     {
         var response = new OffsetForLeaderEpochResponse();
         foreach (var topic in request.Topics)
@@ -28,8 +28,11 @@ public sealed class OffsetForLeaderEpochApi(PartitionTable partitions) : Api<Off
             response.Topics.Add(new() { Topic = topic.Topic, Partitions = answers });
         }
 
-        return new(response);
+        return response;
     }
+
+    protected override ValueTask<OffsetForLeaderEpochResponse?> HandleAsync(RequestContext context, OffsetForLeaderEpochRequest request) =>
+        new(Answer(request));
 
     private AnsweredPartition Find(string topic, AskedPartition asked)
     {

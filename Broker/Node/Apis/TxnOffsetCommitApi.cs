@@ -1,5 +1,6 @@
 using Broker.Core.Coordinators;
 using Broker.Core.Groups;
+using Broker.Node.Bundles;
 using Broker.Node.Groups;
 using Broker.Node.Producing;
 using Protocol.Wire;
@@ -12,7 +13,8 @@ namespace Broker.Node.Apis;
 /// TxnOffsetCommit: stores offsets that count once the producer's transaction commits (KIP-98, KIP-447). First the transaction coordinator confirms that the
 /// group's partition of __consumer_offsets is in the transaction. From version 5 on, it adds the partition (KIP-890).
 /// </summary>
-internal sealed class TxnOffsetCommitApi(GroupCoordinator coordinator, TransactionCheck check) : Api<TxnOffsetCommitRequest, TxnOffsetCommitResponse>
+internal sealed class TxnOffsetCommitApi(GroupCoordinator coordinator, TransactionCheck check, InputCheck? reads = null)
+    : Api<TxnOffsetCommitRequest, TxnOffsetCommitResponse>
 {
     private const short FirstWithLoadInProgress = 2;
     private const short FirstWithAbortable = 4;
@@ -86,6 +88,12 @@ internal sealed class TxnOffsetCommitApi(GroupCoordinator coordinator, Transacti
         if (verified.Error != ErrorCode.None)
         {
             return new GroupReply.Plain(OfVerification(verified.Error));
+        }
+
+        error = reads is null ? ErrorCode.None : await reads.CheckAsync(request.TransactionalId, offsets).ConfigureAwait(false);
+        if (error != ErrorCode.None)
+        {
+            return new GroupReply.Plain(error);
         }
 
         var number = coordinator.NextRequest();

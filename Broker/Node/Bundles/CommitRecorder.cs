@@ -1,12 +1,10 @@
 using Broker.Core.Bundles;
 using Broker.Core.Metadata;
 using Broker.Core.Transactions;
-using Broker.Node.Cluster;
 using Broker.Node.Metadata;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport;
 using Protocol.Wire;
-using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using AskedPartition = Protocol.Wire.Messages.DescribeRangesRequest.AskedPartition;
@@ -22,7 +20,6 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     private const int FirstPauseMs = 5;
     private const int LongestPauseMs = 500;
     private const int AttemptsBeforeWarning = 30;
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     private readonly BrokerOptions _options;
     private readonly MetadataStore _metadata;
@@ -30,15 +27,13 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     private readonly CommitParts _local;
 
     // A slow response delays those behind it. So requests that have failed, or that wait for other regions, have their own connections.
-    private readonly NodeConnections _fast;
-    private readonly NodeConnections _slow;
+    private readonly LeaderCalls _fast;
+    private readonly LeaderCalls _slow;
 
     public CommitRecorder(BrokerOptions options, MetadataStore metadata, BundleHolds bundles, CommitParts local)
     {
         (_options, _metadata, _bundles, _local) = (options, metadata, bundles, local);
-        (_fast, _slow) = (new($"broker-{options.NodeId}-commits", Find), new($"broker-{options.NodeId}-commits", Find));
-
-        NodeAddress? Find(int nodeId) => metadata.Image.Brokers.GetValueOrDefault(nodeId)?.EndPointFor(null) is { } at ? new(nodeId, at.Host, at.Port) : null;
+        (_fast, _slow) = (new(options, metadata), new(options, metadata));
     }
 
     /// <summary>See <see cref="TransactionCommand.HomeSince"/>.</summary>
@@ -83,18 +78,18 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
         await _slow.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task<ErrorCode> TryAsync(TransactionMarkers markers, TopicImage log, NodeConnections connections)
+    private async Task<ErrorCode> TryAsync(TransactionMarkers markers, TopicImage log, LeaderCalls leaders)
     {
         // The shard that calls must not wait for the partitions' locks.
         await Task.Yield();
         try
         {
             var record = new CommitLogValue { HomeSince = CommitLogs.HomeSince(log), ProducerId = markers.Producer.Id };
-            var error = await DescribeAsync(markers, markers.Partitions.Select(static written => new AskedPartition { Topic = written.Topic, Index = written.Partition }), record, connections)
-                .ConfigureAwait(false);
+            var written = markers.Partitions.Select(static one => new AskedPartition { Topic = one.Topic, Index = one.Partition });
+            var error = await DescribeAsync(markers, written, record, leaders).ConfigureAwait(false);
             List<AskedPartition> read = [.. record.Offsets.Where(static offset => offset.Offset >= 0)
                 .Select(static offset => new AskedPartition { Topic = offset.Topic, Index = offset.Index, ReadTo = offset.Offset })];
-            error = error == ErrorCode.None ? await DescribeAsync(markers, read, record, connections).ConfigureAwait(false) : error;
+            error = error == ErrorCode.None ? await DescribeAsync(markers, read, record, leaders).ConfigureAwait(false) : error;
             if (error != ErrorCode.None)
             {
                 return error;
@@ -107,7 +102,8 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
                 Value = CommitLog.Encode(record),
                 Proof = LinkProof.Of((_options.FederationSecret?.Invoke() ?? default).Span, ApiKey.AppendCommit),
             };
-            return (ErrorCode)(await CallAsync(log.Partitions[0].Leader, request, _local.AppendAsync, connections).ConfigureAwait(false)).ErrorCode;
+            var answer = await leaders.CallAsync(log.Partitions[0].Leader, request, version: 0, _local.AppendAsync).ConfigureAwait(false);
+            return (ErrorCode)answer.ErrorCode;
         }
         catch (Exception)
         {
@@ -117,31 +113,19 @@ internal sealed partial class CommitRecorder : IAsyncDisposable
     }
 
     /// <summary>Asks the leaders of the partitions that still exist, and adds their answers to the record.</summary>
-    private async Task<ErrorCode> DescribeAsync(TransactionMarkers markers, IEnumerable<AskedPartition> partitions, CommitLogValue record, NodeConnections connections)
+    private async Task<ErrorCode> DescribeAsync(
+        TransactionMarkers markers, IEnumerable<AskedPartition> partitions, CommitLogValue record, LeaderCalls leaders)
     {
         var image = _metadata.Image;
-        var answers = await Task.WhenAll(partitions.GroupBy(asked => image.Find(asked.Topic)?.Find(asked.Index)?.Leader).Where(static led => led.Key is not null).Select(led => CallAsync(
+        var byLeader = partitions.GroupBy(asked => image.Find(asked.Topic)?.Find(asked.Index)?.Leader);
+        var answers = await Task.WhenAll(byLeader.Where(static led => led.Key is not null).Select(led => leaders.CallAsync(
             led.Key!.Value,
             new DescribeRangesRequest { ProducerId = markers.Producer.Id, CoordinatorEpoch = markers.Marker.CoordinatorEpoch, Partitions = [.. led] },
-            _local.DescribeAsync,
-            connections))).ConfigureAwait(false);
+            version: 0,
+            _local.DescribeAsync))).ConfigureAwait(false);
         record.Ranges.AddRange(answers.SelectMany(static answer => answer.Ranges));
         record.Offsets.AddRange(answers.SelectMany(static answer => answer.Offsets));
         return (ErrorCode)(Array.Find(answers, static answer => answer.ErrorCode != 0)?.ErrorCode ?? 0);
-    }
-
-    private async Task<TResponse> CallAsync<TRequest, TResponse>(int leader, TRequest request, Func<TRequest, Task<TResponse>> local, NodeConnections connections)
-        where TRequest : IWireMessage<TRequest>, new()
-        where TResponse : IWireMessage<TResponse>, new()
-    {
-        if (leader == _options.NodeId)
-        {
-            return await local(request).ConfigureAwait(false);
-        }
-
-        using var limit = new CancellationTokenSource(RequestTimeout, _options.Clock.Provider);
-        using var reply = await connections.CallAsync<TRequest, TResponse>(leader, ConnectionUse.Commands, request, version: 0, limit.Token).ConfigureAwait(false);
-        return reply.Message;
     }
 
     [LoggerMessage(LogLevel.Warning, "The transaction of {TransactionalId} cannot be committed yet: the attempt to add it to {CommitLog} ends with {Error}")]

@@ -11,7 +11,7 @@ namespace Broker.Node.Metadata;
 public static class LeaderEpochGaps
 {
     /// <summary>More than the restarts and elections that are usual between a backup and its restore.</summary>
-    private const int Skipped = 64;
+    internal const int Skipped = 64;
 
     /// <summary>Raises the epochs of the partitions that this broker leads, unless they are mirrors. Throws <see cref="IOException"/> if that fails.</summary>
     public static async Task SkipAsync(MetadataStore metadata, PartitionTable partitions, IReadOnlyList<Guid> topics, CancellationToken cancel)

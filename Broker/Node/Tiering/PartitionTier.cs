@@ -208,8 +208,8 @@ internal sealed class PartitionTier
                 break;
             case TierAction.Adopt adopt:
                 var end = await Objects.ReadBaseAsync(adopt.Manifest, adopt.Manifest.EndOffset, view.Settings.ProducerExpiration, cancel).ConfigureAwait(false);
-                Require(Partition.History.SkipTo(end, () => Partition.IsLeader && Owner() == view.Owner && Partition.Log.EndOffset == view.End));
                 Partition.Home.ContinuedInEpoch = view.Owner.IsHome ? view.Owner.Term.LeaderEpoch : 0;
+                Require(Partition.History.SkipTo(end, () => Partition.IsLeader && Owner() == view.Owner && Partition.Log.EndOffset == view.End));
                 break;
             case TierAction.Prepare prepare:
                 var found = await Objects.ReadBaseAsync(prepare.Manifest, prepare.Offset, view.Settings.ProducerExpiration, cancel).ConfigureAwait(false);

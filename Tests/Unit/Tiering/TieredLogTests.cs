@@ -47,7 +47,13 @@ public class TieredLogTests
 
         await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
 
-        await Wait.UntilAsync(() => node.Partition.IsWritable && node.Partition.LastStableOffset == 3, "the transaction stays open");
+        await Wait.UntilAsync(() => node.Partition.IsWritable, "the partition accepts no writes");
+
+        // A coordinator from an old disk would let the producer continue.
+        var next = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 1, IsTransactional = true };
+        next.Append(node.TimeOf(2), (byte[]?)null, new byte[1]);
+        Assert.Equal(ErrorCode.InvalidProducerEpoch, node.Partition.Append(next.Build(), 9, waiter: null, tag: 0, acksAll: true).Error);
+        await Wait.UntilAsync(() => node.Partition.LastStableOffset == 3, "the transaction stays open");
         Assert.Equal(1, Assert.Single(node.Partition.FindAborted(2, 3)).FirstOffset);
     }
 

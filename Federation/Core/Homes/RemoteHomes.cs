@@ -41,7 +41,8 @@ public sealed class RemoteHomes
                 byId.Remove(former);
             }
 
-            if (topic is not null && topic.Home != region && topic.Mirrors.Contains(region))
+            // Apache Kafka would accept writes to a removed mirror, so they go to the home until that is deleted.
+            if (topic is not null && topic.Home != region && (topic.IsOnKafka(region) ? topic.Replicas() : topic.Mirrors).Contains(region))
             {
                 byName.Add(name, topic);
                 if (topic.IdIn(region) is { } id)

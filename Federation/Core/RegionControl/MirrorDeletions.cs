@@ -1,4 +1,6 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
 using Protocol.Wire;
@@ -123,7 +125,10 @@ public sealed class MirrorDeletions
         result(read.Result is [_]);
         if (!MirrorRemovalRules.IsSettled(topic, _machine.Region))
         {
-            yield return new Fail(topic.Move is null ? "it has to set aside the records that the home lacks" : "the topic's home is changing");
+            var fork = topic.ForkInPlace(_machine.Region) is { } kept ? Phrases.Arguments(topic, ForkRules.KeyOf(topic, kept)) : null;
+            yield return new Fail(topic.Move is not null ? "the topic's home is changing"
+                : fork is null ? "it has to set aside the records that the home lacks"
+                : $"it has records that the home lacks, and stays until `fed moves discard {fork}`");
         }
 
         if (read.Result is [var own])

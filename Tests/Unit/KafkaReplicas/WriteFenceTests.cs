@@ -37,6 +37,16 @@ public sealed class WriteFenceTests
         Assert.False(fence.IsAny);
     }
 
+    [Theory]
+    [InlineData(FormerMirrorState.Kept, true)]
+    [InlineData(FormerMirrorState.Deleting, true)]
+    [InlineData(FormerMirrorState.Deleted, false)]
+    public void Writes_go_to_the_home_while_Apache_Kafka_has_a_removed_mirror(FormerMirrorState state, bool areForwarded)
+    {
+        var topic = Own.WithKafkaReplica(Us, new(Us, KafkaId, IsFilling: false)) with { Mirrors = [], FormerMirrors = [new(Us, 1, state)] };
+        Assert.Equal(areForwarded, RemoteHomes.Of(FederationImage.Empty.WithTopic(topic), Us).HomeOf("", KafkaId) == Eu);
+    }
+
     [Fact]
     public void Federations_brokers_fence_themselves()
     {

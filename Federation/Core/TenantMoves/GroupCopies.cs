@@ -17,6 +17,11 @@ internal sealed class GroupCopies(MoveRun run)
 {
     private const int GroupsAtOnce = 8;
 
+    private static readonly TimeSpan MirrorLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
+
+    private ImportedOffsets _imported = new([]);
+
     /// <summary>
     /// Whether a higher sum of a group's offsets shows a commit on this cluster. Links import commits for mirrored topics, and brokers themselves advance share groups.
     /// </summary>
@@ -24,6 +29,35 @@ internal sealed class GroupCopies(MoveRun run)
         && (group.Members.Count > 0 || group.Offsets.Keys.All(partition => image.Topics.GetValueOrDefault(partition.Topic) is null or { Mirrors.IsEmpty: true }));
 
     public static long SumOf(GroupSample group) => group.Offsets.Values.Aggregate(0L, static (sum, committed) => unchecked(sum + committed.Offset));
+
+    /// <summary>Takes the source's groups when the gateways hold their commits.</summary>
+    public void Hold(IReadOnlyList<GroupSample> source) => _imported = new(source);
+
+    /// <summary>
+    /// Gives the mirror time for the offsets that other regions have too. It keeps their place among the commits of all regions. An offset
+    /// that the move sets is a new commit, and would replace the later ones of a group that consumes elsewhere (rule N9).
+    /// </summary>
+    /// <param name="result">Gets the last reading of the source.</param>
+    public IEnumerable<RegionCall> AwaitMirror(IReadOnlyList<GroupSample> source, Action<IReadOnlyList<GroupSample>> result)
+    {
+        // Apache Kafka gets no start offsets from a mirror.
+        bool IsAwaited(GroupSample group, TopicPartition partition) => IsMirrored(partition) && run.Move.Topics.ContainsKey(partition.Topic)
+            && !(group.Type == GroupType.Share && run.IsToKafka);
+
+        var isDue = source.Any(group => group.Offsets.Keys.Any(partition => IsAwaited(group, partition)));
+        for (var end = run.Machine.Now + MirrorLimit; isDue && run.Machine.Now < end;)
+        {
+            var (own, copies) = (new ReadGroups(run.Tenant) { Cluster = run.From }, new ReadGroups(run.Tenant) { Cluster = run.To });
+            yield return All.Calls([own, copies]);
+            var present = copies.Result.ToDictionary(static group => group.Name);
+            source = own.Result;
+            isDue = source.Any(group => group.Offsets.Keys.Any(partition =>
+                IsAwaited(group, partition) && !Has(present.GetValueOrDefault(group.Name), group, partition)));
+            yield return run.Wait(isDue ? Poll : TimeSpan.Zero);
+        }
+
+        result(source);
+    }
 
     /// <summary>The calls that make the target's offsets equal to the source's; empty if they are.</summary>
     public List<IEnumerable<RegionCall>> Differences(IReadOnlyList<GroupSample> source, IReadOnlyList<GroupSample> target)
@@ -38,7 +72,7 @@ internal sealed class GroupCopies(MoveRun run)
             // A group with offsets for other topics is not the move's.
             var isOutdated = copy is not null && copy.Offsets.Keys.All(partition => topics.ContainsKey(partition.Topic))
                 && (!copy.Offsets.Keys.All(offsets.ContainsKey) || (offsets.Count > 0 && isShare != (copy.Type == GroupType.Share)));
-            var missing = offsets.Where(offset => isOutdated || !IsStored(copy, offset.Key, offset.Value)).ToDictionary();
+            var missing = offsets.Where(offset => isOutdated || !Has(copy, group!, offset.Key)).ToDictionary();
             RegionCall?[] calls = [isOutdated ? new DeleteGroup(copy!) : null, missing.Count > 0 ? new SetOffsets(name, isShare, missing) : null];
             if (calls.OfType<RegionCall>().ToList() is { Count: > 0 } some)
             {
@@ -80,6 +114,12 @@ internal sealed class GroupCopies(MoveRun run)
         yield return read;
         yield return CopyOffsets([], [.. read.Result.Where(static group => group.Members.Count == 0)]);
     }
+
+    private bool IsMirrored(TopicPartition partition) =>
+        run.Machine.Image.Topics.GetValueOrDefault(partition.Topic) is { Mirrors.IsEmpty: false };
+
+    private bool Has(GroupSample? copy, GroupSample group, TopicPartition partition) =>
+        IsStored(copy, partition, group.Offsets[partition]) || (IsMirrored(partition) && _imported.Follows(copy, group, partition));
 
     private static bool IsStored(GroupSample? copy, TopicPartition partition, SampledOffset wanted) => copy is not null && copy.Offsets.TryGetValue(partition, out var stored)
         && stored.Offset == wanted.Offset && ImportedCommits.Read(stored.Metadata ?? "").Metadata == ImportedCommits.Read(wanted.Metadata ?? "").Metadata;

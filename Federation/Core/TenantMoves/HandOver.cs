@@ -146,6 +146,7 @@ internal sealed class HandOver(MoveRun run, TopicCopies topics, GroupCopies grou
     {
         var (first, watched) = (new Reading(run), run.Machine.Now + Watch);
         yield return first.Read();
+        groups.Hold(first.Groups.Result);
         for (var last = first; ;)
         {
             yield return All.One(Copy(last, ids));
@@ -196,13 +197,19 @@ internal sealed class HandOver(MoveRun run, TopicCopies topics, GroupCopies grou
             yield return All.One(topics.Follow());
         }
 
-        // The mirror would replace the offsets and settings again.
+        var own = reading.Groups.Result;
         run.Awaited = $"{run.To} does not have all groups and settings";
+        yield return All.One(groups.AwaitMirror(own, latest => own = latest));
+
+        // The mirror would replace the offsets and settings again.
         yield return topics.Stop();
         var copies = ReadGroups(run.To);
         yield return copies;
         yield return All.Calls(
-            [groups.CopyOffsets(reading.Groups.Result, copies.Result), All.One(groups.CopySettings()), topics.Settle(target), _producers.Prepare(ids), All.One(AwaitMirrors(source, ids))]);
+        [
+            groups.CopyOffsets(own, copies.Result), All.One(groups.CopySettings()), topics.Settle(target), _producers.Prepare(ids),
+            All.One(AwaitMirrors(source, ids)),
+        ]);
     }
 
     /// <summary>Apache Kafka gets no markers. A mirror in another region that has the beginning of a transaction would wait for its end for ever.</summary>

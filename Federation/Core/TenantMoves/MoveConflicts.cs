@@ -16,11 +16,18 @@ internal static class MoveConflicts
                     + "and create it again after the move"
             : topic.IsIn(region) && ClusterAbilities.Of(target).WhyNoReplica(topic, isInBundle: false) is { } why ? $"topic {topic.Name} cannot move to Apache Kafka: {why}"
             : topic.Forks.FirstOrDefault(fork => fork.Region == region && fork is { Ranges.Count: > 0, State: not ForkState.Discarded }) is { } kept
-                ? $"{region} keeps records of topic {topic.Name} as {kept.Topic}. Settle them with `fed moves reconcile` and `fed moves discard` first"
+                ? $"{region} keeps records of topic {topic.Name} as {kept.Topic}. {HowToSettle(topic, kept)}"
             : topic.CutOf(region) is not null ? $"{region} has not compared its records of topic {topic.Name} with the home's yet; `fed status` says more"
             : LossRules.Open(topic).Any(report => report.Home?.Region == region) ? $"topic {topic.Name} has an open loss report about {region}; `fed moves` shows it"
             : topic.FormerMirrorIn(region)?.HasReplica() == true ? $"{region} has not deleted its removed mirror of topic {topic.Name} yet"
             : null).FirstOrDefault(static why => why is not null);
+
+    private static string HowToSettle(FederatedTopic topic, TopicFork fork)
+    {
+        var arguments = Health.Phrases.Arguments(topic, ForkRules.KeyOf(topic, fork));
+        return fork.State == ForkState.Reconciled ? $"The topic has them too, so delete the fork with `fed moves discard {arguments}`"
+            : "Settle them with `fed moves reconcile` and `fed moves discard` first";
+    }
 
     /// <summary>Whether a topic's replica in the region may still lose records or get another role. It is copied afterwards.</summary>
     public static bool IsChanging(FederatedTopic topic, RegionId region) =>

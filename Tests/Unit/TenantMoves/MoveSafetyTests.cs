@@ -39,6 +39,21 @@ public sealed class MoveSafetyTests
     }
 
     [Theory]
+    [InlineData(7, false, true)]
+    [InlineData(5, false, false)]
+    [InlineData(7, true, false)]
+    public void A_move_sets_no_offset_that_another_region_commits_meanwhile(long offset, bool hasMembers, bool isLeftToLinks)
+    {
+        var partition = new TopicPartition(Orders.Name, 0);
+        GroupSample At(long at) =>
+            new("acme.group", GroupType.Classic, "Empty", [], new Dictionary<TopicPartition, SampledOffset> { [partition] = new(at) });
+
+        var now = At(offset) with { Members = hasMembers ? [new("reader", null, "client", GroupType.Classic, Assigned: null)] : [] };
+        Assert.Equal(isLeftToLinks, new ImportedOffsets([At(5)]).Follows(At(3), now, partition));
+        Assert.False(new ImportedOffsets([At(5)]).Follows(copy: null, now, partition));
+    }
+
+    [Theory]
     [InlineData("retention.ms", true)]
     [InlineData("segment.ms", false)]
     public void A_target_must_accept_the_retention_of_each_topic(string setting, bool isRefused)

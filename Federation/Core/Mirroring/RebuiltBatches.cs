@@ -1,4 +1,5 @@
 using System.Buffers;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using Protocol.Wire.Records;
@@ -31,6 +32,22 @@ public static class RebuiltBatches
 
     /// <summary>What to add to the leader epochs of a topic's home. Kafka counts them from 0 in each cluster.</summary>
     public static int FirstEpochOf(FederatedTopic topic) => topic.IsOnKafka(topic.Home) ? HomeEpochs.FirstLeaderEpochOf(topic.HomeSince) : 0;
+
+    /// <summary>
+    /// A mirror's transaction never ends if it is open before this offset; 0 if that is not known yet. A home on Apache Kafka has no
+    /// markers for the transactions that it has copied. A mirror that became the home would abort them, although they may be committed.
+    /// </summary>
+    /// <param name="batches">What the mirror gets after its end.</param>
+    internal static long EndOfMarkers(FederatedTopic topic, int partition, long end, List<ReadOnlyMemory<byte>> batches)
+    {
+        var isKnown = topic.IsOnKafka(topic.Home) && (topic.Move is null || (!topic.Move.IsFailover && topic.Move.From == topic.Home));
+        var start = isKnown ? topic.HomeStart.ElementAtOrDefault(partition) : 0;
+        var reachesStart = batches.Count > 0 && new RecordBatchHeader(batches[^1].Span).NextOffset >= start;
+        return end >= start || (reachesStart && !batches.Exists(MayEndTransaction)) ? Math.Min(end, start) : 0;
+
+        bool MayEndTransaction(ReadOnlyMemory<byte> batch) => new RecordBatchHeader(batch.Span) is { IsControl: true } marker
+            && marker.BaseOffset < start && !GapMarkers.IsOfLink(marker.ProducerId);
+    }
 
     /// <summary>Writes the batches without the records that the log has. False if its last record differs. Throws <see cref="InvalidDataException"/> for a damaged batch.</summary>
     /// <param name="last">The log's last batch; empty if it has none, or the batches begin after it.</param>

@@ -24,12 +24,10 @@ internal sealed class RebuiltAppends
         var batches = RebuiltBatches.Split(append.Payloads.Select(static payload => payload.Bytes));
         var (epoch, isChecked) = _logs.GetValueOrDefault(key);
         var overlaps = batches.Count > 0 && new RecordBatchHeader(batches[0].Span).BaseOffset < end;
-
-        // In a log on Apache Kafka, the transactions from before its home's start have no markers.
-        var homeStart = topic.IsOnKafka(topic.Home) && topic.Move is null ? topic.HomeStart.ElementAtOrDefault(append.Partition) : 0;
-        var checks = homeStart > 0 && end >= homeStart;
+        var unmarked = RebuiltBatches.EndOfMarkers(topic, append.Partition, end, batches);
+        var checks = unmarked > 0;
         var (last, stable) = overlaps || (checks && !isChecked) ? await ReadLastAsync(append, leader).ConfigureAwait(false) : ([], -1);
-        if (checks && stable >= 0 && stable < homeStart)
+        if (checks && stable >= 0 && stable < unmarked)
         {
             throw new InvalidDataException($"the mirror has a transaction from offset {stable} on, whose end the home on Apache Kafka does not have");
         }
@@ -44,7 +42,7 @@ internal sealed class RebuiltAppends
         return fitted.WrittenMemory;
     }
 
-    /// <summary>The mirror's last batch, or none if it was deleted, and its last stable offset.</summary>
+    /// <summary>The mirror's last batch, or none if it was deleted, and where its first open transaction begins, or -1.</summary>
     private static async Task<(byte[] Batch, long Stable)> ReadLastAsync(MirrorEffect.Append append, ClusterConnection leader)
     {
         var request = new FetchRequest
@@ -55,7 +53,7 @@ internal sealed class RebuiltAppends
         };
         using var reply = await leader.CallAsync<FetchRequest, FetchResponse>(request, maxVersion: FetchVersion).ConfigureAwait(false);
         return reply.Message.Responses is [{ Partitions: [var fetched] }] && (ErrorCode)fetched.ErrorCode is ErrorCode.None or ErrorCode.OffsetOutOfRange
-            ? (fetched.Records.Memory.ToArray(), fetched.ErrorCode == 0 ? fetched.LastStableOffset : -1)
+            ? (fetched.Records.Memory.ToArray(), fetched.LastStableOffset < fetched.HighWatermark ? fetched.LastStableOffset : -1)
             : throw new IOException("the mirror's last batch cannot be read");
     }
 }

@@ -28,15 +28,25 @@ internal enum Fault
 /// <summary>Draws the faults of a round. Each begins within seconds, and ends by itself.</summary>
 internal sealed class Faults(World world, Round round, Fed fed)
 {
+    private const int LateMs = 12_000;
+
     /// <summary>Most rules are about the loss of a region.</summary>
     private static readonly Fault[] Weighted = [.. Enum.GetValues<Fault>(), Fault.KillRegion, Fault.KillRegion, Fault.CutRegion];
 
-    /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen.</summary>
-    public Func<Task> Draw()
+    /// <summary>Takes a backup now if the fault needs one. Returns the function that lets it happen; null if none is possible.</summary>
+    public Func<Task>? Draw()
     {
-        var region = world.Random.Chance(0.6) ? world.HomeOf(world.Random.Pick(world.Plan.Topics)) : world.Random.Pick(world.Plan.Regions);
+        // The first fault is mostly in the home, and later ones are as often in a mirror.
+        var home = world.HomeOf(world.Random.Pick(world.Plan.Topics));
+        var region = world.Random.Chance(round.IsCalm(home) ? 0.6 : 0.2) ? home : world.Random.Pick(world.Plan.Regions);
         var cluster = world.ClusterIn(region);
-        var fault = world.Random.Pick(Weighted.Where(fault => IsPossible(fault, cluster)));
+        var allowed = Weighted.Where(fault => world.Focus.Allows(fault) && !(world.Focus.IsSet && round.Has(fault)));
+        if (allowed.Where(fault => IsPossible(fault, cluster)).ToList() is not [_, ..] possible)
+        {
+            return null;
+        }
+
+        var fault = world.Random.Pick(possible);
         region = fault == Fault.OldLedger ? world.Plan.Regions[0] : region;
         var all = world.Machines.FindAll(machine => machine.Region == region);
         var machines = fault switch
@@ -126,12 +136,15 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
     private async Task KillAsync(Fault fault, List<Machine> machines, int forMs)
     {
+        // If only two brokers stop, the third keeps the metadata. It elects the old disk for the partitions that it has no replica of.
+        var isPair = fault == Fault.OldDiskOfOne && world.Random.Chance(0.5);
+        machines = isPair ? [.. machines.OrderBy(_ => world.Random.NextBits()).Take(2)] : machines;
         machines.ForEach(static machine => machine.Kill());
         if (fault >= Fault.EmptyDisks)
         {
-            var damaged = fault == Fault.OldDiskOfOne ? [world.Random.Pick(machines)] : machines;
+            var damaged = fault == Fault.OldDiskOfOne ? [isPair ? machines[0] : world.Random.Pick(machines)] : machines;
             var isOld = fault is Fault.OldDisks or Fault.OldDiskOfOne;
-            round.Damage(machines[0].Cluster!, damaged.Count, () => damaged.ForEach(machine => Disks.Replace(machine, isOld)));
+            round.Damage(fault, machines[0].Cluster!, damaged.Count, () => damaged.ForEach(machine => Disks.Replace(machine, isOld)));
         }
 
         await Task.Delay(forMs);
@@ -150,7 +163,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
         foreach (var machine in machines)
         {
             machine.Start();
-            await Task.Delay(machines.Count > 2 && world.Random.Chance(0.2) ? 12_000 : 100);
+            var isNextLate = isPair ? machine == machines[0] : machines.Count > 2 && world.Random.Chance(0.2);
+            await Task.Delay(isNextLate ? LateMs : 100);
         }
     }
 }

@@ -13,6 +13,7 @@ namespace Tests.Simulation.Federated;
 internal sealed class FederationRun(World world)
 {
     private const int Rounds = 3;
+    private const int MaxFaults = 3;
     private const int CalmMs = 3_000;
 
     private readonly Fed _fed = new(world);
@@ -25,7 +26,7 @@ internal sealed class FederationRun(World world)
         // Paths appear in messages, whose lengths must not differ between runs.
         var memory = Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath();
         var folder = Directory.CreateDirectory(Path.Combine(memory, $"{DiskHooks.FolderPrefix}{Guid.NewGuid():N}"));
-        var world = new World(order.Seed, folder.FullName);
+        var world = new World(order.Seed, new(order.Focus), folder.FullName);
         VirtualNetwork.Current = world.Network;
         BugHooks.Plant(order.Bug);
         Console.SetOut(world.Story);
@@ -51,9 +52,10 @@ internal sealed class FederationRun(World world)
     {
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
-        await _applications.ProveAsync();
+        await _applications.CreateLocalTopicsAsync();
         var audit = new Audit(world, new(world, _fed), _applications);
         await audit.BeginAsync();
+        await _applications.ProveAsync();
         for (var number = 1; number <= Rounds; number++)
         {
             world.Story.Tell($"round {number}");
@@ -71,8 +73,8 @@ internal sealed class FederationRun(World world)
         var (faults, commands) = (new Faults(world, round, _fed), new Commands(world, round, _fed, _applications));
 
         // A restored ledger would forget the forks and loss reports of further faults.
-        var drawn = Enumerable.Range(0, world.Random.Pick([0, 1, 1, 1, 2, 2, 3]))
-            .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).ToList();
+        var drawn = Enumerable.Range(0, world.Focus.IsSet ? MaxFaults : world.Random.Pick([0, 1, 1, 1, 2, 2, MaxFaults]))
+            .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).OfType<Func<Task>>().ToList();
         await commands.LimitLinksAsync("1KiB/s");
         _applications.Start();
         await Task.Delay(CalmMs);

@@ -4,7 +4,7 @@ namespace Tests.Simulation.Federated;
 
 /// <summary>
 /// SEEDS sets the number of runs, FROM_SEED the first seed, and SEED runs one alone. After MINUTES, no further run begins. VERBOSE=1
-/// prints all logs, and BUG plants one of <see cref="BugHooks.Names"/>.
+/// prints all logs, BUG plants one of <see cref="BugHooks.Names"/>, and FOCUS is a <see cref="Focus"/>.
 /// </summary>
 public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestOutputHelper output) : IClassFixture<SimulatorProcess>
 {
@@ -16,9 +16,10 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     {
         var (counts, failures, watch) = (new PairCounts(), new List<string>(), Stopwatch.StartNew());
         var minutes = int.TryParse(Environment.GetEnvironmentVariable("MINUTES"), out var limit) ? limit : int.MaxValue;
+        var (bug, focus) = (Environment.GetEnvironmentVariable("BUG"), Environment.GetEnvironmentVariable("FOCUS"));
         foreach (var seed in SeedRuns.Seeds(1).TakeWhile(_ => watch.Elapsed.TotalMinutes < minutes))
         {
-            var run = await simulator.RunAsync(new(seed, Environment.GetEnvironmentVariable("BUG")));
+            var run = await simulator.RunAsync(new(seed, bug, focus));
             counts.Add(run);
             if (run.Failure is not null)
             {

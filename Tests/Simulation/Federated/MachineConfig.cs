@@ -50,7 +50,7 @@ internal static class MachineConfig
             ["group.initial.rebalance.delay.ms"] = "0",
             ["log.retention.check.interval.ms"] = "2000",
             ["log.cleaner.backoff.ms"] = "2000",
-            ["default.replication.factor"] = $"{cluster.Brokers}",
+            ["default.replication.factor"] = $"{cluster.Replicas}",
             ["min.insync.replicas"] = $"{(cluster.Brokers / 2) + 1}",
         };
         if (cluster.HasOtherDefaults)

@@ -55,8 +55,8 @@ internal sealed class PairCounts
     private static bool IsSupported(Enum row, Feature feature) => row switch
     {
         Feature other => Plan.CanCombine(feature, other),
-        Command.MoveBundle => Plan.CanCombine(feature, Feature.Bundle),
-        Command.MoveTenant => feature != Feature.Bundle,
+        Command.MoveBundle or Command.AlterBundle => Plan.CanCombine(feature, Feature.Bundle),
+        Command.MoveTenant or Command.CleanUpTenant => feature != Feature.Bundle,
         _ => true,
     };
 }

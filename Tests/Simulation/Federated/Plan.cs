@@ -7,19 +7,25 @@ internal enum Feature
     Transactions,
     Bundle,
     Groups,
+    ShareGroups,
     Compaction,
     Tiering,
     RpoZero,
     AutoFailover,
     ThreeBrokers,
+    TwoReplicas,
     SecondCluster,
     ApacheKafka,
     OtherDefaults,
     SkewedClocks,
+    LongTransactions,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
 {
+    /// <summary>The default replication factor.</summary>
+    public int Replicas { get; init; }
+
     /// <summary>Whether its defaults keep records for ever, and allow larger batches.</summary>
     public bool HasOtherDefaults { get; init; }
 }
@@ -49,11 +55,14 @@ internal sealed class Plan
 {
     public const string BundlePrefix = "app-";
 
-    public Plan(Prng random)
+    /// <summary>A topic without records, which joins and leaves the bundle.</summary>
+    public const string SpareTopic = "spare";
+
+    public Plan(Prng random, Focus focus)
     {
         foreach (var feature in Enum.GetValues<Feature>().OrderBy(_ => random.NextBits()))
         {
-            if (random.Chance(0.45) && Features.All(other => CanCombine(feature, other)))
+            if (focus.Has($"{feature}", random.Chance(0.45)) && Features.All(other => CanCombine(feature, other)))
             {
                 Features.Add(feature);
             }
@@ -104,6 +113,7 @@ internal sealed class Plan
             var isKafka = Has(Feature.ApacheKafka) && (place == kafka || random.Chance(0.3));
             Clusters.Add(new(place.Name, place.Region, Has(Feature.ThreeBrokers) && place == large ? 3 : 1, isKafka)
             {
+                Replicas = !Has(Feature.ThreeBrokers) || place != large ? 1 : Has(Feature.TwoReplicas) ? 2 : 3,
                 HasOtherDefaults = Has(Feature.OtherDefaults) && place.Name == Home,
             });
         }

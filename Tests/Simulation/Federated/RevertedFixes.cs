@@ -3,11 +3,13 @@ using Broker.Core.Groups;
 using Broker.Core.Transactions;
 using Broker.Node.Apis;
 using Broker.Node.Partitions;
+using Federation.Core.Connections;
 using Federation.Core.Cuts;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
+using Federation.Core.TenantMoves;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Runtime;
@@ -24,6 +26,12 @@ internal static class RevertedFixes
 
     [Hook(typeof(CutSteps), "KeepAsFork", Bug = "CutKeepsNoFork")]
     public static IEnumerable<RegionCall> KeepNoFork(object steps, object topic, object ranges) => [];
+
+    [Hook(typeof(TakeOverRules), nameof(TakeOverRules.OfNewestCopy), Bug = "LastCopyDeleted")]
+    public static object? NoCopy(object image, object lost, object account) => null;
+
+    [Hook(typeof(LastCopy), "IsNeeded", Bug = "LastCopyDeleted")]
+    public static bool IsNotNeeded(object check, object copy) => false;
 
     [Hook(typeof(PartitionFollowing), "KeepAcknowledged", Bug = "FollowerKeepsNothing")]
     public static AppendOutcome? KeepNothing(object following, object log, object replica, long offset) => null;
@@ -48,6 +56,12 @@ internal static class RevertedFixes
 
     [Hook(typeof(GroupSettingsMirror), "Follow", Bug = "GroupSettingsStayBehind")]
     public static IEnumerable<RegionCall> CopyNoSettings(object mirror, object source, object other) => [];
+
+    [Hook(typeof(GroupCopies), nameof(GroupCopies.CopySettings), Bug = "MoveDropsDeadLetterTopic")]
+    public static IEnumerable<RegionCall> MoveNoSettings(object copies) => [];
+
+    [Hook(typeof(ClientSoftware), nameof(ClientSoftware.IsLibrdkafka), Bug = "LibrdkafkaKeepsOldId")]
+    public static bool IsNotLibrdkafka(object software) => false;
 
     [Hook(typeof(MirrorCuts), "ReadRemoteStateAsync", Bug = "TruncationIgnoresBucket")]
     public static Task<AppendOutcome?> ReadNoState(object cuts, object partition, long offset) => Task.FromResult<AppendOutcome?>(null);

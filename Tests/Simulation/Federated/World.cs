@@ -16,10 +16,10 @@ internal sealed class World
 
     private FederationImage _ledger = FederationImage.Empty;
 
-    public World(ulong seed, string folder)
+    public World(ulong seed, Focus focus, string folder)
     {
-        (Random, Folder) = (new(seed), folder);
-        Plan = new(Random);
+        (Random, Focus, Folder) = (new(seed), focus, folder);
+        Plan = new(Random, focus);
         Network = new(new(Random.NextBits()), distanceMs: Random.Pick([20, 50, 100]));
         foreach (var (index, region) in Plan.Regions.Index())
         {
@@ -30,6 +30,8 @@ internal sealed class World
     public static long NowMs => Scheduler.Current.NowMs;
 
     public Prng Random { get; }
+
+    public Focus Focus { get; }
 
     public string Folder { get; }
 

@@ -44,6 +44,7 @@ internal sealed class Audit(World world, Advice advice, Applications application
         await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
         await _settings.RequireUnchangedAsync();
+        await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();
         round.IsOver = true;
     }

@@ -16,6 +16,9 @@ internal sealed class History
     /// <summary>The regions whose replica the operator has had deleted and copied again in this round.</summary>
     public HashSet<string> CopiedAgain { get; } = [];
 
+    /// <summary>Where regions have had to end the first partition of `orders`.</summary>
+    public HashSet<(string Region, long Offset)> Cuts { get; } = [];
+
     public HashSet<long> ProducerIds { get; } = [];
 
     /// <summary>The records that the operator has taken from a folder that a finding named.</summary>
@@ -83,7 +86,12 @@ internal sealed class Transaction
     /// <summary>The records that it has consumed.</summary>
     public List<Stored> Input { get; } = [];
 
+    /// <summary>A further group for which it commits, and the offset; null for none.</summary>
+    public (string Group, long Offset)? Commit { get; set; }
+
     public Outcome Outcome { get; set; }
+
+    public long? EndSentMs { get; set; }
 
     public long? EndedMs { get; set; }
 

@@ -1,4 +1,6 @@
 using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -19,7 +21,7 @@ internal sealed class Round(World world)
     /// <summary>The regions of the faults that have begun and not ended.</summary>
     public List<string> Troubled { get; } = [];
 
-    public bool HasSlowLinks { get; } = world.Random.Chance(0.4);
+    public bool HasSlowLinks { get; } = world.Focus.Has(Focus.SlowLinks, world.Random.Chance(0.4));
 
     /// <summary>Those that the product has accepted.</summary>
     public HashSet<Command> Commands { get; } = [];
@@ -31,23 +33,25 @@ internal sealed class Round(World world)
     /// <summary>The records whose last copy was on a lost disk.</summary>
     public HashSet<int> Destroyed { get; } = [];
 
+    public bool LosesDisksOf(string region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
+
     public bool IsCalm(string region) => !Faults.Exists(fault => fault.Region == region);
 
     public bool Has(Fault kind) => Faults.Exists(fault => fault.Kind == kind);
 
     /// <summary>Replaces disks of a cluster, and notes which records that takes away.</summary>
-    public void Damage(ClusterPlan cluster, int disks, Action replace)
+    public void Damage(Fault fault, ClusterPlan cluster, int disks, Action replace)
     {
         var before = OnAnyBroker(cluster).ToList();
         replace();
         world.History.RegionsThatLostDisks.Add(cluster.Region);
-        _removed = [.. before.Except(OnAllBrokers(cluster))];
+        _removed = [.. before.Except(OnAllReplicas(cluster))];
         if (disks == cluster.Brokers)
         {
             var others = world.Plan.Regions.Select(world.ClusterIn).Where(other => other != cluster);
             var held = others.SelectMany(other =>
                 Holdings(other).Where(id => world.RegionsOf(world.History.Writes[id].Topic).Contains(other.Region)));
-            Destroyed.UnionWith(_removed.Except(held));
+            Destroyed.UnionWith(_removed.Except(held).Except(fault == Fault.LoseCluster ? InKeptCopy(cluster.Region) : []));
         }
     }
 
@@ -67,6 +71,10 @@ internal sealed class Round(World world)
             && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
     }
 
+    /// <summary>Whether a transaction's coordinator knew that a failover had taken one of its records, when it was asked to commit.</summary>
+    public bool WasKnownLost(Write write) => world.Plan.Clusters.TrueForAll(static cluster => !cluster.IsKafka)
+        && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs < one.BegunMs && one.RejoinedMs < write.Transaction!.EndSentMs);
+
     /// <summary>Whether a record was on a lost disk.</summary>
     public bool WasRemoved(Write write) => _removed.Contains(write.Id);
 
@@ -84,6 +92,19 @@ internal sealed class Round(World world)
                 if (now.FencingEpoch > before.FencingEpoch && (now.Move is { IsFailover: true } || now.LastFailover > before.LastFailover))
                 {
                     AddFailover(topic, before, now);
+                }
+
+                world.History.Cuts.UnionWith(topic.IsInBundle ? [] : now.Cuts.Select(static cut => (cut.Region.Name, cut.At(0))));
+
+                // Apache Kafka does not store where the home is. So a restored ledger gives it back to an earlier region at once.
+                if (now.FencingEpoch < before.FencingEpoch && now.Home != before.Home && !before.KafkaReplicas.IsEmpty)
+                {
+                    AddFailover(topic, before, now);
+                }
+
+                foreach (var failover in _failovers.Where(one => one.Topic == topic && now.Move is null && now.CutOf(one.From) is null))
+                {
+                    failover.RejoinedMs ??= World.NowMs;
                 }
 
                 if (before.Move is { IsFailover: true, From: var lost } && now.Move is null && now.CutOf(lost) is not null)
@@ -116,20 +137,35 @@ internal sealed class Round(World world)
             FailoverChecks.RequireHistory(world, topic, mirrors.SelectMany(OnAnyBroker));
         }
 
-        _failovers.Add(new(topic, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
+        _failovers.Add(new(topic, before.Home, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
     }
 
-    private IEnumerable<int> Holdings(ClusterPlan cluster) => OnAllBrokers(cluster).Concat(InBucket(cluster));
+    /// <summary>The records on the target of the tenant's move, or in an old copy that the operator keeps.</summary>
+    private IEnumerable<int> InKeptCopy(string region) =>
+        world.Ledger.MovesOf(new(region), "demo") is { } moves && (moves.Move?.To ?? KeptCluster(moves)) is { } name
+            ? OnAllReplicas(world.Plan.Clusters.Single(cluster => cluster.Name == name && cluster.Region == region))
+                .Where(_ => name != world.ClusterIn(region).Name)
+            : [];
+
+    private static string? KeptCluster(MovedTenant moves) => moves.OldCopies.LastOrDefault(static copy => !copy.IsGivenUp)?.Cluster;
+
+    private IEnumerable<int> Holdings(ClusterPlan cluster) => OnAllReplicas(cluster).Concat(InBucket(cluster));
 
     private IEnumerable<int> OnAnyBroker(ClusterPlan cluster) =>
         world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf).Concat(InBucket(cluster));
 
-    private IEnumerable<int> OnAllBrokers(ClusterPlan cluster) => world.BrokersOf(cluster.Name).Select(Disks.RecordsOf)
-        .DefaultIfEmpty([]).Aggregate<IEnumerable<int>>(static (one, other) => one.Intersect(other));
+    private IEnumerable<int> OnAllReplicas(ClusterPlan cluster) => world.BrokersOf(cluster.Name).SelectMany(Disks.RecordsOf)
+        .CountBy(static id => id).Where(copies => copies.Value >= cluster.Replicas).Select(static copies => copies.Key);
 
     private IEnumerable<int> InBucket(ClusterPlan cluster) => Disks.RecordsIn(world.BucketOf(cluster.Name));
 
     /// <param name="Safe">The records that the new home has to keep.</param>
     /// <param name="FencedMs">The old home cannot have acknowledged a record that was sent later.</param>
-    private sealed record Failover(TopicPlan Topic, HashSet<int> Safe, long FencedMs);
+    private sealed record Failover(TopicPlan Topic, RegionId From, HashSet<int> Safe, long FencedMs)
+    {
+        public long BegunMs { get; } = World.NowMs;
+
+        /// <summary>When the old home had removed what the new one lacks; null until then.</summary>
+        public long? RejoinedMs { get; set; }
+    }
 }

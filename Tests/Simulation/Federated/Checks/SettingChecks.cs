@@ -1,4 +1,5 @@
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -9,19 +10,26 @@ internal sealed class SettingChecks(World world)
     private const sbyte Topic = 2;
     private const sbyte Group = 32;
     private const string GroupSetting = "consumer.session.timeout.ms";
+    private const string StartSetting = "share.auto.offset.reset";
 
     private static readonly string[] Names =
         ["retention.ms", "max.message.bytes", "cleanup.policy", "message.timestamp.type", "segment.ms", "rpo.max", GroupSetting];
 
     private readonly Dictionary<string, string> _first = [];
 
-    /// <summary>Gives the group a setting in one region, and waits until it has travelled.</summary>
+    /// <summary>Gives the groups their settings in one region, and waits until these have travelled.</summary>
     public async Task BeginAsync()
     {
-        var request = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = Group, ResourceName = GroupMember.Group }] };
-        request.Resources[0].Configs.Add(new() { Name = GroupSetting, Value = "46000" });
-        await world.AskAsync(world.Plan.Home, "change a group", client =>
-            client.CallAsync(request, 1, static (IncrementalAlterConfigsResponse answer) => answer.Responses[0].ErrorCode));
+        await SetAsync(world.Plan.Home, GroupMember.Group, GroupSetting, "46000");
+
+        // A share group would skip records in a region that it reaches before its settings do.
+        foreach (var region in world.Plan.Has(Feature.ShareGroups) ? world.Plan.Regions : [])
+        {
+            await SetAsync(region, QueueWorker.Group, StartSetting, "earliest");
+            await (QueueWorker.HasDeadLetters(world.Plan)
+                ? SetAsync(region, QueueWorker.Group, DeadLetter.TopicSetting, QueueWorker.DeadLetters) : Task.CompletedTask);
+        }
+
         await RequireUnchangedAsync();
     }
 
@@ -36,6 +44,14 @@ internal sealed class SettingChecks(World world)
         {
             await CompareAsync(region, Group, GroupMember.Group);
         }
+    }
+
+    private Task SetAsync(string region, string group, string name, string value)
+    {
+        var request = new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = Group, ResourceName = group }] };
+        request.Resources[0].Configs.Add(new() { Name = name, Value = value });
+        return world.AskAsync(region, "change a group", client =>
+            client.CallAsync(request, 1, static (IncrementalAlterConfigsResponse answer) => answer.Responses[0].ErrorCode));
     }
 
     private Task CompareAsync(string region, sbyte type, string name) => World.EventuallyAsync("N8", async () =>

@@ -17,7 +17,7 @@ internal static class TransactionChecks
             foreach (var write in writes.Where(write => isSeen && !logs.Has(write) && !logs.Replaces(write)))
             {
                 Invariant.Require("B1", !write.Topic.IsInBundle, $"record {write.Id} is missing from {transaction}");
-                var isExcused = round.MayFork(write) || round.WasRemoved(write);
+                var isExcused = (round.MayFork(write) && !round.WasKnownLost(write)) || round.WasRemoved(write);
                 Invariant.Require("N10", isExcused, $"record {write.Id} is missing from {transaction}");
                 world.Story.Count("records excused: missing from a transaction outside bundles");
             }
@@ -37,6 +37,14 @@ internal static class TransactionChecks
             var times = processed.Count(record.Equals);
             Invariant.Require(
                 "B3", times == (record.Offset < offset ? 1 : 0), $"the group is at {offset}, and {record} has {times} outputs");
+        }
+
+        var committing = world.History.Transactions.Where(static one => one.Commit is not null);
+        foreach (var group in committing.GroupBy(static one => one.Commit!.Value.Group))
+        {
+            var found = await world.AskAsync(world.HomeOf(input), "read offsets", client => client.CommittedAsync(group.Key, input));
+            var kept = group.LastOrDefault(one => logs.Has(one.Writes[0]))?.Commit!.Value.Offset ?? -1;
+            Invariant.Require("B3", found == kept, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
         }
     }
 }

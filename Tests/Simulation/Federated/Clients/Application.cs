@@ -7,13 +7,16 @@ internal abstract class Application(World world)
 
     protected World World => world;
 
+    /// <inheritdoc cref="KafkaClient.Software"/>
+    protected virtual string? Software => null;
+
     /// <summary>Returns why the step has failed; null if it has not.</summary>
     public async Task<string?> TryStepAsync()
     {
         if (ChooseRegion(_client?.Region) is var region && region != _client?.Region)
         {
             _client?.Dispose();
-            _client = new(world, region);
+            _client = new(world, region) { Software = Software };
             Restart();
         }
 
@@ -24,7 +27,11 @@ internal abstract class Application(World world)
         }
         catch (RequestFailedException e)
         {
-            Restart();
+            if (!KeepsSession(e))
+            {
+                Restart();
+            }
+
             return $"{GetType().Name} in {region}: {e.Message}";
         }
     }
@@ -35,6 +42,8 @@ internal abstract class Application(World world)
     protected abstract Task StepAsync(KafkaClient client);
 
     protected abstract void Restart();
+
+    protected virtual bool KeepsSession(RequestFailedException failure) => false;
 
     /// <summary>Stays in a region as long as that has the topic.</summary>
     protected string AnyRegionOf(TopicPlan topic, string? present) =>

@@ -36,10 +36,17 @@ internal sealed class Applications
             _all.Add(Member = new GroupMember(world, orders));
         }
 
+        if (plan.Has(Feature.ShareGroups))
+        {
+            _all.Add(Worker = new QueueWorker(world, orders));
+        }
+
         _all.AddRange(plan.Regions.Select(region => new EpochReader(world, orders, region)));
     }
 
     public GroupMember? Member { get; }
+
+    public QueueWorker? Worker { get; }
 
     public IEnumerable<EpochReader> Readers => _all.OfType<EpochReader>();
 
@@ -57,10 +64,13 @@ internal sealed class Applications
     /// <summary>Also after their cluster has lost them.</summary>
     public async Task CreateLocalTopicsAsync()
     {
-        foreach (var topic in _world.Plan.Topics.Where(static topic => topic.IsLocal))
+        var deadLetters = (QueueWorker.HasDeadLetters(_world.Plan) ? _world.Plan.Regions : [])
+            .Select(static region => new TopicPlan(QueueWorker.DeadLetters, region));
+        foreach (var topic in _world.Plan.Topics.Where(static topic => topic.IsLocal).Concat(deadLetters))
         {
             var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
             request.Topics.Add(new() { Name = topic.Name, NumPartitions = TopicPlan.Partitions, ReplicationFactor = -1 });
+            request.Topics[0].Configs.AddRange(topic.IsLocal ? [] : [new() { Name = "errors.deadletterqueue.group.enable", Value = "true" }]);
             await _world.AskAsync(topic.FirstHome, $"create {topic}", client =>
                 client.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, 7, ErrorOf));
         }

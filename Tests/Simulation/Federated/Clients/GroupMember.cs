@@ -28,7 +28,10 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
     {
         // A tenant's move stores commits again, with the clock of its region.
         var moved = World.Ledger.MovedTenants.Values.Select(static tenant => tenant.Region.Name);
-        var times = _commits.Where(commit => commit.Offset == offset)
+
+        // A failover lowers a commit to the end of the new home's log.
+        var cuts = World.History.Cuts.Where(cut => cut.Offset == offset).ToList();
+        var times = _commits.Where(one => one.Offset == offset || (one.Offset > offset && cuts.Exists(cut => cut.Region == one.Region)))
             .SelectMany(commit => moved.Append(commit.Region).Select(region => commit.SentMs + World.ControlOf(region).SkewMs));
         var last = _commits[^LastCommits.Count];
         return LastCommits.Contains(offset)

@@ -37,6 +37,9 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
     /// <summary>The operator can connect to a broker instead.</summary>
     public (Machine Machine, int Port) Server { get; init; } = (world.ControlOf(region), MachineConfig.GatewayPort);
 
+    /// <summary>The library that it names to the gateway; null for none.</summary>
+    public string? Software { get; init; }
+
     /// <summary>Throws <see cref="RequestFailedException"/> unless an answer has no error.</summary>
     public async Task<TResponse> CallAsync<TRequest, TResponse>(
         TRequest request, short version, Func<TResponse, short> errorOf, Action? retries = null)
@@ -81,8 +84,15 @@ internal sealed class KafkaClient(World world, string region) : IDisposable
         using var timeout = new CancellationTokenSource(RequestTimeoutMs);
         try
         {
-            _stream ??= await TcpStream.ConnectAsync($"{Server.Machine.Address}", Server.Port, timeout.Token);
-            return await (_frames ??= new(_stream, "simulated")).CallAsync<TRequest, TResponse>(request, version, timeout.Token);
+            if (_frames is null)
+            {
+                _frames = new(_stream = await TcpStream.ConnectAsync($"{Server.Machine.Address}", Server.Port, timeout.Token), "simulated");
+                var hello = new ApiVersionsRequest { ClientSoftwareName = Software ?? "", ClientSoftwareVersion = "1" };
+                await (Software is null ? Task.CompletedTask
+                    : _frames.CallAsync<ApiVersionsRequest, ApiVersionsResponse>(hello, 3, timeout.Token));
+            }
+
+            return await _frames.CallAsync<TRequest, TResponse>(request, version, timeout.Token);
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {

@@ -67,7 +67,7 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         3,
         static (AddPartitionsToTxnResponse answer) => answer.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode);
 
-    public async Task SendOffsetAsync(string group, TopicPlan topic, long offset)
+    public async Task SendOffsetAsync(string group, TopicPlan topic, Fetched read)
     {
         var add = new AddOffsetsToTxnRequest
         {
@@ -78,7 +78,8 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         {
             TransactionalId = transactionalId!, ProducerId = id, ProducerEpoch = epoch, GroupId = group,
         };
-        commit.Topics.Add(new() { Name = topic.Name, Partitions = [new() { CommittedOffset = offset }] });
+        commit.Topics.Add(new() { Name = topic.Name });
+        commit.Topics[0].Partitions.Add(new() { CommittedOffset = read.Next, CommittedLeaderEpoch = read.Epoch ?? -1 });
         await client.CallAsync(commit, 3, static (TxnOffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
     }
 

@@ -72,7 +72,7 @@ internal static class Reads
         return answer.Topics[0].Partitions[0].CommittedOffset;
     }
 
-    private static Fetched Parse(FetchResponse.FetchableTopicResponse.PartitionData data, long offset)
+    public static Fetched Parse(FetchResponse.FetchableTopicResponse.PartitionData data, long offset)
     {
         var (fetched, aborted) = (new Fetched([], offset, null, data.HighWatermark), new AbortedRecords(data.AbortedTransactions));
         var batches = new RecordBatchReader(data.Records.Memory.Span);

@@ -1,3 +1,4 @@
+using Protocol.Wire;
 using Tests.Simulation.Federated.Checks;
 
 namespace Tests.Simulation.Federated.Clients;
@@ -13,9 +14,10 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
         var transaction = new Transaction();
         World.History.Transactions.Add(transaction);
         await FillAsync(_session, transaction);
-        await Task.Delay(World.Random.Chance(0.02) ? 25_000 : World.Random.Pick([0, 0, 0, 300, 2_500]));
+        var isLong = World.Random.Chance(World.Plan.Has(Feature.LongTransactions) ? 0.15 : 0.01);
+        await Task.Delay(isLong ? 25_000 : World.Random.Pick([0, 0, 0, 300, 2_500]));
         var commits = World.Random.Chance(0.85);
-        transaction.Outcome = commits ? Outcome.Unknown : Outcome.Aborted;
+        (transaction.Outcome, transaction.EndSentMs) = (commits ? Outcome.Unknown : Outcome.Aborted, World.NowMs);
         await _session.EndAsync(commits);
         (transaction.Outcome, transaction.EndedMs) = (commits ? Outcome.Committed : Outcome.Aborted, World.NowMs);
         Story.Detail($"{transaction}");
@@ -36,10 +38,18 @@ internal abstract class TransactionalJob(World world, string transactionalId) : 
 /// <summary>Outside bundles: writes to a mirrored and a local topic, and follows the home.</summary>
 internal sealed class HomeJob(World world) : TransactionalJob(world, "job")
 {
+    /// <summary>With librdkafka, each transaction begins with a group's offset.</summary>
+    protected override string? Software { get; } = world.Random.Chance(0.5) ? "librdkafka" : null;
+
     protected override string ChooseRegion(string? present) => World.HomeOf(World.Plan["orders"]);
+
+    /// <summary>librdkafka asks for no new producer id after this.</summary>
+    protected override bool KeepsSession(RequestFailedException failure) =>
+        failure is { Api: ApiKey.AddOffsetsToTxn, Error: ErrorCode.UnknownProducerId };
 
     protected override async Task FillAsync(ProducerSession session, Transaction transaction)
     {
+        await (Software is null ? Task.CompletedTask : session.SendOffsetAsync("job-group", World.Plan["orders"], new([], 0, null, 0)));
         await WriteAsync(session, transaction, "orders");
         await WriteAsync(session, transaction, $"local-{session.Client.Region}");
     }
@@ -51,6 +61,7 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
     public const string Group = "app-group";
 
     private readonly TopicPlan _input = world.Plan["app-input"];
+    private int _commits;
 
     protected override string ChooseRegion(string? present) => AnyRegionOf(_input, World.Random.Chance(0.05) ? null : present);
 
@@ -61,6 +72,13 @@ internal sealed class BundleJob(World world) : TransactionalJob(world, "app-job"
         transaction.Input.AddRange(fetched.Records);
         await WriteAsync(session, transaction, "app-output");
         await WriteAsync(session, transaction, "app-state");
-        await session.SendOffsetAsync(Group, _input, fetched.Next);
+        await session.SendOffsetAsync(Group, _input, fetched);
+
+        // After a failover, only the absence of an offset undoes a group's first transactions.
+        if (World.Random.Chance(0.3))
+        {
+            transaction.Commit = ($"{Group}-{_commits++ / 2}", fetched.Next);
+            await session.SendOffsetAsync(transaction.Commit.Value.Group, _input, fetched);
+        }
     }
 }

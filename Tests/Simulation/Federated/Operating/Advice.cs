@@ -13,7 +13,7 @@ internal sealed class Advice(World world, Fed fed)
 {
     /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
     private static readonly string[] Decisions =
-        ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck"];
+        ["fork-waiting", "loss-open", "mirror-diverged", "automatic-failover", "tenant-move-stuck", "mirror-removal-waiting"];
 
     /// <summary>Returns when only forks and loss reports are left.</summary>
     public Task RepairAsync() => World.EventuallyAsync("N6", () => FollowAsync(decides: false));
@@ -78,10 +78,22 @@ internal sealed class Advice(World world, Fed fed)
             return true;
         }
 
+        if (finding.Code == "replica-diverged")
+        {
+            return SaveDivergedReplicas(finding);
+        }
+
+        // The source has come back with an old disk, which no waiting repairs.
+        if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: the mirror has ", StringComparison.Ordinal))
+        {
+            return await fed.RunAsync("tenant move demo --cancel", finding.Region!) == 0;
+        }
+
         if (finding.Evidence.Split(" with a Kafka client at a broker of ") is [_, var cluster])
         {
             // Unless the copies are needed, says the finding. The audit shows whether they were.
-            return await DeleteAtBrokerAsync(cluster, world.Plan.Topics.ConvertAll(static topic => topic.ClusterName));
+            var names = world.Plan.Topics.Select(static topic => topic.ClusterName);
+            return await DeleteAtBrokerAsync(cluster, [.. names, $"demo.{QueueWorker.DeadLetters}"]);
         }
 
         // Regions repair other diverged mirrors by themselves.
@@ -95,7 +107,7 @@ internal sealed class Advice(World world, Fed fed)
         {
             "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],
             "fork-waiting" => ["moves reconcile ", "moves discard "],
-            "mirror-diverged" => ["moves discard "],
+            "mirror-diverged" or "tenant-move-stuck" => ["moves discard "],
             "loss-open" => ["moves close "],
             "tenant-records-elsewhere" => ["tenant move demo "],
             "old-copy-in-use" => ["tenant clean-up demo "],
@@ -127,7 +139,27 @@ internal sealed class Advice(World world, Fed fed)
     private void SaveKeptRecords()
     {
         var folders = world.Machines.Where(static machine => machine.Cluster is not null).SelectMany(Disks.FoldersOf);
-        foreach (var folder in folders.Where(static folder => folder.EndsWith("-kept", StringComparison.Ordinal)))
+        Save(folders.Where(static folder => folder.EndsWith("-kept", StringComparison.Ordinal)));
+    }
+
+    private bool SaveDivergedReplicas(FindingResource finding)
+    {
+        var broker = world.BrokersOf(world.ClusterIn(finding.Region!).Name)
+            .Find(one => finding.Evidence.Contains($"broker {one.BrokerId}: ", StringComparison.Ordinal));
+        if (broker is null)
+        {
+            return false;
+        }
+
+        broker.Kill();
+        Save(Disks.FoldersOf(broker).Where(folder => finding.Evidence.Split(' ', ',').Contains(Path.GetFileName(folder))));
+        broker.Start();
+        return true;
+    }
+
+    private void Save(IEnumerable<string> folders)
+    {
+        foreach (var folder in folders)
         {
             world.Story.Tell($"the operator saves {Path.GetFileName(folder)}");
             world.History.Saved.UnionWith(Disks.RecordsIn(folder));

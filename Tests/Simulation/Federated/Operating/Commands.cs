@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 
@@ -7,10 +8,12 @@ internal enum Command
 {
     MoveTopic,
     MoveBundle,
+    AlterBundle,
     DrainRegion,
     CancelMove,
     Failover,
     MoveTenant,
+    CleanUpTenant,
     RemoveMirror,
     AddMirror,
     AddPartitions,
@@ -28,7 +31,13 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         for (var left = 2 + world.Random.Next(2); left > 0; left--)
         {
             await Task.Delay(world.Random.Next(6_000));
-            var command = world.Random.Pick(Enum.GetValues<Command>().SelectMany(one => Enumerable.Repeat(one, WeightOf(one))));
+            var allowed = Enum.GetValues<Command>().Where(one => world.Focus.Allows(one));
+            if (allowed.SelectMany(one => Enumerable.Repeat(one, WeightOf(one))).ToList() is not [_, ..] weighted)
+            {
+                continue;
+            }
+
+            var command = world.Random.Pick(weighted);
             var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
             if (await RunAsync(command, region) is 0 or NotYetEverywhere)
             {
@@ -49,6 +58,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     {
         Command.MoveTopic => 2,
         Command.MoveBundle => world.Plan.Has(Feature.Bundle) ? 3 : 0,
+        Command.AlterBundle => world.Plan.Has(Feature.Bundle) ? 2 : 0,
+        Command.CleanUpTenant => OldCopies().Any() ? 3 : 0,
         Command.Failover => TroubledHomes().Any() ? 25 : 0,
         Command.MoveTenant => FreeClusters().Any() && !world.Plan.Has(Feature.Bundle) ? 6 : 0,
 
@@ -63,6 +74,11 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
     private IEnumerable<ClusterPlan> FreeClusters() =>
         world.Plan.Clusters.Where(cluster => cluster != world.ClusterIn(cluster.Region) && world.BrokersOf(cluster.Name).Count > 0);
+
+    private IEnumerable<string> OldCopies() =>
+        world.Ledger.MovedTenants.Values.SelectMany(static tenant => tenant.OldCopies).Select(static copy => copy.Cluster);
+
+    private bool IsSpareInBundle() => world.Ledger.BundleOf(world.Ledger.Topics[$"demo.{Plan.SpareTopic}"]) is not null;
 
     private string MirrorOf(TopicPlan topic) => world.Random.Pick(world.RegionsOf(topic).Skip(1).DefaultIfEmpty(topic.FirstHome));
 
@@ -79,6 +95,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     private string ArgumentsOf(Command command) => command switch
     {
         Command.MoveBundle => $"bundle move app --to {MirrorOf(world.Plan["app-input"])} {Sometimes("--accept-wait")}",
+        Command.AlterBundle => $"bundle alter app {(IsSpareInBundle() ? "--remove-topic" : "--topic")} {Plan.SpareTopic}",
+        Command.CleanUpTenant => $"tenant clean-up demo --cluster {OldCopies().First()} {Sometimes("--accept-loss")}",
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
         Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss",
         Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",

@@ -25,6 +25,7 @@ internal sealed class SetUp(World world, Fed fed)
 
         if (_plan.Has(Feature.Bundle))
         {
+            await fed.UntilDoneAsync($"topic create {Plan.SpareTopic} --partitions 1 {regions}");
             await fed.UntilDoneAsync($"bundle create app --prefix {Plan.BundlePrefix} {regions}");
         }
     }

@@ -1,0 +1,30 @@
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Checks;
+
+/// <summary>A share group skips no record (N9), and each record that it has rejected becomes a dead letter (N8).</summary>
+internal static class QueueChecks
+{
+    public static async Task RequireAsync(World world, Round round, QueueWorker worker, TopicLogs logs)
+    {
+        var wanted = logs.Records[worker.Topic].FindAll(record => !logs.Replaces(world.History.Writes[record.Id]));
+        await World.EventuallyAsync("N9", async () => await worker.TryStepAsync()
+            ?? wanted.Where(record => !worker.Delivered.Contains(record.Id))
+                .Select(static record => $"the share group has skipped {record}").FirstOrDefault());
+
+        // A dead-letter topic is local, so it is lost with its disks. And a dead letter is made only of a record that is still there.
+        var owed = worker.Rejected.FindAll(one => !round.LosesDisksOf(one.Region) && wanted.Exists(record => record.Id == one.Id));
+        worker.Rejected.Clear();
+        await World.EventuallyAsync("N8", async () =>
+        {
+            foreach (var region in QueueWorker.HasDeadLetters(world.Plan) ? world.Plan.Regions : [])
+            {
+                var letters = await world.ReadAsync(region, QueueWorker.DeadLetters, isCommitted: false);
+                owed.RemoveAll(one => letters.Exists(letter => letter.Id == one.Id));
+            }
+
+            return !QueueWorker.HasDeadLetters(world.Plan) || owed.Count == 0 ? null
+                : await worker.TryStepAsync() ?? $"{owed[0].Region} has dropped the rejected record {owed[0].Id}";
+        });
+    }
+}

@@ -1,0 +1,29 @@
+using Tests.Simulation.Federated.Operating;
+
+namespace Tests.Simulation.Federated;
+
+/// <summary>
+/// Limits a run to some features, faults and commands, so that a rare meeting of them is likely. Each round tries to have each of these
+/// faults once. The seed draws all else. Immutable.
+/// </summary>
+internal sealed class Focus
+{
+    /// <summary>With this name, the links lag in each round.</summary>
+    public const string SlowLinks = "SlowLinks";
+
+    private readonly string[] _names;
+
+    /// <param name="names">Separated by spaces; null for no limit.</param>
+    public Focus(string? names)
+    {
+        _names = names?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        Assert.Empty(_names.Except([SlowLinks, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
+    }
+
+    public bool IsSet => _names.Length > 0;
+
+    public bool Allows(Enum choice) => !IsSet || _names.Contains($"{choice}");
+
+    /// <summary>Whether the run has something that a seed would draw by chance.</summary>
+    public bool Has(string name, bool isDrawn) => IsSet ? _names.Contains(name) : isDrawn;
+}

@@ -14,6 +14,9 @@ internal sealed class FailoverReadiness(MirrorReports reports)
     // The end offsets on the clusters that have answered; empty if the cluster lacks the topic.
     private readonly Dictionary<(string Region, Guid Topic), IReadOnlyList<long>> _ends = [];
 
+    // A link remembers its mirror's end, but the cluster may return without these records.
+    private readonly HashSet<(RegionId Region, Guid Topic)> _silent = [];
+
     /// <summary>Asks the mirrors' clusters. While a link has no home, it does not notice that its own cluster has another disk.</summary>
     public IEnumerable<RegionCall> Read(FederationImage image, IEnumerable<FederatedTopic> topics)
     {
@@ -22,6 +25,8 @@ internal sealed class FailoverReadiness(MirrorReports reports)
             .GroupBy(one => (one.Region, image.PlacementOf(one.Region, one.Topic.Tenant.Name)), static one => one.Topic.HomeId!.Value)
             .Select(static ids => new ReadReplicas(ids.Key.Region, [.. ids]) { Limit = TopicOutcome.AnswerLimit, MayFail = true }).ToList();
         yield return All.Calls(asked);
+        _silent.UnionWith(
+            asked.Where(static ask => ask.Failure is not null).SelectMany(static ask => ask.Topics.Select(id => (ask.Region!.Value, id))));
         foreach (var ask in asked.Where(static ask => ask is { Failure: null, Result: not null }))
         {
             var replicas = ask.Result!.ToDictionary(static replica => replica.TopicId);
@@ -40,8 +45,14 @@ internal sealed class FailoverReadiness(MirrorReports reports)
             return null;
         }
 
+        var answering = UsableMirrors(topic).Where(region => !_silent.Contains((region, id))).ToList();
+        if (answering.Count == 0 && UsableMirrors(topic).Any())
+        {
+            return $"no cluster with a mirror of {topic.Name} answers, so none is known to have its records";
+        }
+
         var missing = 0L;
-        var partitions = UsableMirrors(topic).SelectMany(region => reports.Of(topic, region)).GroupBy(static mirror => mirror.Partition);
+        var partitions = answering.SelectMany(region => reports.Of(topic, region)).GroupBy(static mirror => mirror.Partition);
         foreach (var mirrors in partitions)
         {
             // A home that has not been promoted has acknowledged nothing, and links do not follow it yet.

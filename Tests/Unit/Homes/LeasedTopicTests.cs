@@ -23,6 +23,7 @@ public sealed class LeasedTopicTests
     [InlineData("lacks only unacknowledged records", 100, 98, false, 98, true)]
     [InlineData("is refilling a new disk", 100, 2, true, 2, false)]
     [InlineData("has an old disk, which its link has not noticed", 100, 100, false, 2, false)]
+    [InlineData("has a link, but its cluster does not answer", 100, 100, false, -1, false)]
     [InlineData("has a link that has not heard from the home", -1, -1, true, 2, false)]
     public void Control_gives_up_the_home_only_if_the_mirror_has_the_acknowledged_records(
         string mirror, long homeEnd, long linkEnd, bool isFilling, long clusterEnd, bool failsOver)
@@ -102,6 +103,7 @@ public sealed class LeasedTopicTests
     private void Run(int seconds) => _driver.Run(_ledger, seconds, call => call switch
     {
         RegionCall.Execute execute => _ledger.Do(execute.Command),
+        RegionCall.ReadReplicas when _clusterEnd < 0 => new RegionFailure("the cluster does not answer"),
         RegionCall.ReadReplicas => new ReplicaState[] { new(OrdersId, "eu", 2, [_clusterEnd]) },
         RegionCall.ReadReports => new MirrorReports(
             _link is null ? [] : [(Us, [_link with { Region = "us" }], null), (Ap, [_link with { Region = "ap" }], null)]),

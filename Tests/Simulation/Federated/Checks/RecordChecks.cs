@@ -19,7 +19,8 @@ internal sealed class RecordChecks(World world, Round round)
                 continue;
             }
 
-            if (round.Destroyed.Contains(write.Id) || (write.Transaction is not null && round.WasRemoved(write) && uncommitted.Has(write)))
+            var hasLostMarker = write.Transaction is not null && round.WasRemoved(write) && uncommitted.Has(write);
+            if (round.Destroyed.Contains(write.Id) || (hasLostMarker && !round.MayFork(write)))
             {
                 RequireReport(write);
                 world.Story.Count("records excused: their last copy was on a lost disk");

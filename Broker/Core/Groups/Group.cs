@@ -13,6 +13,9 @@ internal abstract class Group(string groupId)
     /// <inheritdoc cref="GroupListing.ExpiredMembers"/>
     public int ExpiredMembers { get; set; }
 
+    /// <summary>The latest time among the commits of other regions that it has refused. Its own next commits come after them.</summary>
+    public long RefusedMs { get; set; }
+
     public abstract GroupType Type { get; }
 
     /// <summary>Whether the group has no members.</summary>

@@ -17,7 +17,11 @@ public abstract partial record GroupCommand
     /// <param name="RetentionMs">How long the positions live, as requests before version 5 could say; -1: by the group's rules.</param>
     /// <param name="Producer">The producer in whose transaction they are committed, if any.</param>
     public sealed partial record CommitOffsets(
-        string GroupId, IReadOnlyList<OffsetToCommit> Offsets, long RetentionMs, TransactionalProducer? Producer = null) : GroupCommand;
+        string GroupId, IReadOnlyList<OffsetToCommit> Offsets, long RetentionMs, TransactionalProducer? Producer = null) : GroupCommand
+    {
+        /// <inheritdoc cref="Group.RefusedMs"/>
+        internal long AfterMs { get; init; }
+    }
 
     /// <summary>
     /// Stores offsets that the group committed in another region, if they are newer than the stored ones. The reply has an error for each offset, in order: NONE,

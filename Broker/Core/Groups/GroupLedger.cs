@@ -183,7 +183,7 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
                 continue;
             }
 
-            var value = NextCommit(command.GroupId, offset, now, isLogged: command.Producer is not null, expires);
+            var value = NextCommit(command.GroupId, offset, now, isLogged: command.Producer is not null, expires, command.AfterMs);
             records.Add(new GroupRecord.OffsetStored(command.GroupId, offset.Topic, offset.Partition, value) { Producer = command.Producer });
         }
 
@@ -195,10 +195,13 @@ public sealed class GroupLedger(GroupSettings settings) : ILedger<GroupCommand, 
     /// committed while a clock was ahead.
     /// </summary>
     /// <param name="isLogged">If the group belongs to a bundle, its commit log gets the offset.</param>
-    internal CommittedOffset NextCommit(string groupId, OffsetToCommit offset, Now now, bool isLogged = false, long expiresMs = -1)
+    /// <param name="afterMs">See <see cref="Group.RefusedMs"/>.</param>
+    internal CommittedOffset NextCommit(
+        string groupId, OffsetToCommit offset, Now now, bool isLogged = false, long expiresMs = -1, long afterMs = 0)
     {
         var replaced = Newest(groupId, new OffsetKey(offset.Topic, offset.Partition));
-        var timeMs = replaced is null ? now.WallMs : Math.Max(now.WallMs, Math.Min(replaced.CommitTimestampMs, long.MaxValue - 1) + 1);
+        var knownMs = Math.Max(replaced?.CommitTimestampMs ?? -1, afterMs > 0 ? afterMs : -1);
+        var timeMs = Math.Max(now.WallMs, Math.Min(knownMs, long.MaxValue - 1) + 1);
 
         // A topic's first home has the fencing epoch 1, although it was never told so.
         var epoch = Cluster.Image.Find(offset.Topic) is { } topic ? Math.Max(1, topic.FencingEpoch) : 0;

@@ -125,7 +125,8 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
             ClassicGroups.Touch(table, member);
         }
 
-        var decision = table.Execute(group, new GroupCommand.CommitOffsets(input.GroupId, input.Offsets, input.RetentionMs, input.Producer));
+        var commit = new GroupCommand.CommitOffsets(input.GroupId, input.Offsets, input.RetentionMs, input.Producer);
+        var decision = table.Execute(group, commit with { AfterMs = group.RefusedMs });
         table.AnswerAfter(decision.Records.Count == 0 ? 0 : group.LastAppend, input.Request, new GroupReply.Offsets(decision.Reply.Error, decision.Reply.Partitions));
     }
 
@@ -156,8 +157,12 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
         var decision = Ledger.Decide(
             input.Replaces ? new GroupCommand.ReplaceOffsets(input.GroupId, input.Offsets) : new GroupCommand.ImportOffsets(input.GroupId, input.Offsets), table.Now);
         List<GroupRecord> records = [.. decision.Records.Where(record => record is not GroupRecord.OffsetStored stored || isShare == stored.Value.Share is not null)];
-        if (records.Count > 0 && !input.Replaces && group is not null && ConsumesHere(group))
+        if (!input.Replaces && group is not null && ConsumesHere(group) && records.FindAll(ReplacesOwn) is [_, ..] refused)
         {
+            // The link offers these again when the members have left. They must not win then, because their clock is ahead.
+            group.RefusedMs = Math.Max(group.RefusedMs, refused.Max(static one => ((GroupRecord.OffsetStored)one).Value.CommitTimestampMs));
+            records.RemoveAll(ReplacesOwn);
+            table.Append(group, records);
             table.Answer(input.Request, new GroupReply.Offsets(ErrorCode.NonEmptyGroup, []));
             return;
         }
@@ -180,6 +185,11 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
 
         table.AnswerAfter(group.LastAppend, input.Request, reply);
     }
+
+    /// <summary>A partition without an offset takes any. After the loss of a disk, members return before their offsets do.</summary>
+    private bool ReplacesOwn(GroupRecord record) => record is GroupRecord.OffsetStored { GroupId: var group } stored
+        && (Ledger.FindOffset(group, stored.Topic, stored.Partition) is not null
+            || Ledger.Pending.Contains(group, new(stored.Topic, stored.Partition)));
 
     /// <summary>
     /// Such a group keeps its own offsets. Members that have gone to another region do not count: new ones can join before their sessions

@@ -115,7 +115,8 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         var present = table.Ledger.FindOffset(group.GroupId, topic.Name, partition);
         var value = present?.Offset == offset && present.TopicId == topic.Id
             ? present
-            : table.Ledger.NextCommit(group.GroupId, new(topic.Name, topic.Id, partition, offset, -1, null), table.Now);
+            : table.Ledger.NextCommit(
+                group.GroupId, new(topic.Name, topic.Id, partition, offset, -1, null), table.Now, afterMs: group.RefusedMs);
         table.Append(group, new GroupRecord.OffsetStored(group.GroupId, topic.Name, partition, value with { Share = state }));
     }
 

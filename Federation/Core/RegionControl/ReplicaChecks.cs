@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -83,6 +84,7 @@ public sealed class ReplicaChecks
         {
             yield return All.One(FindDiverged(round));
             yield return All.One(CheckForks()) with { MayFail = true };
+            yield return new All(round.Topics.Where(topic => LacksPartitions(round, topic)).Select(Grow), AtOnce: 1) { MayFail = true };
         }
 
         // Apache Kafka can be checked as soon as the ledger has the ids of its replicas.
@@ -199,6 +201,18 @@ public sealed class ReplicaChecks
         }
 
         yield return All.Calls(repairs);
+    }
+
+    /// <summary>An old disk can lack partitions in which no mirror has records. No other repair would bring them back.</summary>
+    private bool LacksPartitions(Round round, FederatedTopic topic) => topic.Home == _machine.Region && IsCurrent(topic)
+        && round.Sound.Contains(topic.HomeId!.Value)
+        && round.Replicas.GetValueOrDefault(topic.HomeId.Value) is { Source: null } own && own.Ends.Count < topic.Partitions;
+
+    private IEnumerable<RegionCall> Grow(FederatedTopic topic)
+    {
+        var present = new KafkaTopic(topic.ClusterName);
+        yield return present.Find();
+        yield return All.One(present.Id == topic.IdIn(_machine.Region) ? present.Grow(topic.Partitions) : []);
     }
 
     private bool IsCurrent(FederatedTopic topic) => ReferenceEquals(_machine.Image.Topics.GetValueOrDefault(topic.ClusterName), topic);

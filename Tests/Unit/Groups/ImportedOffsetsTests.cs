@@ -74,6 +74,18 @@ public class ImportedOffsetsTests
     }
 
     [Fact]
+    public void A_refused_commit_does_not_replace_later_ones_although_its_clock_was_ahead()
+    {
+        var (member, aheadMs) = (_world.JoinAlone(), _world.Now.WallMs + 3_600_000);
+        _world.Commit(5, member, 1);
+        Assert.Equal(ErrorCode.NonEmptyGroup, Import(4, aheadMs));
+        _world.Commit(9, member, 1);
+        _world.Advance(TimeSpan.FromMinutes(10));
+        Assert.Equal(ErrorCode.None, Import(4, aheadMs));
+        Assert.Equal(9, _world.Fetch());
+    }
+
+    [Fact]
     public void Offsets_do_not_expire_while_the_group_has_members_in_another_region()
     {
         Import(10, _world.Now.WallMs);

@@ -62,10 +62,22 @@ public sealed class LastCommitTests
         Assert.Equal(110, Stored);
     }
 
+    [Theory]
+    [InlineData(GroupType.Classic)]
+    [InlineData(GroupType.Consumer)]
+    [InlineData(GroupType.Share)]
+    public void Members_that_return_to_an_empty_disk_get_their_offsets_back(GroupType type)
+    {
+        Join(type, "first");
+        Assert.Equal(ErrorCode.None, Import(110, timeMs: 200, isShare: type == GroupType.Share));
+        Assert.Equal(110, Stored);
+    }
+
     [Fact]
     public void The_members_of_a_bundles_group_count_only_in_its_home()
     {
         SetTopics(Orders, CommitLog);
+        Import(10, timeMs: 100);
         Join(GroupType.Consumer, "old");
         Assert.Equal(ErrorCode.NonEmptyGroup, Import(110, timeMs: 200));
         SetTopics(Orders, CommitLog with { Mirror = new("us", 2) });

@@ -1,8 +1,10 @@
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
 using Tests.Unit.Partitions;
 using static Tests.Unit.Homes.OrdersLedger;
@@ -340,6 +342,23 @@ public sealed class RegionMachineTests
         Run(seconds: 1);
         Assert.Equal([new ReconciledRange(0, 5, 0)], ForkRules.Find(_ledger.Orders, name)!.Reconciled);
         Assert.Equal([new OffsetRange(0, 10, 30)], Assert.Single(LossRules.Open(_ledger.Orders), static report => report.Home!.Region == Us).Ranges);
+    }
+
+    [Fact]
+    public void A_home_whose_old_disk_lacks_empty_partitions_adds_them_again()
+    {
+        var driver = new MachineDriver(Eu);
+        var found = new MetadataResponse { Topics = [new() { Name = "demo.orders", TopicId = OrdersId, Partitions = [new()] }] };
+        _ = new ReplicaChecks(driver.Machine, new HomeTasks(driver.Machine, compares: false));
+        driver.Run(_ledger, seconds: 1, call => call switch
+        {
+            RegionCall.ReadReplicas { Region: null } => new ReplicaState[] { new(OrdersId, null, 1, [5]) },
+            RegionCall.ReadReplicas => new ReplicaState[] { new(OrdersId, "eu", 1, [5, 0]) },
+            KafkaCall<MetadataRequest, MetadataResponse> => found,
+            _ => new RegionFailure("no answer"),
+        });
+        var grow = Assert.Single(driver.Calls.OfType<KafkaCall<CreatePartitionsRequest, CreatePartitionsResponse>>());
+        Assert.Equal(2, grow.Request.Topics[0].Count);
     }
 
     /// <summary>A ledger from a backup has given ap the epoch in which us was the home.</summary>

@@ -9,7 +9,7 @@ namespace Tests.Simulation.Federated;
 public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestOutputHelper output) : IClassFixture<SimulatorProcess>
 {
     private const int RunsForAllPairs = 1_000;
-    private const int MaxSeedsPerBug = 300;
+    private const int MaxSeedsPerBug = 100;
 
     [Fact]
     public async Task A_federation_keeps_its_promises_where_features_meet()
@@ -48,19 +48,28 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
 
     /// <summary>The search begins at a seed that has found the bug. After a change of the product, it can take longer.</summary>
     [Theory(Explicit = true)]
-    [InlineData("DefaultsStayBehind", 20)]
-    [InlineData("MoveAbortsTransactions", 43)]
-    [InlineData("FormerMembersKeepOffsets", 67)]
-    [InlineData("GroupSettingsStayBehind", 14)]
-    [InlineData("TruncationIgnoresBucket", 46)]
-    [InlineData("PlantedBug.OldHomeNotFenced", 31)]
-    [InlineData("PlantedBug.OldHomeTrusted", 5)]
-    [InlineData("PlantedBug.OldLedgerTrusted", 10)]
-    public async Task The_federation_shows_a_planted_bug(string bug, ulong firstSeed)
+    [InlineData("DefaultsStayBehind", 1, "OtherDefaults MoveTopic")]
+    [InlineData("LastCopyDeleted", 11, "Transactions SecondCluster MoveTenant LoseCluster")]
+    [InlineData("CutKeepsNoFork", 1, "Bundle SlowLinks EmptyDisks Failover")]
+    [InlineData("FollowerKeepsNothing", 5, "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks")]
+    [InlineData("CommitIgnoresFailover", 3, "Transactions LongTransactions KillRegion Failover MoveTopic")]
+    [InlineData("MoveAbortsTransactions", 1, "Transactions MoveTopic")]
+    [InlineData("FormerMembersKeepOffsets", 2, "Groups MoveTopic")]
+    [InlineData("OffsetsOvertakeTransactions", 1, "Bundle SlowLinks AlterBundle KillRegion Failover")]
+    [InlineData("MoveDropsDeadLetterTopic", 2, "ShareGroups SecondCluster MoveTenant")]
+    [InlineData("GroupSettingsStayBehind", 1, "Groups MoveTopic")]
+    [InlineData("LibrdkafkaKeepsOldId", 2, "Transactions SecondCluster MoveTenant")]
+    [InlineData("TruncationIgnoresBucket", 1, "Tiering Transactions KillRegion Failover SlowLinks")]
+    [InlineData("FailoverToEmptyMirror", 24, "AutoFailover RemoveMirror EmptyDisks KillRegion SlowLinks")]
+    [InlineData("PlantedBug.OldHomeNotFenced", 2, "MoveTopic")]
+    [InlineData("PlantedBug.OldHomeTrusted", 1, "OldDisks")]
+    [InlineData("PlantedBug.OldLedgerTrusted", 2, "OldLedger MoveTopic")]
+    public async Task The_federation_shows_a_planted_bug(string bug, ulong firstSeed, string focus)
     {
         for (var seed = firstSeed; seed < firstSeed + MaxSeedsPerBug; seed++)
         {
-            if (await simulator.RunAsync(new(seed, bug)) is { Failure: { } found } && (await simulator.RunAsync(new(seed))).Failure is null)
+            if (await simulator.RunAsync(new(seed, bug, focus)) is { Failure: { } found }
+                && await simulator.RunAsync(new(seed, Bug: null, focus)) is { Failure: null })
             {
                 output.WriteLine($"{bug}: seed {seed}, {found}");
                 return;

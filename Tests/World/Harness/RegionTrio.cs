@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Protocol.Contracts.Control;
 using Xunit;
+using Xunit.Sdk;
 
 namespace Tests.World.Harness;
 
@@ -45,8 +46,18 @@ internal abstract class RegionTrio : IAsyncDisposable
 
     public abstract ValueTask DisposeAsync();
 
-    /// <summary>Runs the command line tool against a region; returns its output, fails on a non-zero exit.</summary>
-    public Task<string> FedAsync(string region, params string[] arguments) => Run.FedAsync(Url(region), Token, arguments);
+    /// <summary>Runs the command line tool against a region; returns its output, fails with the servers' logs on a non-zero exit.</summary>
+    public async Task<string> FedAsync(string region, params string[] arguments)
+    {
+        try
+        {
+            return await Run.FedAsync(Url(region), Token, arguments);
+        }
+        catch (XunitException failure)
+        {
+            throw new XunitException($"{region}: {failure.Message}\n{Logs()}");
+        }
+    }
 
     /// <summary>Waits until a region has no problem, and sees every topic complete in all regions.</summary>
     public async Task RecoveredAsync(string region)

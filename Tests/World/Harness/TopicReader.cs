@@ -8,13 +8,14 @@ namespace Tests.World.Harness;
 /// <summary>Reads topics through one gateway, from their first records until it is disposed. Each record of a partition must have the next offset.</summary>
 internal sealed class TopicReader : IAsyncDisposable
 {
+    private const int LogLines = 30;
     private readonly string _bootstrap;
     private readonly bool _isDisturbed;
     private readonly StopAtEnd _stop = new(TestContext.Current.CancellationToken);
     private readonly ConcurrentDictionary<TopicPartition, long> _next = [];
     private readonly ConcurrentQueue<(TopicPartition Partition, long At)> _reads = [];
     private readonly ConcurrentQueue<string> _failures = [];
-    private readonly ConcurrentQueue<string> _resets = [];
+    private readonly ConcurrentQueue<(DateTime At, string Text)> _log = [];
     private readonly Task _running;
 
     /// <param name="isDisturbed">
@@ -41,7 +42,7 @@ internal sealed class TopicReader : IAsyncDisposable
     public Task ReachesAsync(string topic, long count, Func<string> otherwise) => Wait.UntilAsync(
         () =>
         {
-            Check();
+            Check(otherwise);
             return Task.FromResult(CountOf(topic) >= count);
         },
         () => $"{_bootstrap} gives only {CountOf(topic)} of {count} records of {topic}: {otherwise()}");
@@ -62,7 +63,7 @@ internal sealed class TopicReader : IAsyncDisposable
             since,
             partition =>
             {
-                Check();
+                Check(otherwise);
                 var wanted = new TopicPartition(topic, partition);
                 return [.. _reads.Where(read => read.At >= since && read.Partition == wanted).Select(static read => read.At)];
             },
@@ -70,10 +71,14 @@ internal sealed class TopicReader : IAsyncDisposable
     }
 
     /// <summary>Fails the test if a record did not have the next offset, or after an error that it does not allow.</summary>
-    public void Check()
+    /// <param name="otherwise">The servers' logs. They say whether a log was truncated.</param>
+    public void Check(Func<string>? otherwise = null)
     {
         Assert.Null(_running.Exception);
-        Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
+        if (!_failures.IsEmpty)
+        {
+            Assert.Fail($"{string.Join('\n', _failures)}\n{otherwise?.Invoke()}");
+        }
     }
 
     public ValueTask DisposeAsync() => _stop.AbandonAsync(_running);
@@ -83,7 +88,9 @@ internal sealed class TopicReader : IAsyncDisposable
     private void Read()
     {
         var client = _isDisturbed ? CheckedLoad.Client(_bootstrap) : new ClientConfig { BootstrapServers = _bootstrap };
-        var config = new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false, Debug = _isDisturbed ? "fetch" : null };
+        var debug = _isDisturbed ? "fetch,topic" : null;
+        var config = new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false, Debug = debug };
+        var epochs = new Dictionary<TopicPartition, int?>();
         using var consumer = new ConsumerBuilder<Ignore, Ignore>(config)
             .SetLogHandler((_, line) => OnLog(line)).SetErrorHandler((_, error) => OnError(error)).Build();
         consumer.Assign(_next.Keys.Select(partition => new TopicPartitionOffset(partition, Offset.Beginning)));
@@ -98,12 +105,10 @@ internal sealed class TopicReader : IAsyncDisposable
 
                 if (record.Offset.Value != _next[record.TopicPartition])
                 {
-                    var name = $"{record.Topic} {record.Partition}";
-                    var log = _resets.Where(line => line.Contains(name, StringComparison.Ordinal)).TakeLast(20);
-                    _failures.Enqueue($"{_bootstrap} gave {name} at {record.Offset} (leader epoch {record.LeaderEpoch}), "
-                        + $"where offset {_next[record.TopicPartition]} comes next:\n{string.Join('\n', log)}");
+                    _failures.Enqueue(DescribeJump(record, epochs.GetValueOrDefault(record.TopicPartition)));
                 }
 
+                epochs[record.TopicPartition] = record.LeaderEpoch;
                 _next[record.TopicPartition] = record.Offset.Value + 1;
                 _reads.Enqueue((record.TopicPartition, Stopwatch.GetTimestamp()));
             }
@@ -115,12 +120,26 @@ internal sealed class TopicReader : IAsyncDisposable
         }
     }
 
+    /// <summary>"Open failures" in docs/internals/tests.md explains how to read this.</summary>
+    private string DescribeJump(ConsumeResult<Ignore, Ignore> record, int? lastEpoch)
+    {
+        var (name, next) = ($"{record.Topic} {record.Partition}", _next[record.TopicPartition]);
+        var lines = _log.Where(line => line.Text.Contains(name, StringComparison.Ordinal)).ToList();
+
+        // While a region is down, the same line repeats, and would displace those that matter.
+        var log = lines.Where((line, i) => i == 0 || line.Text != lines[i - 1].Text).TakeLast(LogLines);
+        return $"{DateTime.UtcNow:HH:mm:ss.fff} {_bootstrap} {(record.Offset.Value < next ? "repeated" : "skipped")} records of {name}: "
+            + $"after offset {next - 1} (leader epoch {lastEpoch}) came {record.Offset} (leader epoch {record.LeaderEpoch})\n"
+            + string.Join('\n', log.Select(static line => $"{line.At:HH:mm:ss.fff} {line.Text}"));
+    }
+
     /// <summary>librdkafka says only in its log why it has changed its position.</summary>
     private void OnLog(LogMessage line)
     {
-        if (line.Facility is "OFFSET" or "VALIDATE" or "OFFSETVALID")
+        // If it believes that the log was truncated, its seek is the only trace.
+        if (line.Facility is "OFFSET" or "VALIDATE" or "OFFSETVALID" || line.Message.Contains("Seek ", StringComparison.Ordinal))
         {
-            _resets.Enqueue(line.Message);
+            _log.Enqueue((DateTime.UtcNow, line.Message));
         }
     }
 

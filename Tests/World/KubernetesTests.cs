@@ -30,7 +30,7 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
     [Fact]
     public async Task An_upgrade_restarts_all_pods_and_applications_see_no_error()
     {
-        Assert.SkipUnless(TestSettings.Number("KUBERNETES", 0) == 1, "a Kubernetes cluster takes minutes; run this test with KUBERNETES=1");
+        SkipUnlessAskedFor();
         var python = RealParts.PythonWith("confluent_kafka");
         var name = await image.NameAsync();
         await using var cluster = new KubernetesCluster();
@@ -66,8 +66,7 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
         }
         catch
         {
-            output.WriteLine((await cluster.RunAsync("kubectl", "get", "pods,events", "--output", "wide")).Output);
-            output.WriteLine((await LogsAsync(cluster, "--follow=false")).Output);
+            await DescribeAsync(cluster);
 
             // The logs of the pods before the upgrade end with the cluster at the latest.
             await cluster.DisposeAsync();
@@ -75,6 +74,38 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
             throw;
         }
     }
+
+    [Fact]
+    public async Task The_ledger_is_restored_from_a_backup_and_topics_keep_their_records()
+    {
+        SkipUnlessAskedFor();
+        var name = await image.NameAsync();
+        await using var cluster = new KubernetesCluster();
+        await cluster.StartAsync(name, "redis:7");
+        try
+        {
+            await InstallAsync(cluster, name);
+            await CreateTenantAsync(cluster);
+            cluster.Variables["FED_CREDENTIAL"] = Path.Combine(_folder, "credential.json");
+            Task ProduceAsync(string value) => cluster.OkAsync(
+                "sh", "-c", $"echo {value} | dotnet \"$0\" produce of-eu-west --bootstrap eu-west-bootstrap.{Domain}:9093", Run.Fed);
+            await ProduceAsync("before");
+            await RestoreLedgerAsync(cluster, [.. (await PodsAsync(cluster)).Keys]);
+            await ProduceAsync("after");
+            var mirrored = await cluster.OkAsync(
+                "dotnet", Run.Fed, "consume", "of-eu-west", "--follow", "--count", "2", "--format", "value",
+                "--bootstrap", $"us-east-bootstrap.{Domain}:9093");
+            Assert.Equal(["after", "before"], mirrored.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order());
+        }
+        catch
+        {
+            await DescribeAsync(cluster);
+            throw;
+        }
+    }
+
+    private static void SkipUnlessAskedFor() =>
+        Assert.SkipUnless(TestSettings.Number("KUBERNETES", 0) == 1, "a Kubernetes cluster takes minutes; run this test with KUBERNETES=1");
 
     private static Task<Run.Ended> LogsAsync(KubernetesCluster cluster, string follow) =>
         cluster.RunAsync("kubectl", "logs", "--selector", Servers, "--prefix", "--tail=2000", "--max-log-requests=10", "--ignore-errors", follow);
@@ -95,6 +126,12 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
     {
         Run.Ended? status = null;
         await Wait.UntilAsync(async () => (status = await FedAsync(cluster, "status", "--check")).ExitCode == 0, () => $"the federation is not healthy: {status}");
+    }
+
+    private async Task DescribeAsync(KubernetesCluster cluster)
+    {
+        output.WriteLine((await cluster.RunAsync("kubectl", "get", "pods,events", "--output", "wide")).Output);
+        output.WriteLine((await LogsAsync(cluster, "--follow=false")).Output);
     }
 
     private async Task UntilReadyAsync(KubernetesCluster cluster, params IEnumerable<string> releases)
@@ -158,6 +195,69 @@ public sealed class KubernetesTests(RegionImage image, ITestOutputHelper output)
         var credential = await cluster.OkAsync("dotnet", Run.Fed, "credential", "create", "app", "--tenant", "acme", "-o", "json");
         await File.WriteAllTextAsync(Path.Combine(_folder, "credential.json"), credential);
         await UntilHealthyAsync(cluster);
+    }
+
+    /// <summary>The commands of docs/operate/kubernetes.md.</summary>
+    private async Task RestoreLedgerAsync(KubernetesCluster cluster, IReadOnlyList<string> pods)
+    {
+        const string first = "eu-west-1";
+        const string inPod = "/tmp/control.backup";
+        var backup = Path.Combine(_folder, "control.backup");
+        async Task<string> ControlAsync(params string[] arguments)
+        {
+            var said = await cluster.OkAsync(
+                ["kubectl", "exec", first, "--", "fed", "control", .. arguments, "--config", "/etc/federation/config/region.yaml"]);
+            output.WriteLine(said);
+            return said;
+        }
+
+        Task<string> TenantAsync() => cluster.OkAsync("dotnet", Run.Fed, "tenant", "show", "acme");
+
+        Assert.Contains($"from {first}: 2 regions", await ControlAsync("backup", "--out", inPod), StringComparison.Ordinal);
+        await cluster.OkAsync("kubectl", "cp", $"{first}:{inPod}", backup);
+
+        // Only a ledger that comes from the backup lacks this credential.
+        await cluster.OkAsync("dotnet", Run.Fed, "credential", "create", "too-late", "--tenant", "acme");
+        Assert.Contains("too-late", await TenantAsync(), StringComparison.Ordinal);
+
+        await ReplacePodsAsync(cluster, isMaintenance: true);
+        foreach (var pod in pods)
+        {
+            await cluster.OkAsync("kubectl", "wait", $"pod/{pod}", "--for=create", "--timeout=2m");
+            await cluster.OkAsync("kubectl", "wait", $"pod/{pod}", "--for=jsonpath={.status.phase}=Running", "--timeout=2m");
+        }
+
+        await cluster.OkAsync("kubectl", "cp", backup, $"{first}:{inPod}");
+        await ControlAsync("recover", "--from", inPod);
+        foreach (var pod in pods.Except([first]))
+        {
+            await cluster.OkAsync("kubectl", "exec", pod, "--", "mv", "/data/control", "/data/control-old");
+        }
+
+        await ReplacePodsAsync(cluster, isMaintenance: false);
+        await UntilReadyAsync(cluster, Releases.Keys);
+        await UntilHealthyAsync(cluster);
+        Assert.DoesNotContain("too-late", await TenantAsync(), StringComparison.Ordinal);
+
+        var (program, quorum) = (Path.Combine(AppContext.BaseDirectory, "Federation.Standalone.dll"), "");
+        await Wait.UntilAsync(
+            async () => (quorum = await cluster.OkAsync("dotnet", program, "control", "status"))
+                .Split('\n').Count(static line => line.Contains(" voter ", StringComparison.Ordinal)) == pods.Count - 1,
+            () => $"not all pods vote in the new quorum: {quorum}");
+        output.WriteLine(quorum);
+    }
+
+    /// <summary>A rolling update would stop at the first pod, which cannot become ready without a server, or without the others.</summary>
+    private async Task ReplacePodsAsync(KubernetesCluster cluster, bool isMaintenance)
+    {
+        var value = $"maintenance={(isMaintenance ? "true" : "false")}";
+        foreach (var release in Releases.Keys)
+        {
+            await cluster.OkAsync("helm", "upgrade", release, Chart, "--reuse-values", "--set", value);
+        }
+
+        await cluster.OkAsync("kubectl", "delete", "pods", "--selector", Servers);
+        output.WriteLine($"{DateTime.UtcNow:T} the pods are replaced, with {value}");
     }
 
     private void Check(Run.Ended load)

@@ -107,6 +107,9 @@ probes:
   # A pod that does not answer for this time is restarted.
   deadAfterSeconds: 120
 
+# The pods have their volumes and settings, but run no server, and never become ready. `fed control recover` needs this: see docs/operate/kubernetes.md.
+maintenance: false
+
 pod:
   labels: {}
   annotations: {}

@@ -35,7 +35,12 @@ containers:
   - name: federation
     image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
     imagePullPolicy: {{ .Values.image.pullPolicy }}
+    {{- if .Values.maintenance }}
+    # The first process of a container ignores SIGTERM unless it has a handler.
+    command: [sh, -c, "trap exit TERM; sleep infinity & wait"]
+    {{- else }}
     args: [run, --config, /etc/federation/config/region.yaml]
+    {{- end }}
     env: {{- include "federation.env" . | nindent 6 }}
     ports:
       - {name: metrics, containerPort: 9464}
@@ -50,12 +55,14 @@ containers:
       {{- if ne .Values.external.type "None" }}
       - {name: external, containerPort: 9094}
       {{- end }}
+    {{- if not .Values.maintenance }}
     # This port opens first, also while the broker recovers its logs or waits for other pods. So no startup probe is needed.
     livenessProbe:
       httpGet: {path: /health/live, port: metrics}
       periodSeconds: 10
       timeoutSeconds: {{ int .Values.probes.timeoutSeconds }}
       failureThreshold: {{ div .Values.probes.deadAfterSeconds 10 }}
+    {{- end }}
     # A pod is ready when its broker has joined its ISRs again.
     readinessProbe:
       httpGet: {path: /health/ready, port: metrics}

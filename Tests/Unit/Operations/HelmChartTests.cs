@@ -88,6 +88,15 @@ public sealed class HelmChartTests : IDisposable
     }
 
     [Fact]
+    public async Task In_maintenance_a_pod_runs_no_server_and_is_not_restarted_for_that()
+    {
+        var usual = (YamlMappingNode)(await HelmRelease.RenderAsync("{}")).Pod["spec"]["containers"][0];
+        var idle = (YamlMappingNode)(await HelmRelease.RenderAsync("maintenance: true")).Pod["spec"]["containers"][0];
+        Assert.Equal(["args", "livenessProbe"], usual.Except(idle).Select(static field => (string?)field.Key));
+        Assert.Equal(["command"], idle.Except(usual).Select(static field => (string?)field.Key));
+    }
+
+    [Fact]
     public async Task With_node_ports_each_gateway_advertises_the_port_of_its_Service()
     {
         var release = await HelmRelease.RenderAsync("""

@@ -238,27 +238,8 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     /// <summary>As a replica of itself, the member gets records neither from producers nor from a link.</summary>
     private HomeTask FencedTask(MemberState member) => new(machine.Region, member.Topic.FencingEpoch, HomeStep.None, []);
 
-    /// <summary>The markers come after the start offset in the ledger and have the new home's leader epoch, like any record that it writes.</summary>
-    private IEnumerable<RegionCall> AppendMarkers(List<DescribeRangesResponse.OpenTransaction> open, DescribeRangesResponse described)
-    {
-        var (topic, index) = (members.First(member => member.Topic.HomeId == open[0].TopicId).Topic, open[0].Index);
-        var end = described.Ranges.First(range => range.TopicId == topic.HomeId && range.Index == index).End;
-        var markers = new List<byte>();
-        foreach (var (i, transaction) in open.Index())
-        {
-            var epoch = (short)Math.Min(transaction.ProducerEpoch + 1, short.MaxValue);
-            var batch = new TransactionMarker(IsCommit: true, Math.Max(0, transaction.CoordinatorEpoch)).ToBatch(transaction.ProducerId, epoch, described.ClockMs);
-            RecordBatch.PatchOffsets(batch, end + i, HomeEpochs.FirstLeaderEpochOf(topic.FencingEpoch));
-            markers.AddRange(batch);
-        }
-
-        var append = new AppendRecords(topic, index, markers.ToArray(), LogStart: 0, CompleteFrom: end);
-        yield return append;
-        if (append.Result.Error != ErrorCode.None || append.Result.LogEnd < end + open.Count)
-        {
-            yield return Refused(topic, append.Result.Message ?? $"it has not stored the commit markers ({append.Result.Error})");
-        }
-    }
+    private IEnumerable<RegionCall> AppendMarkers(List<DescribeRangesResponse.OpenTransaction> open, DescribeRangesResponse described) =>
+        MissingMarkers.Commit(members.First(member => member.Topic.HomeId == open[0].TopicId).Topic, open, described);
 
     private Fail Refused(FederatedTopic topic, string why) => new($"the cluster of {machine.Region} refuses topic {topic.Name}: {why}");
 }

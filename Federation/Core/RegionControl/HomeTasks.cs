@@ -169,6 +169,7 @@ public sealed class HomeTasks
             if (own.Result is [{ Source: not null } fenced] && fenced.FencingEpoch == topic.FencingEpoch)
             {
                 yield return All.One(Gathering.RaiseStart(topic, fenced.Ends));
+                yield return All.One(fenced.Source == region.Name ? MissingMarkers.CommitThoseOnKafka(topic) : []);
             }
 
             if (task.Step == HomeStep.Fenced && own.Result is [{ Source: null, Ends: [var end] }])

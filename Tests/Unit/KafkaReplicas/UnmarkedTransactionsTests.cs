@@ -2,12 +2,15 @@ using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
 using Kernel.Ids;
+using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
+using Tests.Unit.Homes;
 
 namespace Tests.Unit.KafkaReplicas;
 
-/// <summary>The home is on Apache Kafka, and has copied the records before offset 10.</summary>
+/// <summary>Apache Kafka in eu has copied the records before offset 10, without their markers, and has become the home.</summary>
 public sealed class UnmarkedTransactionsTests
 {
     private static readonly RegionId Eu = new("eu");
@@ -24,11 +27,38 @@ public sealed class UnmarkedTransactionsTests
     [InlineData(8, 8, 0)]
     public void A_mirror_is_checked_when_it_reaches_the_homes_start_also_in_a_planned_move(long end, long next, long expected)
     {
-        var record = new RecordBatchBuilder();
-        record.Append(1, (byte[]?)null, new byte[1]);
-        var batch = record.Build();
+        var batch = Batch(1, isTransactional: false);
         RecordBatch.PatchOffsets(batch, next, 0);
         Assert.Equal(expected, RebuiltBatches.EndOfMarkers(Topic, 0, end, [batch]));
         Assert.Equal(expected, RebuiltBatches.EndOfMarkers(Topic with { Move = new(Eu, Us, MovePhase.Fencing, 0) }, 0, end, [batch]));
+    }
+
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public void A_restored_home_commits_an_open_transaction_if_Apache_Kafka_has_its_record(long timestampOnKafka, bool commits)
+    {
+        var (topic, driver) = (Topic with { Home = Us, Mirrors = [Eu], Move = new(Us, Us, MovePhase.Promoting, 0) }, new MachineDriver(Us));
+        var described = new DescribeRangesResponse
+        {
+            Ranges = [new() { TopicId = Topic.HomeId!.Value, End = 1 }], Open = [new() { TopicId = Topic.HomeId.Value, ProducerId = 7 }],
+        };
+        driver.Machine.Start(MissingMarkers.CommitThoseOnKafka(topic));
+        driver.Run(new OrdersLedger(), seconds: 1, call => call switch
+        {
+            BundleCall.DescribeRanges => described,
+            BundleCall.ReadRecords => (Batch(1, isTransactional: true), 0L),
+            RegionCall.ReadRecords => (Batch(timestampOnKafka, isTransactional: false), 0L),
+            _ => new AppendAnswer(default, null, 2),
+        });
+        Assert.Equal(commits, driver.Calls.OfType<RegionCall.AppendRecords>()
+            .Any(static append => TransactionMarker.TryRead(append.Records.Span, out var marker) && marker.IsCommit));
+    }
+
+    private static byte[] Batch(long timestamp, bool isTransactional)
+    {
+        var batch = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = isTransactional };
+        batch.Append(timestamp, (byte[]?)null, new byte[1]);
+        return batch.Build();
     }
 }

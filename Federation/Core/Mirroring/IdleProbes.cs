@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Kernel.Machines;
 
 namespace Federation.Core.Mirroring;
@@ -24,9 +25,9 @@ internal sealed class IdleProbes(TimeSpan interval)
             return [];
         }
 
-        // During a move, the mirror may already be the home.
-        var some = topics.Where(static topic => topic.Target.Move is null).SelectMany(static topic => topic.Partitions)
-            .Skip(_turn).Take(PartitionsAtOnce + 1).ToList();
+        // In the last phase of a move, the mirror may already be the home. Before it, the move waits for a mirror that has lost its disk.
+        var some = topics.Where(static topic => topic.Target.Move is not { Phase: MovePhase.Promoting })
+            .SelectMany(static topic => topic.Partitions).Skip(_turn).Take(PartitionsAtOnce + 1).ToList();
         (_due, _turn) = (now + interval, some.Count > PartitionsAtOnce ? _turn + PartitionsAtOnce : 0);
         return [.. some.Take(PartitionsAtOnce).Where(IsIdle)];
     }

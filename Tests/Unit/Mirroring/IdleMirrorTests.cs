@@ -1,3 +1,4 @@
+using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Protocol.Wire;
 
@@ -29,6 +30,17 @@ public sealed class IdleMirrorTests
         Assert.Single(WaitForProbes());
         Assert.Empty(_mirror.Appended(5).Effects);
         Assert.False(_mirror.Beat(9).Status().IsFilling);
+    }
+
+    [Theory]
+    [InlineData(MovePhase.Draining, 1)]
+    [InlineData(MovePhase.Promoting, 0)]
+    public void The_target_of_a_move_is_probed_until_it_may_be_the_home(MovePhase phase, int probes)
+    {
+        _mirror.Follow().Push(0, 5).Appended(5).Beat(5);
+        var moving = _mirror.Image.Topics["demo.orders"] with { Move = new(new("eu"), new("us"), phase, 0) };
+        _mirror.Step(new MirrorInput.ImageChanged(_mirror.Image.WithTopic(moving) with { Version = _mirror.Image.Version + 1 }));
+        Assert.Equal(probes, WaitForProbes().Count);
     }
 
     [Fact]

@@ -14,6 +14,8 @@ namespace Broker.Node.Sharing;
 /// </summary>
 internal sealed class SharedLog(ShareBroker shares, string groupId, Partition partition) : WheelTimer, IReadWaiter
 {
+    private static readonly TimeSpan ProblemLifetime = TimeSpan.FromMinutes(1);
+
     private readonly Lock _gate = new();
     private readonly Outbox<ShareEffect> _outbox = new();
     private readonly Dictionary<long, TaskCompletionSource<(ErrorCode, string?)>> _acknowledging = [];
@@ -25,6 +27,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     private long _deadLetterBytes;
     private int _isWatching;
     private volatile bool _isDropped;
+    private volatile Parking? _parking;
     private (string TenantPrefix, bool HoldsDeadLetters) _tenant = ("", false);
 
     public string GroupId => groupId;
@@ -36,8 +39,11 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
     /// <summary>A session that still reads the partition must attach to a new log.</summary>
     public bool IsDropped => _isDropped;
 
-    /// <summary>Why the last dead letters could not be stored; null if they were.</summary>
-    public string? DeadLetterProblem { get; private set; }
+    /// <summary>
+    /// Why the last dead letters could not be stored; null if they were. Only members cause new attempts, so without them it is soon
+    /// outdated: the topic may have been repaired.
+    /// </summary>
+    public string? DeadLetterProblem => _parking is { } last && shares.Clock.Monotonic - last.At < ProblemLifetime ? last.Problem : null;
 
     /// <summary>Returns false if the log is dropped.</summary>
     public bool TryAttach(ShareSession session)
@@ -260,7 +266,7 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
         await Task.Yield();
         var result = await shares.DeadLetters.WriteAsync(partition, groupId, ShareSettings.Of(shares.Groups.Cluster, groupId), tenantPrefix, isHeld, runs).ConfigureAwait(false);
         Interlocked.Add(ref _deadLetterBytes, result.Bytes);
-        DeadLetterProblem = result.Problem;
+        _parking = new(result.Problem, shares.Clock.Monotonic);
         Run(machine => machine.OnParked(result.Parked, shares.Clock.Now));
     }
 
@@ -273,4 +279,6 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
         Wake();
         _sessions = [];
     }
+
+    private sealed record Parking(string? Problem, Instant At);
 }

@@ -53,7 +53,7 @@ internal sealed class FederationRun(World world)
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
         await _applications.CreateLocalTopicsAsync();
-        var audit = new Audit(world, new(world, _fed), _applications);
+        var audit = new Audit(world, new(world, _fed, _applications), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
         for (var number = 1; number <= Rounds; number++)

@@ -9,7 +9,7 @@ namespace Tests.Simulation.Federated.Operating;
 /// An operator who takes the steps that `fed status` names, and no others. So a run fails if something is stuck without a finding, or if
 /// the advice does not work (N6).
 /// </summary>
-internal sealed class Advice(World world, Fed fed)
+internal sealed class Advice(World world, Fed fed, Applications applications)
 {
     /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
     private static readonly string[] Decisions =
@@ -76,6 +76,12 @@ internal sealed class Advice(World world, Fed fed)
         {
             SaveKeptRecords();
             return true;
+        }
+
+        if (finding.Code == "dead-letters-blocked")
+        {
+            await applications.CreateLocalTopicsAsync();
+            return false;
         }
 
         if (finding.Code == "replica-diverged")

@@ -71,9 +71,10 @@ internal sealed class Round(World world)
             && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs <= one.FencedMs && !one.Safe.Contains(write.Id));
     }
 
-    /// <summary>Whether a transaction's coordinator knew that a failover had taken one of its records, when it was asked to commit.</summary>
+    /// <summary>Whether a coordinator knew that a failover had taken a transaction's record, when it was asked to commit.</summary>
     public bool WasKnownLost(Write write) => world.Plan.Clusters.TrueForAll(static cluster => !cluster.IsKafka)
-        && _failovers.Exists(one => one.Topic == write.Topic && write.SentMs < one.BegunMs && one.RejoinedMs < write.Transaction!.EndSentMs);
+        && _failovers.Exists(one =>
+            one.Topic == write.Topic && write.SentMs < one.BegunMs && one.RejoinedMs < write.Transaction!.EndSentMs);
 
     /// <summary>Whether a record was on a lost disk.</summary>
     public bool WasRemoved(Write write) => _removed.Contains(write.Id);

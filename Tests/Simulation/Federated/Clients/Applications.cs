@@ -70,7 +70,8 @@ internal sealed class Applications
         {
             var request = new CreateTopicsRequest { TimeoutMs = 5_000 };
             request.Topics.Add(new() { Name = topic.Name, NumPartitions = TopicPlan.Partitions, ReplicationFactor = -1 });
-            request.Topics[0].Configs.AddRange(topic.IsLocal ? [] : [new() { Name = "errors.deadletterqueue.group.enable", Value = "true" }]);
+            request.Topics[0].Configs.AddRange(
+                topic.IsLocal ? [] : [new() { Name = "errors.deadletterqueue.group.enable", Value = "true" }]);
             await _world.AskAsync(topic.FirstHome, $"create {topic}", client =>
                 client.CallAsync<CreateTopicsRequest, CreateTopicsResponse>(request, 7, ErrorOf));
         }

@@ -52,7 +52,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("LastCopyDeleted", 11, "Transactions SecondCluster MoveTenant LoseCluster")]
     [InlineData("CutKeepsNoFork", 1, "Bundle SlowLinks EmptyDisks Failover")]
     [InlineData("FollowerKeepsNothing", 5, "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks")]
-    [InlineData("CommitIgnoresFailover", 3, "Transactions LongTransactions KillRegion Failover MoveTopic")]
+    [InlineData("CommitIgnoresFailover", 67, "Transactions LongTransactions KillRegion Failover MoveTopic")]
     [InlineData("MoveAbortsTransactions", 1, "Transactions MoveTopic")]
     [InlineData("FormerMembersKeepOffsets", 2, "Groups MoveTopic")]
     [InlineData("OffsetsOvertakeTransactions", 1, "Bundle SlowLinks AlterBundle KillRegion Failover")]

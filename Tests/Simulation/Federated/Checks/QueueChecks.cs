@@ -15,15 +15,20 @@ internal static class QueueChecks
         // A dead-letter topic is local, so it is lost with its disks. And a dead letter is made only of a record that is still there.
         var owed = worker.Rejected.FindAll(one => !round.LosesDisksOf(one.Region) && wanted.Exists(record => record.Id == one.Id));
         worker.Rejected.Clear();
+        if (!QueueWorker.HasDeadLetters(world.Plan))
+        {
+            return;
+        }
+
         await World.EventuallyAsync("N8", async () =>
         {
-            foreach (var region in QueueWorker.HasDeadLetters(world.Plan) ? world.Plan.Regions : [])
+            foreach (var region in world.Plan.Regions)
             {
                 var letters = await world.ReadAsync(region, QueueWorker.DeadLetters, isCommitted: false);
                 owed.RemoveAll(one => letters.Exists(letter => letter.Id == one.Id));
             }
 
-            return !QueueWorker.HasDeadLetters(world.Plan) || owed.Count == 0 ? null
+            return owed.Count == 0 ? null
                 : await worker.TryStepAsync() ?? $"{owed[0].Region} has dropped the rejected record {owed[0].Id}";
         });
     }

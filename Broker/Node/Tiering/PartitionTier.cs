@@ -208,8 +208,7 @@ internal sealed class PartitionTier
                 break;
             case TierAction.Adopt adopt:
                 var end = await Objects.ReadBaseAsync(adopt.Manifest, adopt.Manifest.EndOffset, view.Settings.ProducerExpiration, cancel).ConfigureAwait(false);
-                Partition.Home.ContinuedInEpoch = view.Owner.IsHome ? view.Owner.Term.LeaderEpoch : 0;
-                Require(Partition.History.SkipTo(end, () => Partition.IsLeader && Owner() == view.Owner && Partition.Log.EndOffset == view.End));
+                Require(Partition.History.SkipTo(end, () => BeginsToAdopt(view)));
                 break;
             case TierAction.Prepare prepare:
                 var found = await Objects.ReadBaseAsync(prepare.Manifest, prepare.Offset, view.Settings.ProducerExpiration, cancel).ConfigureAwait(false);
@@ -218,6 +217,18 @@ internal sealed class PartitionTier
         }
 
         Machine.Done(action, Now);
+    }
+
+    /// <summary>Runs under the log's lock, so no write gets in between the skip and the end of the bucket's open transactions.</summary>
+    private bool BeginsToAdopt(ReplicaView view)
+    {
+        var isCurrent = Partition.IsLeader && Owner() == view.Owner && Partition.Log.EndOffset == view.End;
+        if (isCurrent)
+        {
+            Partition.Home.ContinuedInEpoch = view.Owner.IsHome ? view.Owner.Term.LeaderEpoch : 0;
+        }
+
+        return isCurrent;
     }
 
     private void Require(ErrorCode error)

@@ -1,12 +1,14 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Confluent.Kafka;
 using Xunit;
 
 namespace Tests.World.Harness;
 
 /// <summary>Reads topics through one gateway, from their first records until it is disposed. Each record of a partition must have the next offset.</summary>
-internal sealed class TopicReader : IAsyncDisposable
+internal sealed partial class TopicReader : IAsyncDisposable
 {
     private const int LogLines = 30;
     private readonly string _bootstrap;
@@ -103,6 +105,14 @@ internal sealed class TopicReader : IAsyncDisposable
                     continue;
                 }
 
+                if (record.Offset.Value < _next[record.TopicPartition] && HasRaced(record, epochs[record.TopicPartition]))
+                {
+                    // The next fetch has the position and its epoch again, so a broker that has really lost these records refuses it.
+                    var partition = record.TopicPartition;
+                    consumer.Seek(new TopicPartitionOffset(partition, _next[partition], epochs[partition]));
+                    continue;
+                }
+
                 if (record.Offset.Value != _next[record.TopicPartition])
                 {
                     _failures.Enqueue(DescribeJump(record, epochs.GetValueOrDefault(record.TopicPartition)));
@@ -120,7 +130,29 @@ internal sealed class TopicReader : IAsyncDisposable
         }
     }
 
-    /// <summary>"Open failures" in docs/internals/tests.md explains how to read this.</summary>
+    /// <summary>
+    /// Whether librdkafka has gone back by its own mistake: it has asked where one leader epoch ends, has read records of a later one
+    /// meanwhile, and has taken the answer for a truncation. See docs/internals/tests.md.
+    /// </summary>
+    private bool HasRaced(ConsumeResult<Ignore, Ignore> record, int? lastEpoch)
+    {
+        var name = $"{record.Topic} {record.Partition}";
+        var lines = _log.Select(static line => line.Text).Where(text => text.Contains(name, StringComparison.Ordinal)).ToList();
+        var query = lines.FindLastIndex(static text => text.Contains("querying broker for epoch validation", StringComparison.Ordinal));
+        var asked = query < 0 ? null : EpochIn(lines[query]);
+        var (since, seek) = (lines[(query + 1)..], $"Seek {name} to offset {record.Offset} (leader epoch {asked})");
+        return asked < record.LeaderEpoch && record.LeaderEpoch <= lastEpoch
+            && since.Exists(text => text.Contains("validation is already ongoing", StringComparison.Ordinal) && EpochIn(text) > asked)
+            && since.Exists(text => text.Contains(seek, StringComparison.Ordinal));
+
+        static int? EpochIn(string text) => LeaderEpoch().Match(text) is { Success: true } found
+            ? int.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture) : null;
+    }
+
+    [GeneratedRegex(@"\(leader epoch (\d+)\)")]
+    private static partial Regex LeaderEpoch();
+
+    /// <summary>"Failures of the tests with containers" in docs/internals/tests.md explains how to read this.</summary>
     private string DescribeJump(ConsumeResult<Ignore, Ignore> record, int? lastEpoch)
     {
         var (name, next) = ($"{record.Topic} {record.Partition}", _next[record.TopicPartition]);

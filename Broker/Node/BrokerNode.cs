@@ -30,6 +30,8 @@ namespace Broker.Node;
 /// </summary>
 public sealed partial class BrokerNode : IAsyncDisposable
 {
+    private const string LogFolder = "logs";
+
     // Long enough for a long poll to be answered, short enough for a restart.
     private static readonly TimeSpan Drain = TimeSpan.FromSeconds(2);
 
@@ -77,7 +79,10 @@ public sealed partial class BrokerNode : IAsyncDisposable
         Wheel = new TimingWheel(options.Clock);
         FetchSessions = new FetchSessions(options.Clock, Settings.Int("max.incremental.fetch.session.cache.slots"));
         _isrCounts = new IsrCounts(options.NodeId);
-        Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger);
+        Groups = new GroupCoordinator(Partitions, metadata, Wheel, options.Clock, GroupSettings.Of(metadata.Settings), options.Logger)
+        {
+            AwaitsOffsets = options.AwaitsOffsets,
+        };
         Shares = new ShareBroker(options, Partitions, metadata, Groups, Wheel);
         Markers = new MarkerWriter(Partitions, Groups.WriteMarkerAsync);
         CommitParts = new CommitParts(Partitions, Groups);
@@ -339,7 +344,10 @@ public sealed partial class BrokerNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
-    private static string LogDirectoryOf(BrokerOptions options) => Path.Combine(options.DataDirectory, "logs");
+    /// <summary>Whether a broker has run with this data folder before.</summary>
+    public static bool HasLogs(string dataDirectory) => Directory.Exists(Path.Combine(dataDirectory, LogFolder));
+
+    private static string LogDirectoryOf(BrokerOptions options) => Path.Combine(options.DataDirectory, LogFolder);
 
     /// <summary>The metadata of a cluster that has only this broker.</summary>
     private static MetadataStore OpenMetadata(BrokerOptions options, StaticBrokerConfigs configs)

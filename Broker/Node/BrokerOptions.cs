@@ -83,6 +83,9 @@ public sealed record BrokerOptions
     /// </summary>
     public Func<Guid, bool>? IsUncompared { get; init; }
 
+    /// <inheritdoc cref="Core.Groups.GroupCluster.AwaitsOffsets"/>
+    public Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
+
     /// <summary>
     /// Returns the offset up to which a partition, given by topic id and index, still gets records from other regions; -1 for none, and long.MaxValue while that is unknown.
     /// The broker's disk may be old, so consumers may have read that far already. They wait there instead of getting OFFSET_OUT_OF_RANGE.

@@ -17,6 +17,11 @@ public sealed class GroupCluster(ClusterImage image, StaticBrokerConfigs configs
     /// <summary>The broker's settings.</summary>
     public BrokerConfigView Broker { get; } = new(configs, image);
 
+    /// <summary>
+    /// Whether groups must not begin to read the topic with this name: the disk may have lost their offsets, which other regions give back.
+    /// </summary>
+    public Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
+
     /// <summary>The commit logs of bundles.</summary>
     internal CommitLogs CommitLogs => field ??= new(image);
 

@@ -186,8 +186,9 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
         table.AnswerAfter(group.LastAppend, input.Request, reply);
     }
 
-    /// <summary>A partition without an offset takes any. After the loss of a disk, members return before their offsets do.</summary>
+    /// <summary>A partition without an offset takes any, and so does one whose members still wait for their offsets.</summary>
     private bool ReplacesOwn(GroupRecord record) => record is GroupRecord.OffsetStored { GroupId: var group } stored
+        && !table.Cluster.AwaitsOffsets(stored.Topic)
         && (Ledger.FindOffset(group, stored.Topic, stored.Partition) is not null
             || Ledger.Pending.Contains(group, new(stored.Topic, stored.Partition)));
 
@@ -225,6 +226,14 @@ internal sealed class OffsetKeeper(GroupTable table, ModernGroups modern)
         if (group is ModernGroup { Type: GroupType.Consumer } consumers && consumers.CheckFetch(input.Member.Id, input.Member.Epoch) is var error and not ErrorCode.None)
         {
             table.Answer(input.Request, new GroupReply.Fetched(error, []));
+            return;
+        }
+
+        // Consumers name their partitions, and every client asks again after this error. A bundle's offsets return with its commit log.
+        if (input.Keys?.Any(key => table.Cluster.AwaitsOffsets(key.Topic)) == true && !input.IsShare
+            && table.Cluster.CommitLogs.WithPrefixOf(input.GroupId) is null)
+        {
+            table.Answer(input.Request, new GroupReply.Fetched(ErrorCode.CoordinatorLoadInProgress, []));
             return;
         }
 

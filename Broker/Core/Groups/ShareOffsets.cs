@@ -65,7 +65,8 @@ internal sealed class ShareOffsets(GroupTable table, ModernGroups modern)
         foreach (var offset in input.Offsets)
         {
             var present = table.Ledger.FindOffset(input.GroupId, offset.Topic, offset.Partition);
-            var value = table.Ledger.NextCommit(input.GroupId, offset with { LeaderEpoch = -1, Metadata = null }, table.Now)
+            var value = table.Ledger.NextCommit(
+                    input.GroupId, offset with { LeaderEpoch = -1, Metadata = null }, table.Now, afterMs: group.RefusedMs)
                 with { Share = ShareState.After(present?.Share, table.Now) with { InitialPartitions = initial[offset.TopicId] } };
             table.Append(group, new GroupRecord.OffsetStored(input.GroupId, offset.Topic, offset.Partition, value));
         }

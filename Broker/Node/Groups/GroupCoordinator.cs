@@ -22,7 +22,7 @@ public sealed class GroupCoordinator : IDisposable
     private readonly MetadataStore _metadata;
     private readonly TimingWheel _wheel;
     private readonly ReconcileTimer _reconcile;
-    private volatile GroupCluster _cluster = GroupCluster.Empty;
+    private volatile GroupCluster? _cluster;
 
     /// <param name="partitions">The broker's partitions, those of __consumer_offsets among them.</param>
     /// <param name="metadata">Used to create __consumer_offsets, and to find out which topics were deleted.</param>
@@ -51,7 +51,12 @@ public sealed class GroupCoordinator : IDisposable
     internal ClusterImage Metadata => _metadata.Image;
 
     /// <summary>The same object until the metadata changes.</summary>
-    internal GroupCluster Cluster => _cluster is var known && _metadata.Image is var image && ReferenceEquals(known.Image, image) ? known : _cluster = new(image, _metadata.Configs);
+    internal GroupCluster Cluster => _cluster is { } known && ReferenceEquals(known.Image, _metadata.Image)
+        ? known
+        : _cluster = new(_metadata.Image, _metadata.Configs) { AwaitsOffsets = AwaitsOffsets };
+
+    /// <inheritdoc cref="GroupCluster.AwaitsOffsets"/>
+    internal Func<string, bool> AwaitsOffsets { get; init; } = static _ => false;
 
     /// <summary>Starts to load the groups, and does not wait until they are loaded. Call this once the partitions and the metadata are loaded.</summary>
     public void Start()

@@ -137,6 +137,12 @@ internal sealed class SharedLog(ShareBroker shares, string groupId, Partition pa
             return null;
         }
 
+        if (_machine is null && shares.Groups.AwaitsOffsets(Topic))
+        {
+            // Nothing wakes the session when the offsets are back. The member's next fetch gets the records.
+            return null;
+        }
+
         _machine ??= new(FirstOffset(settings, end, now), settings);
         _machine.Settings = settings;
         _machine.Confine(partition.LogStartOffset, partition.Topic.Mirror is null && !partition.IsExpected(_machine.End) ? partition.LogEndOffset : null);

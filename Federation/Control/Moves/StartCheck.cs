@@ -9,12 +9,14 @@ namespace Federation.Control.Moves;
 
 /// <summary>
 /// Runs <see cref="ReplicaChecks"/> once for the brokers of a process that starts. Their disks may be older than the mirrors of their topics. If they accepted writes at once,
-/// these would get offsets that the mirrors have for other records. It also runs <see cref="ExpectedEnds"/> for their consumers. Create it before the brokers start.
+/// these would get offsets that the mirrors have for other records. It also runs <see cref="ExpectedEnds"/> and
+/// <see cref="ReturningGroups"/> for their consumers. Create it before the brokers start.
 /// </summary>
 public sealed class StartCheck : IAsyncDisposable
 {
     private readonly ReplicaChecks _checks;
     private readonly ExpectedEnds _ends;
+    private readonly ReturningGroups _groups;
     private readonly RegionDriver _driver;
 
     /// <param name="cluster">The region's cluster.</param>
@@ -28,11 +30,30 @@ public sealed class StartCheck : IAsyncDisposable
         Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
         Clock clock,
         ILogger logger)
+        : this(region, ledger, cluster, peerOf, skipLeaderEpochs, clock, logger, hasEmptyDisk: false)
+    {
+    }
+
+    /// <summary>The same for brokers that may have no logs yet.</summary>
+    public StartCheck(
+        RegionId region,
+        IControlLedger ledger,
+        IHomeCluster cluster,
+        Func<RegionId, IRegionPeer?> peerOf,
+        Func<IReadOnlyList<Guid>, CancellationToken, Task> skipLeaderEpochs,
+        Clock clock,
+        ILogger logger,
+        bool hasEmptyDisk)
     {
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _checks = new(machine, ledger.Image);
         _ends = new(machine, ledger.Image, _checks.IsHeld);
-        _driver = new(machine, new(ledger, clock) { Cluster = cluster, Mirrors = new PeerMirrors(peerOf), SkipLeaderEpochs = skipLeaderEpochs, Logger = logger }, clock);
+        _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk);
+        var effects = new RegionEffects(ledger, clock)
+        {
+            Cluster = cluster, Mirrors = new PeerMirrors(peerOf), PeerOf = peerOf, SkipLeaderEpochs = skipLeaderEpochs, Logger = logger,
+        };
+        _driver = new(machine, effects, clock);
     }
 
     /// <summary>Whether producers must wait for the topic with this id.</summary>
@@ -43,6 +64,9 @@ public sealed class StartCheck : IAsyncDisposable
 
     /// <inheritdoc cref="ExpectedEnds.Of"/>
     public long ExpectedEnd(Guid topicId, int partition) => _ends.Of(topicId, partition);
+
+    /// <inheritdoc cref="ReturningGroups.Awaits"/>
+    public bool AwaitsOffsets(string topic) => _groups.Awaits(topic);
 
     public ValueTask DisposeAsync() => _driver.DisposeAsync();
 }

@@ -47,6 +47,9 @@ public sealed class FollowProgress
     /// </summary>
     public bool HasNewCommits { get; set; }
 
+    /// <summary>Whether <see cref="FindCheckpoint"/> may return something.</summary>
+    internal bool HasUnsaved => HasNewCommits || _unsavedTopics.Count > 0 || _checkpoint is not null;
+
     /// <summary>
     /// Returns false if the other region's __consumer_offsets was deleted and created again. Then all progress is discarded, and the caller must read that topic
     /// from the start.

@@ -32,6 +32,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan OtherTopicTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DiskCheckInterval = TimeSpan.FromSeconds(3);
 
     private readonly MirrorOptions _options;
     private readonly LinkRoute _route;
@@ -45,6 +46,7 @@ internal sealed class OffsetsFollower : IAsyncDisposable
     private (ClusterKind Kind, IOffsetsDestination Offsets)? _destination;
     private FollowProgress? _progress;
     private Instant _nextSave;
+    private Instant _nextDiskCheck;
 
     // The other region's cuts by topic, and the topics in which they were found.
     private Dictionary<string, ReplicaCut> _cuts = [];
@@ -167,7 +169,21 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 await AskClusterAsync(() => destination.ImportAsync(commit => CommitRules.CanImport(commit, image, _options.Region))).ConfigureAwait(false);
             }
 
-            if (message.Positions.Count > 0 && now >= _nextSave)
+            // A save would hide the loss. Apache Kafka lets the progress expire, and promises nothing about lost disks.
+            var saves = message.Positions.Count > 0 && now >= _nextSave;
+            if (_destination?.Kind != ClusterKind.ApacheKafka && (now >= _nextDiskCheck || (saves && progress.HasUnsaved)))
+            {
+                await AskClusterAsync(async () => _progress = await _saved.IsLostAsync().ConfigureAwait(false) ? null : progress)
+                    .ConfigureAwait(false);
+                _nextDiskCheck = now + DiskCheckInterval;
+                if (_progress is null)
+                {
+                    _options.Logger.LogInformation("the cluster has lost committed offsets of {Region}; they are copied again", _source);
+                    return;
+                }
+            }
+
+            if (saves)
             {
                 _nextSave = now + SaveInterval;
                 await AskClusterAsync(() => SaveAsync(progress, now)).ConfigureAwait(false);

@@ -25,22 +25,22 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
     private readonly string _group = InternalGroups.FollowerOf(source);
     private bool _isCoordinatorKnown;
 
+    // A position of the last save. A disk from before it has a lower one.
+    private (int Partition, long Offset)? _mark;
+
     /// <summary>Returns what was saved last, or no progress if nothing was.</summary>
     public async Task<FollowProgress> LoadAsync()
     {
         // Looking for the coordinator would create the topic.
+        _mark = null;
         var metadata = await cluster.MetadataAsync([LogName], CancellationToken.None).ConfigureAwait(false);
         if (metadata.Topics[0].ErrorCode == (short)ErrorCode.UnknownTopicOrPartition)
         {
             return new();
         }
 
-        await FindCoordinatorAsync().ConfigureAwait(false);
-        var request = new OffsetFetchRequest { Groups = [new() { GroupId = _group, Topics = null }] };
-        using var reply = await cluster.CoordinatorOf(_group)
-            .CallAsync<OffsetFetchRequest, OffsetFetchResponse>(request, FirstFetchWithSeveralGroups, LastVersionWithNames).ConfigureAwait(false);
-        var saved = reply.Message.Groups[0];
-        Check((ErrorCode)saved.ErrorCode);
+        _isCoordinatorKnown = false;
+        var saved = await FetchAsync(new() { GroupId = _group, Topics = null }).ConfigureAwait(false);
         var positions = saved.Topics.Find(topic => topic.Name == LogName)?.Partitions ?? [];
         var logId = Parse(positions.Find(partition => partition.PartitionIndex == 0)?.Metadata).LogId;
         if (logId == Guid.Empty)
@@ -48,6 +48,7 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
             return new();
         }
 
+        _mark = (positions[0].PartitionIndex, positions[0].CommittedOffset);
         return new(
             logId,
             positions.Where(partition => Parse(partition.Metadata).LogId == logId)
@@ -56,6 +57,19 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
                     LastEpoch = partition.CommittedLeaderEpoch >= 0 ? partition.CommittedLeaderEpoch : null,
                 })),
             saved.Topics.Where(topic => topic.Name != LogName && Parse(topic.Partitions[0].Metadata).LogId == logId).Select(topic => topic.Name));
+    }
+
+    /// <summary>Whether the cluster has lost what was saved last, and so the offsets that were imported before it.</summary>
+    public async Task<bool> IsLostAsync()
+    {
+        if (_mark is not var (partition, offset))
+        {
+            return false;
+        }
+
+        var saved = await FetchAsync(new() { GroupId = _group, Topics = [new() { Name = LogName, PartitionIndexes = [partition] }] })
+            .ConfigureAwait(false);
+        return saved.Topics is [{ Partitions: [{ ErrorCode: 0 } position] }] && position.CommittedOffset < offset;
     }
 
     /// <summary>Returns the topics that were saved. Those that do not exist in this cluster yet cannot be saved.</summary>
@@ -90,7 +104,25 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
             }
         }
 
+        if (reply.Message.Topics.Find(static topic => topic.Name == LogName)?.Partitions.Find(static one => one.ErrorCode == 0) is { } first)
+        {
+            _mark = (first.PartitionIndex, checkpoint.Positions.First(position => position.Key == first.PartitionIndex).Value.Offset);
+        }
+
         return [.. reply.Message.Topics.Where(topic => topic.Name != LogName && topic.Partitions[0].ErrorCode == 0).Select(topic => topic.Name)];
+    }
+
+    private async Task<OffsetFetchResponse.OffsetFetchResponseGroup> FetchAsync(OffsetFetchRequest.OffsetFetchRequestGroup group)
+    {
+        if (!_isCoordinatorKnown)
+        {
+            await FindCoordinatorAsync().ConfigureAwait(false);
+        }
+
+        using var reply = await cluster.CoordinatorOf(_group).CallAsync<OffsetFetchRequest, OffsetFetchResponse>(
+            new() { Groups = [group] }, FirstFetchWithSeveralGroups, LastVersionWithNames).ConfigureAwait(false);
+        Check((ErrorCode)reply.Message.Groups[0].ErrorCode);
+        return reply.Message.Groups[0];
     }
 
     private async Task FindCoordinatorAsync()

@@ -50,12 +50,15 @@ internal sealed class ClusterPart : IRegionPart
         var tiering = TieringOf(context, roles[0].Tiering);
         var cluster = new KafkaHomeCluster(context.Cluster, context.Clock);
         var started = new TaskCompletionSource<BrokerNode[]>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var check = new StartCheck(context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock, context.Logger("homes"));
+        var check = new StartCheck(
+            context.Region, context.Ledger, cluster, context.Federation.Peers.Find, SkipLeaderEpochsAsync, context.Clock,
+            context.Logger("homes"), hasEmptyDisk: roles.Any(static role => !BrokerNode.HasLogs(role.DataFolder)));
 
         // It sees all topics: a cluster that a tenant is moved to must not compact them before other regions have their records.
         var cleanable = new CleanableEnds(context.Region, region.Ledger, cluster, context.Federation.Peers.Find, context.Clock);
         var starting = roles.Select(role => OptionsOf(context, role, clusterId) with { HoldsWrites = check.HoldsWrites, IsUncompared = check.IsUncompared, ExpectedEnd = check.ExpectedEnd })
-            .Select(options => BrokerNode.StartAsync(options with { CleanableEnd = cleanable.Of, Tiering = tiering }, cancel)).ToList();
+            .Select(options => options with { AwaitsOffsets = check.AwaitsOffsets, CleanableEnd = cleanable.Of, Tiering = tiering })
+            .Select(options => BrokerNode.StartAsync(options, cancel)).ToList();
         try
         {
             var brokers = await Task.WhenAll(starting).ConfigureAwait(false);

@@ -23,7 +23,8 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
             counts.Add(run);
             if (run.Failure is not null)
             {
-                failures.Add($"{run.Failure}\nSEED={seed} dotnet test --project Tests/Simulation -c Release -- --filter-method \"*_meet\"");
+                var variables = $"SEED={seed}{(bug is null ? "" : $" BUG={bug}")}{(focus is null ? "" : $" FOCUS=\"{focus}\"")}";
+                failures.Add($"{run.Failure}\n{variables} dotnet test --project Tests/Simulation -c Release -- --filter-method \"*_meet\"");
                 output.WriteLine($"{run.Story}{failures[^1]}");
             }
         }

@@ -23,6 +23,7 @@ public sealed class LastCommitTests
     private static readonly TopicImage CommitLog = Orders with { Id = Guid.NewGuid(), Name = "demo.__bundle_commits.app-" };
 
     private readonly GroupWorld _world = new();
+    private bool _awaitsOffsets;
 
     public LastCommitTests() => SetTopics(Orders);
 
@@ -71,6 +72,21 @@ public sealed class LastCommitTests
         Join(type, "first");
         Assert.Equal(ErrorCode.None, Import(110, timeMs: 200, isShare: type == GroupType.Share));
         Assert.Equal(110, Stored);
+    }
+
+    [Fact]
+    public void Members_wait_while_their_offsets_return_in_steps()
+    {
+        GroupReply.Fetched Fetch() =>
+            _world.ReplyTo<GroupReply.Fetched>(_world.Send(request => new GroupInput.FetchOffsets(request, Group, [new(Topic, 0)])))!;
+
+        _awaitsOffsets = true;
+        Join(GroupType.Consumer, "first");
+        Assert.Equal(ErrorCode.None, Import(40, timeMs: 100));
+        Assert.Equal(ErrorCode.CoordinatorLoadInProgress, Fetch().Error);
+        Assert.Equal(ErrorCode.None, Import(110, timeMs: 200));
+        _awaitsOffsets = false;
+        Assert.Equal(110, Assert.Single(Fetch().Found).Value!.Offset);
     }
 
     [Fact]
@@ -185,6 +201,6 @@ public sealed class LastCommitTests
     {
         var cluster = topics.Aggregate(ClusterImage.Empty, static (image, topic) =>
             image with { Topics = image.Topics.Add(topic.Name, topic), TopicsById = image.TopicsById.Add(topic.Id, topic) });
-        _world.Step(new GroupInput.ClusterChanged(new(cluster, StaticBrokerConfigs.Default)));
+        _world.Step(new GroupInput.ClusterChanged(new(cluster, StaticBrokerConfigs.Default) { AwaitsOffsets = _ => _awaitsOffsets }));
     }
 }

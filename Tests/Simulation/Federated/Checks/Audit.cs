@@ -43,6 +43,7 @@ internal sealed class Audit(World world, Advice advice, Applications application
         await _replicas.MirrorsAsync(after);
         await Task.WhenAll(applications.Readers.Select(reader => _replicas.ReaderAsync(reader, round)));
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
+        await (world.Plan.Has(Feature.Groups) ? _replicas.IdleGroupAsync(world.Plan["orders"]) : Task.CompletedTask);
         await _settings.RequireUnchangedAsync();
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();

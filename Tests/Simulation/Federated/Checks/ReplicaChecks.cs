@@ -1,3 +1,4 @@
+using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -48,6 +49,26 @@ internal sealed class ReplicaChecks(World world)
             var offset = await world.AskAsync(region, "read offsets", client => client.CommittedAsync(GroupMember.Group, member.Topic));
             return member.IsLast(offset) ? null : $"{region} has the offset {offset}, not {member.LastCommits[0]}";
         })));
+
+    /// <summary>No new commit brings this group's offset back to a region that has lost it.</summary>
+    public async Task IdleGroupAsync(TopicPlan topic)
+    {
+        const string group = "idle";
+        var commit = new OffsetCommitRequest { GroupId = group, Topics = [new() { Name = topic.Name, Partitions = [new()] }] };
+        await World.EventuallyAsync("N9", async () =>
+        {
+            var regions = world.RegionsOf(topic);
+            var offsets = await Task.WhenAll(
+                regions.Select(region => world.AskAsync(region, "read offsets", client => client.CommittedAsync(group, topic))));
+            if (offsets.All(static offset => offset < 0))
+            {
+                await world.AskAsync(regions[0], "commit", client =>
+                    client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode));
+            }
+
+            return Array.IndexOf(offsets, -1) is >= 0 and var lacking ? $"{regions[lacking]} lacks the offset of an idle group" : null;
+        });
+    }
 
     private static string? Difference(string subject, IEnumerable<Stored> missing, IEnumerable<Stored> further) =>
         missing.Select(record => $"{subject} lacks {record}")

@@ -1,0 +1,124 @@
+using System.Collections.Immutable;
+using Federation.Core.Bundles;
+using Federation.Core.Homes;
+using Federation.Core.Settings;
+using Kernel.Ids;
+using Kernel.Machines;
+using static Federation.Core.RegionControl.RegionCall;
+
+namespace Federation.Core.RegionControl;
+
+/// <summary>
+/// The procedure that makes groups wait at a broker that has lost its disk, until other regions have given back their offsets and settings
+/// (rule N9). A group that began earlier would find no offset, and could skip records. Create one for each start of a broker. Pure.
+/// </summary>
+internal sealed class ReturningGroups
+{
+    /// <summary>How long groups wait for offsets and settings that do not arrive. It counts from when a home has its records.</summary>
+    public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan AnswerLimit = 2 * SettingsReader.AnswerLimit;
+
+    private readonly RegionMachine _machine;
+    private readonly FederationImage _start;
+    private readonly Func<Guid, bool> _isHeld;
+    private readonly bool _hasEmptyDisk;
+    private readonly Dictionary<string, Instant> _comparedSince = [];
+
+    // The offsets at the first answer of each region. Those of a group that reads there would never be reached.
+    private readonly Dictionary<RegionId, IReadOnlyList<RegionOffset>> _wanted = [];
+    private readonly HashSet<string> _restored = [];
+    private volatile ImmutableHashSet<string> _awaited;
+
+    /// <param name="image">The ledger before the broker starts.</param>
+    /// <param name="isHeld">See <see cref="ReplicaChecks.IsHeld"/>. Until it is false, nobody knows whether the disk is old.</param>
+    public ReturningGroups(RegionMachine machine, FederationImage image, Func<Guid, bool> isHeld, bool hasEmptyDisk)
+    {
+        (_machine, _start, _isHeld, _hasEmptyDisk) = (machine, image, isHeld, hasEmptyDisk);
+        _awaited = [.. image.Topics.Values.Where(IsMirroredHere).Select(static topic => topic.ClusterName)];
+        machine.Start(Release());
+    }
+
+    /// <summary>Whether groups must not begin to read a topic, given by its name on the cluster. Thread-safe.</summary>
+    public bool Awaits(string topic) => _awaited is { IsEmpty: false } awaited && awaited.Contains(topic);
+
+    private bool IsMirroredHere(FederatedTopic? topic) =>
+        topic is { HomeId: not null, Mirrors.IsEmpty: false, IsCommitLog: false } && topic.IsIn(_machine.Region);
+
+    private IEnumerable<RegionCall> Release()
+    {
+        for (var pause = FirstPause; !_awaited.IsEmpty; pause = 2 * pause < LongestPause ? 2 * pause : LongestPause)
+        {
+            var topics = _awaited.Order(StringComparer.Ordinal).Select(_machine.Image.Topics.GetValueOrDefault).Where(IsMirroredHere)
+                .OfType<FederatedTopic>().ToList();
+            _restored.UnionWith(topics.Where(IsRestoring).Select(static topic => topic.ClusterName));
+            var unready = topics.FindAll(topic => _isHeld(topic.HomeId!.Value) || IsRestoring(topic));
+            var compared = topics.Except(unready).Where(MayLackGroups).ToList();
+            compared.ForEach(topic => _comparedSince.TryAdd(topic.ClusterName, _machine.Now));
+            var late = compared.FindAll(topic => _machine.Now - _comparedSince[topic.ClusterName] >= Limit);
+            compared = [.. compared.Except(late)];
+            _awaited = [.. unready.Concat(compared).Select(static topic => topic.ClusterName)];
+            if (late is [var first, ..])
+            {
+                yield return new Log(
+                    $"groups continue in {late.Count} topics, such as {first.ClusterName}, although {_machine.Region} may lack some of "
+                    + "their offsets or settings after the loss of a disk",
+                    IsWarning: true);
+            }
+
+            yield return All.One(compared.Count == 0 ? [] : Compare(compared));
+            yield return new Pause(_awaited.IsEmpty ? TimeSpan.Zero : pause);
+        }
+    }
+
+    private bool IsRestoring(FederatedTopic topic) => topic.Home == _machine.Region && topic.Move is { IsRestore: true };
+
+    /// <summary>If one topic has shown an old disk, the cluster has a new incarnation.</summary>
+    private bool MayLackGroups(FederatedTopic topic) => _hasEmptyDisk || _restored.Contains(topic.ClusterName)
+        || _machine.Image.ClusterOf(_machine.Region, topic.Tenant).Incarnation != _start.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
+
+    /// <summary>A region that does not answer is not waited for if another one has the topic.</summary>
+    private IEnumerable<RegionCall> Compare(List<FederatedTopic> topics)
+    {
+        var tenant = topics.Select(static topic => topic.Tenant.Name).Distinct().ToList() is [var only] ? only : null;
+        var readings = topics.SelectMany(static topic => topic.Mirrors.Add(topic.Home)).Distinct().ToDictionary(
+            static region => region,
+            region => new Reading(
+                new(region, tenant) { MayFail = true, Limit = AnswerLimit }, new(region, []) { MayFail = true, Limit = AnswerLimit }));
+        yield return All.Calls(readings.Values.SelectMany(static reading => (RegionCall[])[reading.Offsets, reading.Settings]));
+        var own = readings[_machine.Region];
+        if (own.Offsets.Failure is not null)
+        {
+            yield break;
+        }
+
+        var offsets = own.Offsets.Result.ToLookup(static offset => (offset.Group, offset.Partition), static offset => offset.Offset);
+        var settings = own.Settings.Known.Groups.Select(static setting => (setting.Group, setting.Name)).ToHashSet();
+        var (compared, lacking) = (new HashSet<string>(), new HashSet<string>());
+        foreach (var (region, other) in readings.Where(one => one.Key != _machine.Region && one.Value.Offsets.Failure is null))
+        {
+            _wanted.TryAdd(region, other.Offsets.Result);
+            var behind = _wanted[region].Where(offset => offset.Offset >= 0 && !IsOfBundle(offset)
+                && !offsets[(offset.Group, offset.Partition)].Any(present => present >= offset.Offset))
+                .Select(static offset => offset.Partition.Topic).ToHashSet();
+            var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
+                .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
+
+            // A region that has to remove records may have offsets among them.
+            var shared = topics.FindAll(topic => topic.IsIn(region) && topic.CutOf(region) is null);
+            compared.UnionWith(shared.Select(static topic => topic.ClusterName));
+            lacking.UnionWith(shared.Where(topic => behind.Contains(topic.ClusterName) || tenants.Contains(topic.Tenant.Name))
+                .Select(static topic => topic.ClusterName));
+        }
+
+        _awaited = _awaited.Except(compared.Except(lacking));
+    }
+
+    /// <summary>The groups of a bundle get their offsets from its commit log.</summary>
+    private bool IsOfBundle(RegionOffset offset) => _machine.Image.Topics.GetValueOrDefault(offset.Partition.Topic) is { } topic
+        && _machine.Image.BundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
+
+    private sealed record Reading(ReadGroupOffsets Offsets, ReadRegionSettings Settings);
+}

@@ -1,0 +1,74 @@
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Federation.Core.Settings;
+using Kernel.Ids;
+using static Tests.Unit.Homes.OrdersLedger;
+
+namespace Tests.Unit.Homes;
+
+/// <summary>A broker starts in eu, the home of orders. The mirror in us has a group's offset, and ap does not answer.</summary>
+public sealed class ReturningGroupsTests
+{
+    private const string Topic = "demo.orders";
+
+    private readonly MachineDriver _driver = new(Eu);
+    private readonly OrdersLedger _ledger = new();
+    private readonly Dictionary<RegionId, long> _offsets = new() { [Eu] = -1, [Us] = 110 };
+    private readonly Dictionary<RegionId, List<GroupSetting>> _settings = new() { [Eu] = [], [Us] = [] };
+    private bool _isHeld = true;
+
+    [Fact]
+    public void After_a_plain_restart_groups_wait_only_as_long_as_producers()
+    {
+        var groups = Start(hasEmptyDisk: false);
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+        _isHeld = false;
+        Assert.False(AwaitsAfter(groups, seconds: 1));
+        Assert.DoesNotContain(_driver.Calls, static call => call is ReadGroupOffsets);
+    }
+
+    [Fact]
+    public void After_an_empty_disk_groups_wait_for_their_offsets_and_settings()
+    {
+        _isHeld = false;
+        var groups = Start(hasEmptyDisk: true);
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+        _offsets[Eu] = 40;
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+
+        // The group goes on in us. Its offset at the first reading is enough.
+        (_offsets[Eu], _offsets[Us]) = (110, 120);
+        _settings[Us].Add(new("demo.workers", "share.auto.offset.reset", "earliest"));
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+        _settings[Eu] = _settings[Us];
+        Assert.False(AwaitsAfter(groups, seconds: 1));
+    }
+
+    [Fact]
+    public void The_limit_counts_from_the_end_of_a_restore()
+    {
+        var groups = Start(hasEmptyDisk: false);
+        _ledger.Do(new FederationCommand.RestoreHome("demo", "orders", OrdersId, _ledger.Orders.FencingEpoch, false, "an old disk"));
+        _isHeld = false;
+        Assert.True(AwaitsAfter(groups, seconds: 600));
+        _ledger.Report([200, 200], Eu, Eu);
+        Assert.True(AwaitsAfter(groups, (int)ReturningGroups.Limit.TotalSeconds - 1));
+        Assert.False(AwaitsAfter(groups, seconds: 3));
+        Assert.Single(_driver.Calls, static call => call is RegionCall.Log { IsWarning: true });
+    }
+
+    private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, _ => _isHeld, hasEmptyDisk);
+
+    private bool AwaitsAfter(ReturningGroups groups, int seconds)
+    {
+        _driver.Run(_ledger, seconds, call => call switch
+        {
+            ReadGroupOffsets read when _offsets.TryGetValue(read.Region, out var offset) =>
+                new List<RegionOffset> { new("workers", new(Topic, 0), offset, HasMembers: true, IsShare: true) },
+            ReadRegionSettings read when _settings.TryGetValue(read.Region, out var settings) => new RegionSettings([], settings, [], []),
+            RegionCall.Log => null,
+            _ => new RegionFailure("no answer"),
+        });
+        return groups.Awaits(Topic);
+    }
+}

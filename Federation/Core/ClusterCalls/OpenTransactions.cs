@@ -24,6 +24,14 @@ internal sealed class OpenTransactions
     /// <summary>Fails if a broker does not answer, or is still loading transactions.</summary>
     public RegionCall Read(IEnumerable<DnsEndPoint> brokers) => new All(brokers.Select(ReadFrom));
 
+    /// <summary>Finds the cluster's brokers first.</summary>
+    public IEnumerable<RegionCall> ReadAll()
+    {
+        var brokers = new ClusterBrokers();
+        yield return All.One(brokers.Find([]));
+        yield return Read(brokers.Addresses);
+    }
+
     private IEnumerable<RegionCall> ReadFrom(DnsEndPoint broker)
     {
         var question = new ListTransactionsRequest { StateFilters = ListsIdle ? [] : [.. OpenStates] };

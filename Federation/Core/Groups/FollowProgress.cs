@@ -102,6 +102,13 @@ public sealed class FollowProgress
         return [.. shared.Where(topic => !_topics.Contains(topic))];
     }
 
+    /// <summary>Forgets topics that the regions are known not to share, also if a restart has hidden the change.</summary>
+    internal void Forget(Predicate<string> isUnshared)
+    {
+        _topics.RemoveWhere(isUnshared);
+        _unsavedTopics.RemoveWhere(isUnshared);
+    }
+
     /// <summary>Forgets the topics whose bundle has changed or is gone. The offsets of its transactions were left out, and no commit log may have them any more.</summary>
     /// <param name="bundled">The topics of bundles, each with the time of its bundle's last change; and other topics with a number that changes when they lose their offsets.</param>
     public void NoteBundles(IReadOnlyDictionary<string, long> bundled)

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
@@ -78,6 +79,7 @@ public sealed class MirrorDeletions
 
         if (isPresent)
         {
+            yield return All.One(topic.LastFailover > 0 ? EndTransactions(topic) : []);
             yield return All.One(Note(topic, FormerMirrorState.Deleting));
             var accepted = _machine.Image.Topics.GetValueOrDefault(topic.ClusterName);
             yield return All.One(Check(topic, static _ => { }));
@@ -98,6 +100,21 @@ public sealed class MirrorDeletions
         }
 
         yield return All.One(Note(topic, FormerMirrorState.Deleted));
+    }
+
+    /// <summary>
+    /// A failover has aborted the transactions that this region had open as the home. Their coordinators learn that from the replica, and
+    /// would commit them in their other topics once it is gone (rule N10).
+    /// </summary>
+    private static IEnumerable<RegionCall> EndTransactions(FederatedTopic topic)
+    {
+        var transactions = new OpenTransactions();
+        yield return All.One(transactions.ReadAll());
+        if (transactions.Found.FindAll(open => !open.IsDescribed || open.Topics.Contains(topic.ClusterName)) is [var first, ..] found)
+        {
+            yield return new All(found.Select(static open => open.Abort()));
+            yield return new Fail($"the transaction of {first.Id} has not ended yet");
+        }
     }
 
     /// <summary>Fails unless the cluster has no replica, or other regions have all its records.</summary>

@@ -102,7 +102,7 @@ internal sealed class TransactionDrain(RegionMachine machine)
             _isReading = true;
             var at = machine.Now;
             var transactions = new OpenTransactions { ListsIdle = _tenants.At is not { } listed || at - listed >= IdleIdsInterval };
-            var read = All.One(Read(transactions)) with { MayFail = true };
+            var read = All.One(transactions.ReadAll()) with { MayFail = true };
             yield return read;
             (_last, _isReading) = (new(at, read.Failure is null ? transactions.Found : null), false);
             _tenants = transactions.ListsIdle ? (at, transactions.Tenants) : _tenants;
@@ -110,13 +110,6 @@ internal sealed class TransactionDrain(RegionMachine machine)
             // The machine wakes the other moves at its next step.
             yield return new Pause(TimeSpan.Zero);
         }
-    }
-
-    private static IEnumerable<RegionCall> Read(OpenTransactions transactions)
-    {
-        var brokers = new ClusterBrokers();
-        yield return All.One(brokers.Find([]));
-        yield return transactions.Read(brokers.Addresses);
     }
 
     /// <param name="Open">Null if a coordinator has not answered.</param>

@@ -1,18 +1,33 @@
+using Federation.Clusters;
 using Federation.Control.Moves;
 using Federation.Control.Regions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
 namespace Tests.Simulation.Homes;
 
 /// <summary>The region's broker, as a process of the region reaches it over the network.</summary>
-internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeasedBrokers
+internal sealed class RegionCluster(RegionProcess process) : IHomeCluster, ILeasedBrokers, IKafkaBrokers
 {
     private readonly RegionBroker _broker = process.World.Brokers[process.Region];
+
+    public IKafkaBrokers OpenKafka() => this;
+
+    /// <summary>This world has no transactions.</summary>
+    public Task<object> SendAsync(KafkaCall request, CancellationToken cancel) => Task.FromResult<object>(request switch
+    {
+        KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Brokers = [new() { Host = "broker", Port = 1 }] },
+        KafkaCall<ListTransactionsRequest, ListTransactionsResponse> => new ListTransactionsResponse(),
+        _ => throw new NotSupportedException(),
+    });
+
+    public ValueTask DisposeAsync() => default;
 
     public Task<int> PartitionsAsync(Guid topicId, CancellationToken cancel) =>
         process.CallAsync<int>(_broker.Address, respond => respond(_broker.Partitions.FindTopic(topicId)?.Partitions.Count ?? 0));

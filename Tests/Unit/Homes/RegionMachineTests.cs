@@ -286,6 +286,37 @@ public sealed class RegionMachineTests
     }
 
     [Fact]
+    public void A_former_home_keeps_its_removed_mirror_until_its_transactions_there_are_aborted()
+    {
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "ap", new([], SilentMs: 70)));
+        _ledger.Report([30, 7], Ap, Ap, Us, Eu);
+        _ledger.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        var (isOpen, aborts) = (true, 0);
+        _ = new MirrorDeletions(_machine);
+        object? AnswerWithTransaction(RegionCall call) => call switch
+        {
+            RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region == Ap ? null : "ap", _epoch, [10, 7]) },
+            RegionCall.Compare compare => compare.Cut,
+            KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Brokers = [new() { Host = "broker", Port = 1 }] },
+            KafkaCall<ListTransactionsRequest, ListTransactionsResponse> =>
+                new ListTransactionsResponse { TransactionStates = isOpen ? [new() { TransactionalId = "demo.job" }] : [] },
+            KafkaCall<DescribeTransactionsRequest, DescribeTransactionsResponse> => new DescribeTransactionsResponse
+            {
+                TransactionStates = [new() { TransactionState = "Ongoing", Topics = [new() { Topic = "demo.orders" }] }],
+            },
+            KafkaCall<InitProducerIdRequest, InitProducerIdResponse> => new InitProducerIdResponse { ProducerEpoch = (short)++aborts },
+            _ => Answer(call),
+        };
+
+        _driver.Run(_ledger, seconds: 3, AnswerWithTransaction);
+        Assert.NotEqual(0, aborts);
+        Assert.Empty(_calls.OfType<RegionCall.AlterHome>());
+        isOpen = false;
+        _driver.Run(_ledger, seconds: 3, AnswerWithTransaction);
+        Assert.Contains(_calls, static call => call is RegionCall.AlterHome { Task.DeletesMirror: true });
+    }
+
+    [Fact]
     public void A_failover_leaves_a_new_topic_alone_that_has_got_the_name_of_its_topic()
     {
         _machine.Start(new MoveRequest([_ledger.Orders], "us") { IsFailover = true, AcceptsLoss = true }.Run(_machine));

@@ -57,6 +57,15 @@ public class FollowProgressTests
     }
 
     [Fact]
+    public void A_mirror_that_was_removed_before_a_restart_gets_its_offsets_again()
+    {
+        var progress = new FollowProgress(Log, [KeyValuePair.Create(0, new ReadPosition(7, 1))], ["a", "b"]);
+        progress.Forget(static topic => topic == "a");
+        Assert.Empty(progress.FindNewTopics(["b"]));
+        Assert.Equal("a", Assert.Single(progress.FindNewTopics(["a", "b"])));
+    }
+
+    [Fact]
     public void Another_log_is_followed_from_the_start()
     {
         var progress = new FollowProgress(Log, [KeyValuePair.Create(0, new ReadPosition(7, 1))], ["a"]);

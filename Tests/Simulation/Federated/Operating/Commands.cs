@@ -22,8 +22,6 @@ internal enum Command
 /// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
 internal sealed class Commands(World world, Round round, Fed fed, Applications applications)
 {
-    private const int NotYetEverywhere = 8;
-
     private readonly TopicPlan _orders = world.Plan["orders"];
 
     public async Task RunSomeAsync()
@@ -39,7 +37,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
             var command = world.Random.Pick(weighted);
             var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
-            if (await RunAsync(command, region) is 0 or NotYetEverywhere)
+            if (await RunAsync(command, region) is 0 or Fed.NotYetEverywhere)
             {
                 round.Commands.Add(command);
             }

@@ -6,6 +6,9 @@ namespace Tests.Simulation.Federated.Operating;
 /// <summary>The operator's command line.</summary>
 internal sealed class Fed(World world)
 {
+    /// <summary>The exit code of a change that the ledger has, and that regions still carry out.</summary>
+    public const int NotYetEverywhere = 8;
+
     /// <summary>Runs `fed` against a region, and returns its exit code.</summary>
     public async Task<int> RunAsync(string arguments, string region)
     {
@@ -18,8 +21,8 @@ internal sealed class Fed(World world)
     }
 
     /// <summary>Regions that have just started refuse some commands, for example until all control nodes vote.</summary>
-    public Task UntilDoneAsync(string arguments) =>
-        World.EventuallyAsync("N6", async () => await RunAsync(arguments, world.Plan.Home) == 0 ? null : $"`fed {arguments}` fails");
+    public Task UntilDoneAsync(string arguments) => World.EventuallyAsync(
+        "N6", async () => await RunAsync(arguments, world.Plan.Home) is 0 or NotYetEverywhere ? null : $"`fed {arguments}` fails");
 
     /// <summary>The findings of `fed status`; null if the region does not answer.</summary>
     public async Task<IReadOnlyList<FindingResource>?> FindingsAsync(string region)

@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Control.Quorum;
 using Hosting;
 using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Clients;
 using Tests.Simulation.Federated.Operating;
 
 namespace Tests.Simulation.Federated;
@@ -16,6 +17,9 @@ internal enum Fault
     CutIncoming,
     CutLink,
     OldLedger,
+    LateRequests,
+    DirectWrites,
+    WritesToMirror,
 
     // These and only these lose disks of brokers.
     EmptyDisks,
@@ -54,7 +58,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
             Fault.KillMachine or Fault.RestartMachine or Fault.FreezeMachine => [world.Random.Pick(all)],
             Fault.OldLedger => [world.ControlOf(region)],
             Fault.EmptyDiskOfOne => [world.Random.Pick(world.BrokersOf(cluster.Name))],
-            >= Fault.EmptyDisks => world.BrokersOf(cluster.Name),
+            >= Fault.LateRequests => world.BrokersOf(cluster.Name),
             _ => all,
         };
         if (fault is Fault.OldDisks or Fault.OldDiskOfOne)
@@ -79,6 +83,14 @@ internal sealed class Faults(World world, Round round, Fed fed)
     {
         // A quorum is restored by hand on each machine, and so are clusters that the backup lacks.
         Fault.OldLedger => world.Plan.Clusters.Count == 2 && round.Faults.Count == 0,
+
+        // A client's late request could end its next transaction, as with Kafka before KIP-890. So only mirrors get such requests.
+        Fault.LateRequests => IsKafkaMirror(cluster),
+        Fault.DirectWrites => cluster.Region == world.Plan.SharedRegion && cluster.Brokers == 1,
+
+        // A client's record in a gap of the mirror is found only when whole logs are compared.
+        Fault.WritesToMirror => IsKafkaMirror(cluster) && cluster.Brokers == 1
+            && !world.Plan.Has(Feature.Transactions) && !world.Plan.Has(Feature.Compaction),
         < Fault.EmptyDisks => true,
 
         // Apache Kafka promises nothing about such disks. And if all copies are gone, no rule is left to check.
@@ -88,11 +100,13 @@ internal sealed class Faults(World world, Round round, Fed fed)
         _ => true,
     };
 
+    private bool IsKafkaMirror(ClusterPlan cluster) => cluster.IsKafka && world.RegionsOf(world.Plan["orders"]).IndexOf(cluster.Region) > 0;
+
     private Task HappenAsync(Fault fault, List<Machine> machines, int forMs)
     {
-        bool IsInside(IPAddress address) => machines.Exists(machine => machine.Address.Equals(address));
-        bool Crosses(IPAddress client, IPEndPoint server) =>
-            IsInside(client) != IsInside(server.Address) && world.Machines.Exists(machine => machine.Address.Equals(client));
+        bool IsInside(IPEndPoint end) => machines.Exists(machine => machine.Address.Equals(end.Address));
+        bool Crosses(IPEndPoint client, IPEndPoint server) =>
+            IsInside(client) != IsInside(server) && world.Machines.Exists(machine => machine.Address.Equals(client.Address));
 
         switch (fault)
         {
@@ -110,6 +124,13 @@ internal sealed class Faults(World world, Round round, Fed fed)
                 return CutAsync((client, server) => Crosses(client, server) && !IsInside(client), forMs);
             case Fault.CutLink:
                 return CutAsync((client, server) => Crosses(client, server) && server.Port == MachineConfig.LinkPort, forMs);
+            case Fault.LateRequests:
+                var firstNew = world.Network.NextPort();
+                return CutAsync((client, server) => Crosses(client, server) && IsInside(server) && client.Port < firstNew, forMs);
+            case Fault.DirectWrites:
+                return new DirectWriter(world, round, machines[0].Cluster!).WriteToHomeAsync(forMs);
+            case Fault.WritesToMirror:
+                return new DirectWriter(world, round, machines[0].Cluster!).WriteToMirrorAsync(forMs);
             default:
                 return KillAsync(fault, machines, forMs);
         }
@@ -127,7 +148,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
         machine.Start();
     }
 
-    private async Task CutAsync(Func<IPAddress, IPEndPoint, bool> cut, int forMs)
+    private async Task CutAsync(Func<IPEndPoint, IPEndPoint, bool> cut, int forMs)
     {
         world.Network.Cuts.Add(cut);
         await Task.Delay(forMs);

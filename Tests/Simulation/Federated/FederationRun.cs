@@ -75,6 +75,7 @@ internal sealed class FederationRun(World world)
         // A restored ledger would forget the forks and loss reports of further faults.
         var drawn = Enumerable.Range(0, world.Focus.IsSet ? MaxFaults : world.Random.Pick([0, 1, 1, 1, 2, 2, MaxFaults]))
             .TakeWhile(_ => !round.Has(Fault.OldLedger)).Select(_ => faults.Draw()).OfType<Func<Task>>().ToList();
+        world.IsCalm = drawn.Count == 0;
         await commands.LimitLinksAsync("1KiB/s");
         _applications.Start();
         await Task.Delay(CalmMs);

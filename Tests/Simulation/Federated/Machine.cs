@@ -31,6 +31,8 @@ internal sealed class Machine(World world, string name, string region, IPAddress
     /// <summary>Whether it has the region's control node, link and gateway.</summary>
     public bool HasControl => name == region;
 
+    public bool HasGateway => HasControl || Cluster is null;
+
     /// <summary>The cluster of its broker; null if it has none.</summary>
     public ClusterPlan? Cluster { get; init; }
 

@@ -14,7 +14,7 @@ internal static class MachineConfig
     /// <summary>JSON is YAML.</summary>
     public static string Of(Machine machine, World world)
     {
-        string[] roles = machine.HasControl ? ["gateway", "link", "control"] : [];
+        string[] roles = machine.HasControl ? ["gateway", "link", "control"] : machine.HasGateway ? ["gateway"] : [];
         var file = new Dictionary<string, object>
         {
             ["region"] = machine.Region,

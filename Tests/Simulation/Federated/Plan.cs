@@ -19,6 +19,7 @@ internal enum Feature
     OtherDefaults,
     SkewedClocks,
     LongTransactions,
+    SecondGateway,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -58,6 +59,9 @@ internal sealed class Plan
     /// <summary>A topic without records, which joins and leaves the bundle.</summary>
     public const string SpareTopic = "spare";
 
+    /// <summary>A local topic in the region with two clusters, for the client that bypasses the gateways.</summary>
+    public const string DirectTopic = "direct";
+
     public Plan(Prng random, Focus focus)
     {
         foreach (var feature in Enum.GetValues<Feature>().OrderBy(_ => random.NextBits()))
@@ -85,6 +89,9 @@ internal sealed class Plan
     public string Home { get; }
 
     public List<ClusterPlan> Clusters { get; } = [];
+
+    /// <summary>The region in which the tenant can move; null if there is none.</summary>
+    public string? SharedRegion => Clusters.Find(static cluster => cluster.Name != cluster.Region)?.Region;
 
     public List<TopicPlan> Topics { get; } = [];
 
@@ -131,6 +138,11 @@ internal sealed class Plan
         if (Has(Feature.Transactions))
         {
             Topics.AddRange(Regions.Select(static region => new TopicPlan($"local-{region}", region) { IsLocal = true }));
+        }
+
+        if (SharedRegion is { } shared)
+        {
+            Topics.Add(new(DirectTopic, shared) { IsLocal = true });
         }
 
         if (Has(Feature.Bundle))

@@ -45,6 +45,9 @@ internal sealed class World
 
     public History History { get; } = new();
 
+    /// <summary>Whether the present round has no fault. Then clients can rely on more.</summary>
+    public bool IsCalm { get; set; }
+
     /// <summary>The newest ledger that a region has had. It tells the checks where to look, never what is right.</summary>
     public FederationImage Ledger => _ledger = Plan.Regions is [var keeper, _]
         ? ControlOf(keeper).Ledger ?? _ledger
@@ -69,6 +72,8 @@ internal sealed class World
     }
 
     public Machine ControlOf(string region) => Machines.Single(machine => machine.Name == region);
+
+    public List<Machine> GatewaysOf(string region) => Machines.FindAll(machine => machine.Region == region && machine.HasGateway);
 
     public List<Machine> BrokersOf(string cluster) => Machines.FindAll(machine => machine.Cluster?.Name == cluster);
 
@@ -100,6 +105,11 @@ internal sealed class World
         if (!Machines.Exists(machine => machine.Name == region))
         {
             Add(region, cluster: null, id: 0);
+        }
+
+        if (Plan.Has(Feature.SecondGateway) && (region == Plan.Home || region == Plan.SharedRegion))
+        {
+            Add($"{region}-gateway", cluster: null, id: 0);
         }
 
         void Add(string name, ClusterPlan? cluster, int id) => Machines.Add(

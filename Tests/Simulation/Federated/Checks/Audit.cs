@@ -8,7 +8,7 @@ namespace Tests.Simulation.Federated.Checks;
 /// </summary>
 internal sealed class Audit(World world, Advice advice, Applications applications)
 {
-    /// <summary>Regions compare their clusters with the ledger every 5 s.</summary>
+    /// <summary>Regions compare their clusters with the ledger every 5 s, and check old copies every 10 s.</summary>
     private const int NoticeMs = 6_000;
 
     private readonly SettingChecks _settings = new(world);
@@ -19,9 +19,9 @@ internal sealed class Audit(World world, Advice advice, Applications application
     public async Task RunAsync(Round round)
     {
         await advice.RepairAsync();
-        if (round.LosesDisks || round.Has(Fault.OldLedger))
+        if (round.LosesDisks || round.Has(Fault.OldLedger) || round.Has(Fault.DirectWrites) || round.Has(Fault.WritesToMirror))
         {
-            await Task.Delay(NoticeMs);
+            await Task.Delay(round.Has(Fault.DirectWrites) ? 2 * NoticeMs : NoticeMs);
             await advice.RepairAsync();
         }
 

@@ -47,6 +47,9 @@ internal sealed partial class Write(int id, TopicPlan topic, int partition, int 
 
     public bool WasRetried { get; set; }
 
+    /// <summary>Its producer has bypassed the gateways.</summary>
+    public bool IsDirect { get; set; }
+
     public long? AcknowledgedMs { get; set; }
 
     /// <summary>The offset in its acknowledgement, or at which the last audit has found it.</summary>

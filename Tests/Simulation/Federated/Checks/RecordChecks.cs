@@ -52,7 +52,7 @@ internal sealed class RecordChecks(World world, Round round)
             Invariant.Require("N3", copies[0].TimestampMs == write.TimestampMs, $"{write} has another timestamp");
 
             // Sequences do not travel to or from Apache Kafka.
-            var mayRepeat = world.Plan.Has(Feature.ApacheKafka) && write.WasRetried;
+            var mayRepeat = (world.Plan.Has(Feature.ApacheKafka) || write.IsDirect) && write.WasRetried;
             Invariant.Require("N10", copies.Count == 1 || mayRepeat, $"{write} is stored at {copies[0].Offset} and {copies[^1].Offset}");
         }
     }

@@ -64,6 +64,12 @@ internal sealed class Round(World world)
             return true;
         }
 
+        // It was written to a cluster that the tenant had left.
+        if (write.IsDirect && world.History.Saved.Contains(write.Id))
+        {
+            return true;
+        }
+
         var unit = world.Plan.Topics.Where(topic => topic == write.Topic || (topic.IsInBundle && write.Topic.IsInBundle));
         var isPromised =
             unit.All(static topic => topic.HasRpoZero) && write.IsOwed && Faults.DistinctBy(static one => one.Region).Count() < 2;
@@ -128,7 +134,9 @@ internal sealed class Round(World world)
         var held = sources.SelectMany(region => Holdings(world.ClusterIn(region.Name))).Select(id => world.History.Writes[id]);
 
         // Disks do not show whether a record's marker has arrived, or where a bundle will be cut.
-        var safe = held.Where(write => write.WasAudited is not null || (write.Transaction is null && !topic.IsInBundle));
+        // Nor do they show whether a client's write to a mirror has shifted a record.
+        var safe = held.Where(write =>
+            write.WasAudited is not null || (write.Transaction is null && !topic.IsInBundle && !Has(Fault.WritesToMirror)));
 
         // Only a home whose lease has ended is known to accept no more writes.
         var isFenced = before.IsLeased && now.Move?.Cause is not null && now.Home != before.Home;

@@ -16,7 +16,8 @@ internal abstract class Application(World world)
         if (ChooseRegion(_client?.Region) is var region && region != _client?.Region)
         {
             _client?.Dispose();
-            _client = new(world, region) { Software = Software };
+            var gateway = world.Random.Pick(world.GatewaysOf(region));
+            _client = new(world, region) { Software = Software, Server = (gateway, MachineConfig.GatewayPort) };
             Restart();
         }
 
@@ -27,6 +28,7 @@ internal abstract class Application(World world)
         }
         catch (RequestFailedException e)
         {
+            Check(e);
             if (!KeepsSession(e))
             {
                 Restart();
@@ -42,6 +44,11 @@ internal abstract class Application(World world)
     protected abstract Task StepAsync(KafkaClient client);
 
     protected abstract void Restart();
+
+    /// <summary>Throws if a failure breaks a rule.</summary>
+    protected virtual void Check(RequestFailedException failure)
+    {
+    }
 
     protected virtual bool KeepsSession(RequestFailedException failure) => false;
 

@@ -41,6 +41,11 @@ internal sealed class Applications
             _all.Add(Worker = new QueueWorker(world, orders));
         }
 
+        if (plan.SharedRegion is { } shared)
+        {
+            _all.Add(new Administrator(world, shared));
+        }
+
         _all.AddRange(plan.Regions.Select(region => new EpochReader(world, orders, region)));
     }
 

@@ -11,6 +11,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
     private long _position;
     private int _lastEpoch = -1;
     private int? _leaderEpoch;
+    private int _highestEpoch = -1;
 
     public TopicPlan Topic => topic;
 
@@ -22,7 +23,7 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
     public void Rewind()
     {
         Records.Clear();
-        (_position, _lastEpoch) = (0, -1);
+        (_position, _lastEpoch, _highestEpoch) = (0, -1, -1);
     }
 
     protected override string ChooseRegion(string? present)
@@ -60,6 +61,10 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         var describe = new MetadataRequest { Topics = [new() { Name = topic.Name }], AllowAutoTopicCreation = false };
         var metadata = await client.CallAsync(describe, 12, static (MetadataResponse answer) => answer.Topics[0].ErrorCode);
         var epoch = metadata.Topics[0].Partitions.Single(static partition => partition.PartitionIndex == 0).LeaderEpoch;
+
+        // The Java client would ignore such metadata for ever.
+        Invariant.Require("N5", !World.IsCalm || epoch >= _highestEpoch, $"in {Region}, the leader epoch goes back to {epoch}");
+        _highestEpoch = World.IsCalm ? epoch : -1;
         if (_lastEpoch < 0)
         {
             return epoch;

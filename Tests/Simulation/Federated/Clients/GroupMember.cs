@@ -75,7 +75,14 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
         (heartbeat.SubscribedTopicNames, heartbeat.TopicPartitions) = ([topic.Name], []);
         epoch = (await client.CallAsync(heartbeat, 1, static (ConsumerGroupHeartbeatResponse answer) => answer.ErrorCode)).MemberEpoch;
         _member = (id, epoch);
-        _position = await ReadAsync(client, isNew ? Math.Max(0, await client.CommittedAsync(Group, topic)) : _position);
+        if (isNew)
+        {
+            _position = await client.CommittedAsync(Group, topic);
+            var isKept = !World.IsCalm || Region != client.Region || IsLast(_position);
+            Invariant.Require("N9", isKept, $"without a fault, {Region} has lost the group's last commit, and has {_position}");
+        }
+
+        _position = await ReadAsync(client, Math.Max(0, _position));
         var commit = new OffsetCommitRequest { GroupId = Group, MemberId = id, GenerationIdOrMemberEpoch = epoch };
         commit.Topics.Add(new() { Name = topic.Name, Partitions = [new() { CommittedOffset = _position }] });
         LastCommits.Add(_position);

@@ -24,7 +24,8 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         return new(world, client, transactionalId, answer.ProducerId, answer.ProducerEpoch);
     }
 
-    public async Task WriteAsync(TopicPlan topic, int partition, Transaction? transaction = null)
+    /// <summary>Adds a record to the history.</summary>
+    public static Write NewWrite(World world, TopicPlan topic, int partition, Transaction? transaction)
     {
         // A home that keeps records for ever has some that are too old for the standard retention.
         var age = TimeSpan.FromDays(world.Plan.Has(Feature.OtherDefaults) && !topic.IsLocal ? 30 : 0);
@@ -34,19 +35,30 @@ internal sealed class ProducerSession(World world, KafkaClient client, string? t
         };
         world.History.Writes.Add(write);
         transaction?.Writes.Add(write);
+        return write;
+    }
+
+    public static ProduceRequest RequestFor(Write write, string topic, RecordBatchBuilder batch)
+    {
+        batch.Append(write.TimestampMs, new[] { (byte)write.Key }, Encoding.ASCII.GetBytes(write.Value));
+        return new()
+        {
+            Acks = -1,
+            TimeoutMs = 8_000,
+            TopicData = [new() { Name = topic, PartitionData = [new() { Index = write.Partition, Records = new(batch.Build()) }] }],
+        };
+    }
+
+    public async Task WriteAsync(TopicPlan topic, int partition, Transaction? transaction = null)
+    {
+        var write = NewWrite(world, topic, partition, transaction);
         var sequence = _sequences[(topic, partition)] = _sequences.GetValueOrDefault((topic, partition), -1) + 1;
         var batch = new RecordBatchBuilder
         {
             ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = transaction is not null,
         };
-        batch.Append(write.TimestampMs, new[] { (byte)write.Key }, Encoding.ASCII.GetBytes(write.Value));
-        var request = new ProduceRequest
-        {
-            TransactionalId = transactionalId,
-            Acks = -1,
-            TimeoutMs = 8_000,
-            TopicData = [new() { Name = topic.Name, PartitionData = [new() { Index = partition, Records = new(batch.Build()) }] }],
-        };
+        var request = RequestFor(write, topic.Name, batch);
+        request.TransactionalId = transactionalId;
         var answer = await client.CallAsync(
             request,
             9,

@@ -43,6 +43,12 @@ internal sealed class HomeJob(World world) : TransactionalJob(world, "job")
 
     protected override string ChooseRegion(string? present) => World.HomeOf(World.Plan["orders"]);
 
+    /// <summary>These errors end an application.</summary>
+    protected override void Check(RequestFailedException failure) => Invariant.Require(
+        "N10",
+        !World.IsCalm || failure.Error is not (ErrorCode.ProducerFenced or ErrorCode.InvalidProducerIdMapping),
+        $"without a fault, the job gets {failure.Message}");
+
     /// <summary>librdkafka asks for no new producer id after this.</summary>
     protected override bool KeepsSession(RequestFailedException failure) =>
         failure is { Api: ApiKey.AddOffsetsToTxn, Error: ErrorCode.UnknownProducerId };

@@ -109,7 +109,7 @@ internal sealed class TcpEnd
     private void Deliver()
     {
         var scheduler = Scheduler.Current;
-        if (_isClient ? _network.IsCut(Local.Address, Remote) : _network.IsCut(Remote.Address, Local))
+        if (_isClient ? _network.IsCut(Local, Remote) : _network.IsCut(Remote, Local))
         {
             scheduler.Post(Deliver, RetransmitMs);
             return;

@@ -20,7 +20,7 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
     public VirtualProcess Carrier { get; } = new("network", IPAddress.None, 0);
 
     /// <summary>Each says whether connections from a client to a server's port stall, in both directions.</summary>
-    public List<Func<IPAddress, IPEndPoint, bool>> Cuts { get; } = [];
+    public List<Func<IPEndPoint, IPEndPoint, bool>> Cuts { get; } = [];
 
     /// <summary>A hash of when each packet was sent, and where. Equal runs have the same one.</summary>
     public int Fingerprint { get; private set; }
@@ -50,7 +50,8 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
     public (VirtualProcess Owner, Action<TcpEnd> Accept)? ListenerAt(IPEndPoint address) =>
         _listeners.TryGetValue(address, out var listener) && !listener.Owner.IsKilled ? listener : null;
 
-    public bool IsCut(IPAddress client, IPEndPoint server) => !client.Equals(server.Address) && Cuts.Exists(cut => cut(client, server));
+    public bool IsCut(IPEndPoint client, IPEndPoint server) =>
+        !client.Address.Equals(server.Address) && Cuts.Exists(cut => cut(client, server));
 
     /// <summary>Draws how long a packet travels.</summary>
     public int DelayMs(IPEndPoint from, IPEndPoint to, int bytes)
@@ -61,5 +62,6 @@ internal sealed class VirtualNetwork(Prng random, int distanceMs)
         return 1 + random.Next(3) + (isFar ? distanceMs + (bytes / BytesPerMs) : 0);
     }
 
-    private int NextPort() => 20_000 + (_ports++ % 45_000);
+    /// <summary>A port that no connection has had yet. Those of earlier connections are lower.</summary>
+    public int NextPort() => 20_000 + (_ports++ % 45_000);
 }

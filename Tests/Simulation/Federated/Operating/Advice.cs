@@ -109,6 +109,13 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
             return await DeleteAtBrokerAsync(world.ClusterIn(finding.Region!).Name, [finding.Subject.Name]);
         }
 
+        if (finding.Code == "old-copy-in-use" && finding.Evidence.Contains("save these records", StringComparison.Ordinal))
+        {
+            var left = world.Plan.Clusters.Single(one => one.Region == finding.Region && one != world.ClusterIn(one.Region));
+            var ids = world.BrokersOf(left.Name).SelectMany(Disks.RecordsOf);
+            world.History.Saved.UnionWith(ids.Where(id => world.History.Writes[id].IsDirect));
+        }
+
         string[] steps = finding.Code switch
         {
             "fork-waiting" when finding.Subject.Name is "demo.app-output" or "demo.app-state" => ["moves discard "],

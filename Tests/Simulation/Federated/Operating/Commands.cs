@@ -85,16 +85,18 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
     private Task<int> RunAsync(Command command, string region) => command switch
     {
         Command.MoveTopic =>
-            applications.MoveWithGroupAsync(() => fed.RunAsync($"topic move orders --to {MirrorOf(_orders)}", region), round),
+            applications.MoveWithGroupAsync(() => fed.RunAsync(ArgumentsOf(command), region), round),
         Command.CancelMove => CancelAsync(region),
         _ => fed.RunAsync(ArgumentsOf(command), region),
     };
 
     private string ArgumentsOf(Command command) => command switch
     {
+        Command.MoveTopic => $"topic move orders --to {MirrorOf(_orders)} {Sometimes("--accept-wait")}",
         Command.MoveBundle => $"bundle move app --to {MirrorOf(world.Plan["app-input"])} {Sometimes("--accept-wait")}",
         Command.AlterBundle => $"bundle alter app {(IsSpareInBundle() ? "--remove-topic" : "--topic")} {Plan.SpareTopic}",
-        Command.CleanUpTenant => $"tenant clean-up demo --cluster {OldCopies().First()} {Sometimes("--accept-loss")}",
+        Command.CleanUpTenant => $"tenant clean-up demo --cluster {OldCopies().First()} "
+            + (round.Has(Fault.DirectWrites) ? "" : Sometimes("--accept-loss")),
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
         Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss",
         Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",

@@ -30,6 +30,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
     private readonly ConcurrentQueue<string> _failures = [];
     private readonly ConcurrentQueue<string> _consumerErrors = [];
     private readonly ConcurrentQueue<string> _memberLog = [];
+    private readonly PositionLog? _positions;
     private readonly long[] _committed;
 
     // How many records each producer has sent. Complete when the producers have ended.
@@ -45,8 +46,10 @@ internal sealed class CheckedLoad : IAsyncDisposable
 
     /// <param name="perSecond">Records per second of all producers together.</param>
     /// <param name="lingerMs">The producers' linger.ms.</param>
-    public CheckedLoad(string bootstrap, string topic, int partitions, int perSecond, int lingerMs = 1)
+    /// <param name="positions">For tests with many elections in a row. It costs the consumer some processor time.</param>
+    public CheckedLoad(string bootstrap, string topic, int partitions, int perSecond, int lingerMs = 1, PositionLog? positions = null)
     {
+        _positions = positions;
         (_bootstrap, _topic, _group, _partitions, _perSecond, _committed) = (bootstrap, topic, $"readers-of-{topic}", partitions, perSecond, new long[partitions]);
         _read = [.. Enumerable.Range(0, partitions).Select(static _ => new List<(int, int)>())];
         _highWatermarks = [.. Enumerable.Range(0, partitions).Select(static _ => new List<long>())];
@@ -231,12 +234,17 @@ internal sealed class CheckedLoad : IAsyncDisposable
         }
     }
 
-    private static IConsumer<Ignore, byte[]> NewConsumer(string bootstrap, string group, Action<string>? log = null) =>
+    private static IConsumer<Ignore, byte[]> NewConsumer(
+        string bootstrap, string group, Action<string>? log = null, PositionLog? positions = null) =>
         new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig(Client(bootstrap))
         {
             GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, SessionTimeoutMs = 10_000, EnablePartitionEof = true,
-            Debug = log is null ? null : "consumer",
-        }).SetLogHandler((_, line) => log?.Invoke(line.Message)).SetErrorHandler((_, error) => log?.Invoke(error.Reason)).Build();
+            Debug = positions is not null ? $"consumer,{PositionLog.Debug}" : log is null ? null : "consumer",
+        }).SetLogHandler((_, line) =>
+        {
+            positions?.Add(line);
+            (line.Facility is "FETCH" or "FETCHDEC" or "FETCHADD" or "CONSUME" ? null : log)?.Invoke(line.Message);
+        }).SetErrorHandler((_, error) => log?.Invoke(error.Reason)).Build();
 
     /// <summary>Returns true, or fails the test. A failure ends the load, so a wait for its progress would only time out, and hide the cause.</summary>
     private bool Runs(Func<string> otherwise) =>
@@ -258,7 +266,7 @@ internal sealed class CheckedLoad : IAsyncDisposable
 
     private void Consume()
     {
-        using var consumer = NewConsumer(_bootstrap, _group, LogForMember);
+        using var consumer = NewConsumer(_bootstrap, _group, LogForMember, _positions);
         consumer.Subscribe(_topic);
         var read = 0;
         while (!_stop.IsCancellationRequested)
@@ -267,6 +275,14 @@ internal sealed class CheckedLoad : IAsyncDisposable
             {
                 if (consumer.Consume(TimeSpan.FromMilliseconds(100)) is not { IsPartitionEOF: false } result)
                 {
+                    continue;
+                }
+
+                var next = _read[result.Partition.Value].Count;
+                if (result.Offset.Value > next && _positions?.HasRacedTo(result.TopicPartitionOffset) == true)
+                {
+                    // librdkafka has dropped the records that it had fetched before its seek.
+                    consumer.Seek(new(result.TopicPartition, next));
                     continue;
                 }
 
@@ -306,7 +322,8 @@ internal sealed class CheckedLoad : IAsyncDisposable
         }
         else if (offset > known.Count)
         {
-            _failures.Enqueue($"the group was given offset {offset} of partition {partition} after {known.Count - 1}");
+            _failures.Enqueue($"the group was given offset {offset} of partition {partition} after {known.Count - 1}"
+                + (_failures.IsEmpty ? $" (leader epoch {result.LeaderEpoch})\n{_positions?.Describe(result.TopicPartition)}" : ""));
         }
         else if (known[(int)offset] != record)
         {

@@ -29,7 +29,8 @@ internal sealed class RegionsLoad : IAsyncDisposable
     public RegionsLoad(IReadOnlyList<LoadedTopic> topics, Func<string, string> gateway)
     {
         (_topics, _gateway) = (topics, gateway);
-        _writers = topics.ToDictionary(topic => topic.Name, topic => new CheckedLoad(gateway(topic.Writers), topic.Name, Partitions, PerSecond, LingerMs));
+        _writers = topics.ToDictionary(
+            topic => topic.Name, topic => new CheckedLoad(gateway(topic.Writers), topic.Name, Partitions, PerSecond, LingerMs, new()));
         _readers = topics.SelectMany(topic => topic.Regions).Distinct().ToDictionary(
             region => region, region => new TopicReader(gateway(region), [.. topics.Where(topic => topic.Regions.Contains(region)).Select(topic => topic.Name)], Partitions));
     }

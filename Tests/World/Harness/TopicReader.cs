@@ -1,23 +1,20 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Globalization;
-using System.Text.RegularExpressions;
 using Confluent.Kafka;
 using Xunit;
 
 namespace Tests.World.Harness;
 
 /// <summary>Reads topics through one gateway, from their first records until it is disposed. Each record of a partition must have the next offset.</summary>
-internal sealed partial class TopicReader : IAsyncDisposable
+internal sealed class TopicReader : IAsyncDisposable
 {
-    private const int LogLines = 30;
     private readonly string _bootstrap;
     private readonly bool _isDisturbed;
     private readonly StopAtEnd _stop = new(TestContext.Current.CancellationToken);
     private readonly ConcurrentDictionary<TopicPartition, long> _next = [];
     private readonly ConcurrentQueue<(TopicPartition Partition, long At)> _reads = [];
     private readonly ConcurrentQueue<string> _failures = [];
-    private readonly ConcurrentQueue<(DateTime At, string Text)> _log = [];
+    private readonly PositionLog _log = new();
     private readonly Task _running;
 
     /// <param name="isDisturbed">
@@ -90,11 +87,11 @@ internal sealed partial class TopicReader : IAsyncDisposable
     private void Read()
     {
         var client = _isDisturbed ? CheckedLoad.Client(_bootstrap) : new ClientConfig { BootstrapServers = _bootstrap };
-        var debug = _isDisturbed ? "fetch,topic" : null;
+        var debug = _isDisturbed ? PositionLog.Debug : null;
         var config = new ConsumerConfig(client) { GroupId = "reader", EnableAutoCommit = false, Debug = debug };
         var epochs = new Dictionary<TopicPartition, int?>();
         using var consumer = new ConsumerBuilder<Ignore, Ignore>(config)
-            .SetLogHandler((_, line) => OnLog(line)).SetErrorHandler((_, error) => OnError(error)).Build();
+            .SetLogHandler((_, line) => _log.Add(line)).SetErrorHandler((_, error) => OnError(error)).Build();
         consumer.Assign(_next.Keys.Select(partition => new TopicPartitionOffset(partition, Offset.Beginning)));
         while (!_stop.IsCancellationRequested && _failures.IsEmpty)
         {
@@ -105,11 +102,11 @@ internal sealed partial class TopicReader : IAsyncDisposable
                     continue;
                 }
 
-                if (record.Offset.Value < _next[record.TopicPartition] && HasRaced(record, epochs[record.TopicPartition]))
+                if (record.Offset.Value != _next[record.TopicPartition] && _log.HasRacedTo(record.TopicPartitionOffset))
                 {
                     // The next fetch has the position and its epoch again, so a broker that has really lost these records refuses it.
                     var partition = record.TopicPartition;
-                    consumer.Seek(new TopicPartitionOffset(partition, _next[partition], epochs[partition]));
+                    consumer.Seek(new TopicPartitionOffset(partition, _next[partition], epochs.GetValueOrDefault(partition)));
                     continue;
                 }
 
@@ -130,49 +127,13 @@ internal sealed partial class TopicReader : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Whether librdkafka has gone back by its own mistake: it has asked where one leader epoch ends, has read records of a later one
-    /// meanwhile, and has taken the answer for a truncation. See docs/internals/tests.md.
-    /// </summary>
-    private bool HasRaced(ConsumeResult<Ignore, Ignore> record, int? lastEpoch)
-    {
-        var name = $"{record.Topic} {record.Partition}";
-        var lines = _log.Select(static line => line.Text).Where(text => text.Contains(name, StringComparison.Ordinal)).ToList();
-        var query = lines.FindLastIndex(static text => text.Contains("querying broker for epoch validation", StringComparison.Ordinal));
-        var asked = query < 0 ? null : EpochIn(lines[query]);
-        var (since, seek) = (lines[(query + 1)..], $"Seek {name} to offset {record.Offset} (leader epoch {asked})");
-        return asked < record.LeaderEpoch && record.LeaderEpoch <= lastEpoch
-            && since.Exists(text => text.Contains("validation is already ongoing", StringComparison.Ordinal) && EpochIn(text) > asked)
-            && since.Exists(text => text.Contains(seek, StringComparison.Ordinal));
-
-        static int? EpochIn(string text) => LeaderEpoch().Match(text) is { Success: true } found
-            ? int.Parse(found.Groups[1].Value, CultureInfo.InvariantCulture) : null;
-    }
-
-    [GeneratedRegex(@"\(leader epoch (\d+)\)")]
-    private static partial Regex LeaderEpoch();
-
     /// <summary>"Failures of the tests with containers" in docs/internals/tests.md explains how to read this.</summary>
     private string DescribeJump(ConsumeResult<Ignore, Ignore> record, int? lastEpoch)
     {
         var (name, next) = ($"{record.Topic} {record.Partition}", _next[record.TopicPartition]);
-        var lines = _log.Where(line => line.Text.Contains(name, StringComparison.Ordinal)).ToList();
-
-        // While a region is down, the same line repeats, and would displace those that matter.
-        var log = lines.Where((line, i) => i == 0 || line.Text != lines[i - 1].Text).TakeLast(LogLines);
         return $"{DateTime.UtcNow:HH:mm:ss.fff} {_bootstrap} {(record.Offset.Value < next ? "repeated" : "skipped")} records of {name}: "
             + $"after offset {next - 1} (leader epoch {lastEpoch}) came {record.Offset} (leader epoch {record.LeaderEpoch})\n"
-            + string.Join('\n', log.Select(static line => $"{line.At:HH:mm:ss.fff} {line.Text}"));
-    }
-
-    /// <summary>librdkafka says only in its log why it has changed its position.</summary>
-    private void OnLog(LogMessage line)
-    {
-        // If it believes that the log was truncated, its seek is the only trace.
-        if (line.Facility is "OFFSET" or "VALIDATE" or "OFFSETVALID" || line.Message.Contains("Seek ", StringComparison.Ordinal))
-        {
-            _log.Enqueue((DateTime.UtcNow, line.Message));
-        }
+            + _log.Describe(record.TopicPartition);
     }
 
     private void OnError(Error error)

@@ -31,7 +31,7 @@ tls:
   key: /certs/ap-south/key.pem
   authority: /certs/ap-south/authority.pem
 
-# With three controllers, topics have three replicas, and a write with acks=all waits for two of them.
+# With three controllers, topics have three replicas, and a write with acks=all needs at least two in sync.
 broker:
   id: 1
   controllers: ["1@ap-south:19092", "2@ap-south-2:19092", "3@ap-south-3:19092"]

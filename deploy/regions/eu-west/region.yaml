@@ -31,7 +31,7 @@ tls:
   key: /certs/eu-west/key.pem
   authority: /certs/eu-west/authority.pem
 
-# With three controllers, topics have three replicas, and a write with acks=all waits for two of them.
+# With three controllers, topics have three replicas, and a write with acks=all needs at least two in sync.
 broker:
   id: 1
   controllers: ["1@eu-west:19092", "2@eu-west-2:19092", "3@eu-west-3:19092"]

@@ -31,7 +31,7 @@ tls:
   key: /certs/us-east/key.pem
   authority: /certs/us-east/authority.pem
 
-# With three controllers, topics have three replicas, and a write with acks=all waits for two of them.
+# With three controllers, topics have three replicas, and a write with acks=all needs at least two in sync.
 broker:
   id: 1
   controllers: ["1@us-east:19092", "2@us-east-2:19092", "3@us-east-3:19092"]

@@ -37,13 +37,29 @@ internal sealed class ForkMerge(RegionMachine machine, FederatedTopic topic, Off
     public IEnumerable<RegionCall> Run(Action<ReconciledRange> result)
     {
         yield return All.One(_log.ReadAbortedAcross(range.Partition, range.From, begun => _begun = begun));
-        yield return All.One(ReadOldHome(AddTo(new((offset, identity) => _wanted[offset] = identity))));
-        yield return All.One(topic.IsOnKafka(topic.Home) ? MergeOnKafka(result) : Merge(result));
+        var (committed, copies) = (new CommittedBatches((offset, identity) => _wanted[offset] = identity), new CopiedRecords());
+        yield return All.One(ReadOldHome(ForEach(batch =>
+        {
+            committed.Add(batch);
+            copies.AddOfFork(batch);
+        })));
+        if (!copies.IsEmpty)
+        {
+            var end = 0L;
+            yield return All.One(_log.ReadOffset(range.Partition, LogPlace.Committed, offset => end = offset));
+            yield return All.One(ReadAll(ReadFromTopic, range.From, end, ForEach(copies.AddOfHome)));
+        }
+
+        var present = copies.TakePresent().Where(copy => _wanted.Remove(copy.Offset)).Sum(static copy => (long)copy.Records);
+        void Finish(ReconciledRange done) => result(done with { Present = done.Present + present });
+        yield return All.One(topic.IsOnKafka(topic.Home) ? MergeOnKafka(Finish) : Merge(Finish));
     }
 
-    private static BatchSteps AddTo(CommittedBatches committed) => batches =>
+    private static BatchSteps AddTo(CommittedBatches committed) => ForEach(committed.Add);
+
+    private static BatchSteps ForEach(Action<ReadOnlySpan<byte>> take) => batches =>
     {
-        batches.ForEach(batch => committed.Add(batch.Bytes.Span));
+        batches.ForEach(batch => take(batch.Bytes.Span));
         return [];
     };
 

@@ -38,6 +38,22 @@ public static class CommitRules
     public static bool CanImport(GroupCommit commit, FederationImage image, RegionId region) =>
         !IsOfDeletedGroup(commit, image) && (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId)));
 
+    /// <summary>
+    /// The highest offset that a commit may have. One from before the last failover may be beyond the records that the new home has kept,
+    /// also if the home has failed over to itself. The group has not read the records that have these offsets now.
+    /// </summary>
+    internal static long HighestOffset(GroupCommit commit, FederationImage image)
+    {
+        if (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || commit.FencingEpoch <= 0
+            || commit.FencingEpoch >= topic.LastFailover || !commit.MayBeFor(topic.HomeId))
+        {
+            return long.MaxValue;
+        }
+
+        var start = topic.Move is { IsFailover: true } failover ? failover.FencedEnds : topic.HomeStart;
+        return start.IsEmpty ? long.MaxValue : start.ElementAtOrDefault(commit.Partition);
+    }
+
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;

@@ -31,7 +31,19 @@ public static class RecordComparison
         }
     }
 
-    /// <summary>All that a consumer sees of the record at an offset; null if there is none.</summary>
+    /// <summary>All that a consumer sees of a record, except its offset.</summary>
+    internal static byte[] ContentOf(in RecordReader record)
+    {
+        var content = new ArrayBufferWriter<byte>();
+        BinaryPrimitives.WriteInt64BigEndian(content.GetSpan(sizeof(long)), record.Timestamp);
+        content.Advance(sizeof(long));
+        Write(record.Key, content);
+        Write(record.Value, content);
+        WriteHeaders(record.Headers, content);
+        return content.WrittenSpan.ToArray();
+    }
+
+    /// <summary>The content of the record at an offset; null if there is none.</summary>
     private static byte[]? Find(ReadOnlySpan<byte> batches, long offset, out bool isInTransaction)
     {
         var walk = new RecordBatchReader(batches);
@@ -49,13 +61,7 @@ public static class RecordComparison
             {
                 if (record.Offset == offset)
                 {
-                    var content = new ArrayBufferWriter<byte>();
-                    BinaryPrimitives.WriteInt64BigEndian(content.GetSpan(sizeof(long)), record.Timestamp);
-                    content.Advance(sizeof(long));
-                    Write(record.Key, content);
-                    Write(record.Value, content);
-                    WriteHeaders(record.Headers, content);
-                    return content.WrittenSpan.ToArray();
+                    return ContentOf(record);
                 }
             }
 

@@ -211,10 +211,8 @@ internal sealed class OffsetsFollower : IAsyncDisposable
                 .ToDictionary(topic => topic.Key, topic => topic.Value.Cuts.First(cut => cut.Region == _source), StringComparer.Ordinal);
         }
 
-        if (_cuts.Count > 0)
-        {
-            _pending.Limit(commit => _cuts.GetValueOrDefault(commit.Topic)?.At(commit.Partition) ?? long.MaxValue);
-        }
+        _pending.Limit(commit => Math.Min(
+            _cuts.GetValueOrDefault(commit.Topic)?.At(commit.Partition) ?? long.MaxValue, CommitRules.HighestOffset(commit, image)));
     }
 
     /// <summary>Returns topics that both regions have, and whose stored offsets were not copied yet.</summary>

@@ -120,6 +120,22 @@ public sealed class LastCommitTests
     }
 
     [Fact]
+    public void A_commit_from_before_a_restore_does_not_grow_into_the_new_records()
+    {
+        var (ledger, commit) = (new OrdersLedger(), Commit(172, inTransaction: false));
+        ledger.Do(new FederationCommand.RestoreHome("demo", "orders", Orders.Id, ledger.Orders.FencingEpoch, false, "an empty disk"));
+        Assert.Equal(long.MaxValue, CommitRules.HighestOffset(commit, ledger.Image));
+        ledger.Report([161, 5], OrdersLedger.Eu);
+        Assert.Equal(161, CommitRules.HighestOffset(commit, ledger.Image));
+        ledger.Report([161, 5], OrdersLedger.Eu);
+        Assert.Equal(161, CommitRules.HighestOffset(commit, ledger.Image));
+        Assert.Equal(long.MaxValue, CommitRules.HighestOffset(commit with { FencingEpoch = ledger.Orders.FencingEpoch }, ledger.Image));
+
+        // Apache Kafka does not say in which epoch a commit was made.
+        Assert.Equal(long.MaxValue, CommitRules.HighestOffset(commit with { FencingEpoch = 0 }, ledger.Image));
+    }
+
+    [Fact]
     public void Commits_on_Apache_Kafka_follow_the_imported_one_although_its_clock_is_behind()
     {
         var own = new GroupCommit(Group, Topic, 0, 110, -1, "", CommittedMs: 50);

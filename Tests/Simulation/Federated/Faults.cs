@@ -86,7 +86,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
 
         // A client's late request could end its next transaction, as with Kafka before KIP-890. So only mirrors get such requests.
         Fault.LateRequests => IsKafkaMirror(cluster),
-        Fault.DirectWrites => cluster.Region == world.Plan.SharedRegion && cluster.Brokers == 1,
+        Fault.DirectWrites => !round.Has(Fault.LoseCluster) && cluster.Region == world.Plan.SharedRegion
+            && world.Plan.Clusters.TrueForAll(one => one.Region != cluster.Region || world.BrokersOf(one.Name).Count == 1),
 
         // A client's record in a gap of the mirror is found only when whole logs are compared.
         Fault.WritesToMirror => IsKafkaMirror(cluster) && cluster.Brokers == 1
@@ -96,7 +97,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
         // Apache Kafka promises nothing about such disks. And if all copies are gone, no rule is left to check.
         _ when cluster.IsKafka || round.LosesDisks => false,
         Fault.EmptyDiskOfOne or Fault.OldDiskOfOne => cluster.Brokers > 1,
-        Fault.LoseCluster => cluster.Name != cluster.Region && !world.Plan.Has(Feature.ApacheKafka),
+        Fault.LoseCluster => !round.Has(Fault.DirectWrites) && cluster.Name != cluster.Region && !world.Plan.Has(Feature.ApacheKafka),
         _ => true,
     };
 
@@ -128,7 +129,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
                 var firstNew = world.Network.NextPort();
                 return CutAsync((client, server) => Crosses(client, server) && IsInside(server) && client.Port < firstNew, forMs);
             case Fault.DirectWrites:
-                return new DirectWriter(world, round, machines[0].Cluster!).WriteToHomeAsync(forMs);
+                return new DirectWriter(world, round, DirectWriter.ChooseHome(world, machines[0].Region)).WriteToHomeAsync(forMs);
             case Fault.WritesToMirror:
                 return new DirectWriter(world, round, machines[0].Cluster!).WriteToMirrorAsync(forMs);
             default:

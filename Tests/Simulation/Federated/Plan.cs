@@ -20,6 +20,7 @@ internal enum Feature
     SkewedClocks,
     LongTransactions,
     SecondGateway,
+    AppendTime,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -43,6 +44,9 @@ internal sealed record TopicPlan(string Name, string FirstHome)
     public bool IsTiered { get; init; }
 
     public bool HasRpoZero { get; init; }
+
+    /// <summary>Its records get the home's time.</summary>
+    public bool HasAppendTime { get; init; }
 
     public bool IsInBundle => Name.StartsWith(Plan.BundlePrefix, StringComparison.Ordinal);
 
@@ -133,6 +137,7 @@ internal sealed class Plan
             IsCompacted = Has(Feature.Compaction),
             IsTiered = Has(Feature.Tiering),
             HasRpoZero = Has(Feature.RpoZero),
+            HasAppendTime = Has(Feature.AppendTime),
         };
         Topics.Add(full);
         if (Has(Feature.Transactions))

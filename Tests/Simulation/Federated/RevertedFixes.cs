@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
+using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Broker.Core.Transactions;
 using Broker.Node.Apis;
+using Broker.Node.Bundles;
 using Broker.Node.Partitions;
 using Federation.Core.Connections;
 using Federation.Core.Cuts;
@@ -65,6 +67,15 @@ internal static class RevertedFixes
 
     [Hook(typeof(MirrorCuts), "ReadRemoteStateAsync", Bug = "TruncationIgnoresBucket")]
     public static Task<AppendOutcome?> ReadNoState(object cuts, object partition, long offset) => Task.FromResult<AppendOutcome?>(null);
+
+    [Hook(typeof(CommitRecorder), nameof(CommitRecorder.RecordAsync), Bug = "CommitsNotLogged")]
+    public static Task<ErrorCode> RecordNothing(object recorder, object markers, object isAbandoned) => Task.FromResult(ErrorCode.None);
+
+    [Hook(typeof(CommitLogs), nameof(CommitLogs.HomeSince), Bug = "ReturnNotNoticed")]
+    public static long IsFirstHome(object log) => 0;
+
+    [Hook(typeof(CommitParts), "AwaitAsync", Bug = "CommitsAwaitNoMirror")]
+    public static Task<ErrorCode> AwaitNoMirror(object? regions, long end) => Task.FromResult(ErrorCode.None);
 
     [Hook(typeof(FailoverReadiness), nameof(FailoverReadiness.WhyNot), Bug = "FailoverToEmptyMirror")]
     public static string? IsAlwaysReady(object readiness, object topic) => null;

@@ -49,7 +49,8 @@ internal sealed class RecordChecks(World world, Round round)
         foreach (var write in world.History.Writes.Where(after.Has))
         {
             var copies = after[write].ToList();
-            Invariant.Require("N3", copies[0].TimestampMs == write.TimestampMs, $"{write} has another timestamp");
+            var hasItsTime = write.Topic.HasAppendTime || copies[0].TimestampMs == write.TimestampMs;
+            Invariant.Require("N3", hasItsTime, $"{write} has another timestamp");
 
             // Sequences do not travel to or from Apache Kafka.
             var mayRepeat = (world.Plan.Has(Feature.ApacheKafka) || write.IsDirect) && write.WasRetried;
@@ -79,6 +80,7 @@ internal sealed class RecordChecks(World world, Round round)
             Invariant.Require("N1", names.Distinct().Count() == names.Count, $"two forks have the same name: {string.Join(", ", names)}");
             foreach (var fork in topic.Forks.Where(static fork => fork.Waiting().Count > 0))
             {
+                Invariant.Require("N3", round.MayDiverge, $"{fork.Region} has the fork {fork.Topic}, although no fault explains it");
                 world.History.CopiedAgain.UnionWith(fork.InTopic is not null ? [fork.Region.Name] : []);
                 var name = fork.InTopic ?? fork.Topic;
                 var records = await world.ReadAsync(fork.Region.Name, name, isCommitted: false);

@@ -33,6 +33,9 @@ internal sealed class Round(World world)
     /// <summary>The records whose last copy was on a lost disk.</summary>
     public HashSet<int> Destroyed { get; } = [];
 
+    /// <summary>Whether a replica may have records that its home lacks.</summary>
+    public bool MayDiverge => _failovers.Count > 0 || LosesDisks || Has(Fault.OldLedger) || Has(Fault.WritesToMirror);
+
     public bool LosesDisksOf(string region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
 
     public bool IsCalm(string region) => !Faults.Exists(fault => fault.Region == region);

@@ -35,8 +35,14 @@ internal sealed class SettingChecks(World world)
 
     public async Task RequireUnchangedAsync()
     {
-        foreach (var topic in world.Plan.Topics.Where(static topic => !topic.IsLocal))
+        foreach (var topic in world.Plan.Topics)
         {
+            // After a fault, a local topic may have been created again, on a cluster with other defaults.
+            if (topic.IsLocal && !world.IsCalm)
+            {
+                _first.Remove(topic.Name);
+            }
+
             await CompareAsync(world.HomeOf(topic), Topic, topic.Name);
         }
 

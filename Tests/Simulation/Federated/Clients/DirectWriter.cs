@@ -1,3 +1,5 @@
+using Federation.Core.Homes;
+using Federation.Core.TenantMoves;
 using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Checks;
 
@@ -9,14 +11,20 @@ internal sealed class DirectWriter(World world, Round round, ClusterPlan cluster
     private const int PauseMs = 100;
 
     /// <summary>A tenant's move watches its old cluster within this time before the switch.</summary>
-    private const int WatchedMs = 6_000;
+    private const int WatchedMs = 2_000;
 
     private readonly Machine _broker = world.BrokersOf(cluster.Name)[0];
+
+    /// <summary>The tenant's cluster, or Apache Kafka if that has an old copy which is not being deleted.</summary>
+    public static ClusterPlan ChooseHome(World world, string region) =>
+        world.Ledger.MovesOf(new(region), "demo") is { Move: null, OldCopies: [{ IsGivenUp: false, Kind: ClusterKind.ApacheKafka } old] }
+            ? world.Plan.Clusters.Single(cluster => cluster.Name == old.Cluster)
+            : world.ClusterIn(region);
 
     /// <summary>Stays on its cluster if the tenant leaves. So the tenant must not leave, or the operator must be told (N7).</summary>
     public async Task WriteToHomeAsync(int forMs)
     {
-        var (beganMs, hasLeft) = (World.NowMs, false);
+        var (beganMs, hasLeft) = (World.NowMs, world.ClusterIn(cluster.Region) != cluster);
         using var client = Connect();
         while (World.NowMs < beganMs + forMs)
         {

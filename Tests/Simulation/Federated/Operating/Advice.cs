@@ -98,7 +98,8 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
         if (finding.Evidence.Split(" with a Kafka client at a broker of ") is [_, var cluster])
         {
             // Unless the copies are needed, says the finding. The audit shows whether they were.
-            var names = world.Plan.Topics.Select(static topic => topic.ClusterName);
+            SaveDirectWrites(cluster);
+            var names = world.Plan.Topics.Select(static topic => topic.ClusterName).Append($"demo.{Administrator.Topic}");
             return await DeleteAtBrokerAsync(cluster, [.. names, $"demo.{QueueWorker.DeadLetters}"]);
         }
 
@@ -111,9 +112,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
 
         if (finding.Code == "old-copy-in-use" && finding.Evidence.Contains("save these records", StringComparison.Ordinal))
         {
-            var left = world.Plan.Clusters.Single(one => one.Region == finding.Region && one != world.ClusterIn(one.Region));
-            var ids = world.BrokersOf(left.Name).SelectMany(Disks.RecordsOf);
-            world.History.Saved.UnionWith(ids.Where(id => world.History.Writes[id].IsDirect));
+            SaveDirectWrites(world.Plan.Clusters.Single(one => one.Region == finding.Region && one != world.ClusterIn(one.Region)).Name);
         }
 
         string[] steps = finding.Code switch
@@ -148,6 +147,9 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
         var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
         return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
     }
+
+    private void SaveDirectWrites(string cluster) =>
+        world.History.Saved.UnionWith(world.BrokersOf(cluster).SelectMany(Disks.RecordsOf).Where(id => world.History.Writes[id].IsDirect));
 
     private void SaveKeptRecords()
     {

@@ -34,6 +34,7 @@ internal sealed class SetUp(World world, Fed fed)
     [
         .. topic.IsCompacted ? ["cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01", "segment.ms=4000"] : (string[])[],
         .. topic.IsTiered ? ["remote.storage.enable=true", "local.retention.ms=4000", "segment.ms=4000"] : (string[])[],
+        .. topic.HasAppendTime ? ["message.timestamp.type=LogAppendTime"] : (string[])[],
         .. topic.HasRpoZero ? ["rpo.max=0"] : (string[])[],
     ];
 }

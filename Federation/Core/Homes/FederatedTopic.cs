@@ -46,6 +46,9 @@ public sealed record FederatedTopic(
     public ImmutableArray<RegionId> Replicas() =>
         FormerMirrors.IsEmpty ? Mirrors : Mirrors.AddRange(FormerMirrors.Where(static former => former.HasReplica()).Select(static former => former.Region));
 
+    /// <summary>Whether a region is the home or one of the <see cref="Replicas"/>, and so may have groups' offsets.</summary>
+    internal bool HasReplicaIn(RegionId region) => IsIn(region) || FormerMirrorIn(region)?.HasReplica() == true;
+
     /// <summary>The topic id that the home's cluster gave it; null until the topic was made there. A home without that topic lost its records.</summary>
     public Guid? HomeId { get; init; }
 

@@ -238,6 +238,17 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
             _since = append.Result.LogEnd > log.End ? machine.Now : _since;
             (log.End, next) = (append.Result.LogEnd, after);
         }
+
+        // The first batch may begin with deleted records. A broker raises its log start only over records that it has committed.
+        if (logStart > 0)
+        {
+            var trim = new AppendRecords(topic, partition, default, logStart, log.End);
+            yield return trim;
+            if (trim.Result.Error != ErrorCode.None)
+            {
+                yield return new Fail($"the cluster of {topic.Home} refuses the log start of {region}: {trim.Result.Error}");
+            }
+        }
     }
 
     /// <summary>A mirror whose store is down still has the records. If the home continued without them, years of records could become a fork.</summary>

@@ -4,6 +4,8 @@ using Federation.Core.ClusterCalls;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Removal;
+using Kernel.Ids;
+using Kernel.Machines;
 using Protocol.Wire;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -23,6 +25,10 @@ public sealed class MirrorDeletions
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
     private readonly RegionMachine _machine;
     private readonly TopicSelection _due;
+
+    // For each home, the topics in which it lacks offsets of this region, as read in the present round; null if they cannot be read.
+    private readonly Dictionary<RegionId, HashSet<string>?> _behind = [];
+    private readonly Dictionary<string, Instant> _awaitsOffsetsSince = [];
     private volatile ImmutableDictionary<string, string> _problems = ImmutableDictionary<string, string>.Empty;
 
     public MirrorDeletions(RegionMachine machine)
@@ -39,6 +45,8 @@ public sealed class MirrorDeletions
         var image = _machine.Image;
         var due = _due.In(image).ToList();
         _problems = _problems.RemoveRange(_problems.Keys.Except(due.Select(static topic => topic.ClusterName)));
+        _behind.Clear();
+        _awaitsOffsetsSince.Keys.Except(_problems.Keys).ToList().ForEach(name => _awaitsOffsetsSince.Remove(name));
         yield return new All(due.Select(TryToDelete), TopicsAtOnce);
 
         // An attempt that fails may change the ledger itself. That must not end the pause.
@@ -68,6 +76,8 @@ public sealed class MirrorDeletions
         yield return check;
         if (check.Failure is { } failure)
         {
+            _awaitsOffsetsSince.Remove(topic.ClusterName);
+
             // Operators must be able to add the mirror again, for example for a failover. But a cluster that does not answer may still carry out an earlier deletion.
             if (isPresent && topic.FormerMirrorIn(region)!.State == FormerMirrorState.Deleting)
             {
@@ -80,6 +90,7 @@ public sealed class MirrorDeletions
         if (isPresent)
         {
             yield return All.One(topic.LastFailover > 0 ? EndTransactions(topic) : []);
+            yield return All.One(AwaitOffsets(topic));
             yield return All.One(Note(topic, FormerMirrorState.Deleting));
             var accepted = _machine.Image.Topics.GetValueOrDefault(topic.ClusterName);
             yield return All.One(Check(topic, static _ => { }));
@@ -114,6 +125,29 @@ public sealed class MirrorDeletions
         {
             yield return new All(found.Select(static open => open.Abort()));
             yield return new Fail($"the transaction of {first.Id} has not ended yet");
+        }
+    }
+
+    /// <summary>
+    /// The groups' offsets are deleted with the replica, and the home may have lost its own (rule N9). The wait has a limit, because a
+    /// group may have been reset or deleted there.
+    /// </summary>
+    private IEnumerable<RegionCall> AwaitOffsets(FederatedTopic topic)
+    {
+        if (!_behind.ContainsKey(topic.Home))
+        {
+            var own = new ReadGroupOffsets(_machine.Region, Tenant: null);
+            var home = own with { Region = topic.Home };
+            var read = All.Calls([own, home]) with { MayFail = true };
+            yield return read;
+            _behind[topic.Home] = read.Failure is null ? RegionOffset.TopicsBehind(own.Result, home.Result, _machine.Image) : null;
+        }
+
+        _awaitsOffsetsSince.TryAdd(topic.ClusterName, _machine.Now);
+        if (_behind[topic.Home]?.Contains(topic.ClusterName) != false
+            && _machine.Now - _awaitsOffsetsSince[topic.ClusterName] < ReturningGroups.Limit)
+        {
+            yield return new Fail($"{topic.Home} may not have the last offsets of its groups yet");
         }
     }
 

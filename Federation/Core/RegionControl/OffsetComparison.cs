@@ -1,3 +1,4 @@
+using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Kernel.Ids;
 using static Federation.Core.RegionControl.RegionCall;
@@ -6,7 +7,19 @@ namespace Federation.Core.RegionControl;
 
 /// <summary>A group's offset in a partition of one region. The group has the tenant's name, and the topic the cluster's.</summary>
 /// <param name="Offset">At most the end of the partition, because other regions store no more.</param>
-internal sealed record RegionOffset(string Group, TopicPartition Partition, long Offset, bool HasMembers, bool IsShare);
+internal sealed record RegionOffset(string Group, TopicPartition Partition, long Offset, bool HasMembers, bool IsShare)
+{
+    /// <summary>The topics in which a region lacks offsets, or has lower ones. A bundle's groups get theirs from its commit log.</summary>
+    public static HashSet<string> TopicsBehind(IEnumerable<RegionOffset> wanted, IEnumerable<RegionOffset> present, FederationImage image)
+    {
+        bool IsOfBundle(RegionOffset offset) => image.Topics.GetValueOrDefault(offset.Partition.Topic) is { } topic
+            && image.BundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
+
+        var offsets = present.ToLookup(static offset => (offset.Group, offset.Partition), static offset => offset.Offset);
+        var behind = wanted.Where(one => one.Offset >= 0 && !offsets[(one.Group, one.Partition)].Any(at => at >= one.Offset));
+        return [.. behind.Where(offset => !IsOfBundle(offset)).Select(static offset => offset.Partition.Topic)];
+    }
+}
 
 /// <summary>Reads the offsets of a region's groups.</summary>
 /// <param name="Tenant">Null for all tenants.</param>

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Settings;
 using Kernel.Ids;
@@ -45,7 +44,7 @@ internal sealed class ReturningGroups
     public bool Awaits(string topic) => _awaited is { IsEmpty: false } awaited && awaited.Contains(topic);
 
     private bool IsMirroredHere(FederatedTopic? topic) =>
-        topic is { HomeId: not null, Mirrors.IsEmpty: false, IsCommitLog: false } && topic.IsIn(_machine.Region);
+        topic is { HomeId: not null, IsCommitLog: false } && !topic.Replicas().IsEmpty && topic.IsIn(_machine.Region);
 
     private IEnumerable<RegionCall> Release()
     {
@@ -77,13 +76,15 @@ internal sealed class ReturningGroups
 
     /// <summary>If one topic has shown an old disk, the cluster has a new incarnation.</summary>
     private bool MayLackGroups(FederatedTopic topic) => _hasEmptyDisk || _restored.Contains(topic.ClusterName)
-        || _machine.Image.ClusterOf(_machine.Region, topic.Tenant).Incarnation != _start.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
+        || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic);
+
+    private int IncarnationIn(FederationImage image, FederatedTopic topic) => image.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
 
     /// <summary>A region that does not answer is not waited for if another one has the topic.</summary>
     private IEnumerable<RegionCall> Compare(List<FederatedTopic> topics)
     {
         var tenant = topics.Select(static topic => topic.Tenant.Name).Distinct().ToList() is [var only] ? only : null;
-        var readings = topics.SelectMany(static topic => topic.Mirrors.Add(topic.Home)).Distinct().ToDictionary(
+        var readings = topics.SelectMany(static topic => topic.Replicas().Add(topic.Home)).Distinct().ToDictionary(
             static region => region,
             region => new Reading(
                 new(region, tenant) { MayFail = true, Limit = AnswerLimit }, new(region, []) { MayFail = true, Limit = AnswerLimit }));
@@ -94,20 +95,17 @@ internal sealed class ReturningGroups
             yield break;
         }
 
-        var offsets = own.Offsets.Result.ToLookup(static offset => (offset.Group, offset.Partition), static offset => offset.Offset);
         var settings = own.Settings.Known.Groups.Select(static setting => (setting.Group, setting.Name)).ToHashSet();
         var (compared, lacking) = (new HashSet<string>(), new HashSet<string>());
         foreach (var (region, other) in readings.Where(one => one.Key != _machine.Region && one.Value.Offsets.Failure is null))
         {
             _wanted.TryAdd(region, other.Offsets.Result);
-            var behind = _wanted[region].Where(offset => offset.Offset >= 0 && !IsOfBundle(offset)
-                && !offsets[(offset.Group, offset.Partition)].Any(present => present >= offset.Offset))
-                .Select(static offset => offset.Partition.Topic).ToHashSet();
+            var behind = RegionOffset.TopicsBehind(_wanted[region], own.Offsets.Result, _machine.Image);
             var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
                 .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
 
             // A region that has to remove records may have offsets among them.
-            var shared = topics.FindAll(topic => topic.IsIn(region) && topic.CutOf(region) is null);
+            var shared = topics.FindAll(topic => topic.HasReplicaIn(region) && topic.CutOf(region) is null);
             compared.UnionWith(shared.Select(static topic => topic.ClusterName));
             lacking.UnionWith(shared.Where(topic => behind.Contains(topic.ClusterName) || tenants.Contains(topic.Tenant.Name))
                 .Select(static topic => topic.ClusterName));
@@ -115,10 +113,6 @@ internal sealed class ReturningGroups
 
         _awaited = _awaited.Except(compared.Except(lacking));
     }
-
-    /// <summary>The groups of a bundle get their offsets from its commit log.</summary>
-    private bool IsOfBundle(RegionOffset offset) => _machine.Image.Topics.GetValueOrDefault(offset.Partition.Topic) is { } topic
-        && _machine.Image.BundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
 
     private sealed record Reading(ReadGroupOffsets Offsets, ReadRegionSettings Settings);
 }

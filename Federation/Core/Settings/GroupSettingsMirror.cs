@@ -103,7 +103,7 @@ internal sealed class GroupSettingsMirror
         {
             var tenant = new TenantId(QualifiedName.Parse(some.Key.Group).Tenant);
             string[] clusters = [image.PlacementOf(_machine.Region, tenant.Name), image.PlacementOf(source.Region, tenant.Name)];
-            var isShared = image.TopicsOf(tenant).Any(topic => topic.IsIn(_machine.Region) && topic.IsIn(source.Region));
+            var isShared = image.TopicsOf(tenant).Any(topic => topic.IsIn(_machine.Region) && topic.HasReplicaIn(source.Region));
             if (isShared && source.Clusters.IsSupersetOf(clusters) && !_machine.Image.IsHeld(_machine.Region, tenant))
             {
                 var settings = some.ToDictionary(static key => key, key => theirs.GetValueOrDefault(key) ?? new(key.Group, key.Name, null));

@@ -223,7 +223,9 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         // A mirror on Apache Kafka that is created again has another id, and has lost its offsets.
         long? VersionOf(FederatedTopic topic) => image.BundleOf(topic)?.ChangedMs ?? topic.KafkaReplicaIn(_options.Region)?.TopicId.GetHashCode();
         progress.NoteBundles(image.Topics.Where(topic => VersionOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => VersionOf(topic.Value)!.Value));
-        bool IsShared(FederatedTopic topic) => topic.IsIn(_options.Region) && topic.IsIn(_source) && _route.Serves(image, topic.Tenant);
+        bool IsShared(FederatedTopic topic) =>
+            topic.IsIn(_options.Region) && topic.HasReplicaIn(_source) && _route.Serves(image, topic.Tenant);
+
         progress.Forget(name => image.Topics.TryGetValue(name, out var topic) && !IsShared(topic));
         var shared = image.Topics.Where(topic => IsShared(topic.Value)).Select(topic => topic.Key).ToList();
         return [.. progress.FindNewTopics(shared).Take(MaxNewTopics)];

@@ -11,7 +11,7 @@ internal sealed class OffsetsFollowers(MirrorOptions options) : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<(LinkRoute Route, ClusterAddress Cluster), OffsetsFollower> _followers = [];
     private readonly TopicTally<(TenantId, RegionId)> _sources = new(topic =>
-        topic.IsIn(options.Region) ? topic.Mirrors.Add(topic.Home).Where(region => region != options.Region).Select(region => (topic.Tenant, region)) : []);
+        topic.IsIn(options.Region) ? topic.Replicas().Add(topic.Home).Remove(options.Region).Select(region => (topic.Tenant, region)) : []);
 
     private (object? Topics, LinkLayout Layout, bool IsActive) _seen = (null, LinkLayout.Empty, false);
     private HashSet<LinkRoute> _routes = [];

@@ -285,6 +285,46 @@ public sealed class RegionMachineTests
         Assert.Equal(FormerMirrorState.Kept, _ledger.Orders.FormerMirrorIn(Us)!.State);
     }
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 30)]
+    public void A_removed_mirror_stays_until_the_home_has_the_offsets_of_its_groups(bool arrives, int seconds)
+    {
+        _ledger.Do(new FederationCommand.RemoveMirror("demo", "orders", "us"));
+        var inHome = -1L;
+        _ = new MirrorDeletions(_machine);
+        object? AnswerWithGroup(RegionCall call) => call switch
+        {
+            RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region == Eu ? null : "eu", 1, [50, 7]) },
+            RegionCall.Compare compare => compare.Cut,
+            ReadGroupOffsets { Region: var region } =>
+                new RegionOffset[] { new("app", new("demo.orders", 0), region == Us ? 40 : inHome, HasMembers: false, IsShare: false) },
+            _ => Answer(call),
+        };
+
+        _driver.Run(_ledger, seconds: 3, AnswerWithGroup);
+        Assert.Empty(_calls.OfType<RegionCall.AlterHome>());
+        inHome = arrives ? 40 : -1;
+        _driver.Run(_ledger, seconds, AnswerWithGroup);
+        Assert.Contains(_calls, static call => call is RegionCall.AlterHome { Task.DeletesMirror: true });
+    }
+
+    [Fact]
+    public void Records_that_were_deleted_inside_a_batch_do_not_return_with_it()
+    {
+        (_ends[Us], _ends[Ap]) = ([0, 0], [100, 0]);
+        _batchAt = static _ => PartitionWorld.Batch(records: 100);
+        BeginFailover();
+        _driver.Run(_ledger, seconds: 0, call => call switch
+        {
+            RegionCall.ReadRecords { Offset: < 75 } => (Array.Empty<byte>(), 75L),
+            RegionCall.AppendRecords { Records.IsEmpty: true } => new AppendAnswer(ErrorCode.None, null, 100),
+            _ => Answer(call),
+        });
+        var appends = _calls.OfType<RegionCall.AppendRecords>();
+        Assert.Equal([(0L, 75L), (100, 75)], appends.Select(static append => (append.CompleteFrom, append.LogStart)));
+    }
+
     [Fact]
     public void A_former_home_keeps_its_removed_mirror_until_its_transactions_there_are_aborted()
     {
@@ -297,6 +337,7 @@ public sealed class RegionMachineTests
         {
             RegionCall.ReadReplicas read => new ReplicaState[] { new(OrdersId, read.Region == Ap ? null : "ap", _epoch, [10, 7]) },
             RegionCall.Compare compare => compare.Cut,
+            ReadGroupOffsets => Array.Empty<RegionOffset>(),
             KafkaCall<MetadataRequest, MetadataResponse> => new MetadataResponse { Brokers = [new() { Host = "broker", Port = 1 }] },
             KafkaCall<ListTransactionsRequest, ListTransactionsResponse> =>
                 new ListTransactionsResponse { TransactionStates = isOpen ? [new() { TransactionalId = "demo.job" }] : [] },

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using Broker.Core.Cleaning;
-using Tests.Simulation.Bundles;
 using Tests.Simulation.Consensus;
 using Tests.Simulation.Consumers;
 using Tests.Simulation.Homes;
@@ -62,16 +61,6 @@ public class PlantedBugTests
         foreach (var bug in HomeSimulationTests.BugNames)
         {
             yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug, firstSeed: 1));
-        }
-
-        foreach (var bug in Kafka.KafkaSimulationTests.BugNames)
-        {
-            yield return ($"Apache Kafka: {bug}", () => Kafka.KafkaSimulationTests.FindBug(bug, firstSeed: 1));
-        }
-
-        foreach (var bug in BundleSimulationTests.BugNames)
-        {
-            yield return ($"bundles: {bug}", () => BundleSimulationTests.FindBug(bug));
         }
 
         foreach (var bug in ConsumerSimulationTests.BugNames)

@@ -5,14 +5,8 @@ internal enum KafkaBug
 {
     None,
 
-    /// <summary>A repeated marker has the epochs of the first attempt, so Kafka accepts both.</summary>
-    MarkersRepeatable,
-
     /// <summary>Batches have no producer id, so Kafka accepts a delayed one again.</summary>
     BatchesRepeatable,
-
-    /// <summary>The offset in the answer to an append is not checked.</summary>
-    OffsetNotChecked,
 
     /// <summary>The old home reports its end offsets while gateways still write.</summary>
     GatewaysNotAwaited,

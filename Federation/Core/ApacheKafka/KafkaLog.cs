@@ -220,7 +220,7 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             yield return new Fail($"another request has written the records from offset {End} on");
         }
 
-        if (result.BaseOffset != End && Bug != KafkaBug.OffsetNotChecked)
+        if (result.BaseOffset != End)
         {
             yield return Stop($"something else has written to the mirror on Apache Kafka: the record of offset {End} has got offset {result.BaseOffset}");
         }
@@ -239,7 +239,7 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
         while (End < to)
         {
             long? attempt = null;
-            if ((!_isLastMarkerOwn || _markers.BeginsId) && Bug != KafkaBug.MarkersRepeatable)
+            if (!_isLastMarkerOwn || _markers.BeginsId)
             {
                 // The cluster counts producer ids up, so attempts that follow each other get different numbers, also in different processes.
                 var init = new KafkaCall<InitProducerIdRequest, InitProducerIdResponse>(Leader, new() { TransactionalId = null }, InitVersion);

@@ -23,6 +23,6 @@ internal sealed class BundleReplica(FederatedBundle bundle, IReadOnlyDictionary<
             : value.ProducerId < 0 || !bundle.CoversOnCluster(range.Topic) || checkpoint.Ranges.Exists(known => known.TopicId == range.TopicId));
 
     private bool Has(CommitLogValue.PartitionRange range) => range.End <= EndOf(range.TopicId, range.Index)
-        && (range.LeaderEpoch < 0 || Bug == CutBug.EpochsIgnored
+        && (range.LeaderEpoch < 0
             || (Epochs?[(range.TopicId, range.Index)].LastOrDefault(epoch => epoch.StartOffset < range.End)?.LeaderEpoch ?? range.LeaderEpoch) == range.LeaderEpoch);
 }

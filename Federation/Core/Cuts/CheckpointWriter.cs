@@ -150,7 +150,7 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
         ids.UnionWith(unknown.Where(static count => count.Result > 0).Select(static count => count.TopicId));
 
         bool HasEnded(CommitLogValue.PartitionRange range) => !ids.Contains(range.TopicId)
-            || (sampled.TryGetValue((range.TopicId, range.Index), out var now) && range.End <= (range.First < 0 || machine.CutBug == CutBug.OpenReplaced ? now.End : now.First));
+            || (sampled.TryGetValue((range.TopicId, range.Index), out var now) && range.End <= (range.First < 0 ? now.End : now.First));
 
         var from = tail.Records.FirstOrDefault(record => !record.IsCheckpoint && record.Value.HomeSince == homeSince && !record.Value.Ranges.TrueForAll(HasEnded))?.Offset ?? tail.End;
         var replaced = tail.Records.Where(record => !record.IsCheckpoint && record.Offset < from).ToList();
@@ -165,7 +165,7 @@ internal sealed class CheckpointWriter(RegionMachine machine, long homeSince)
             .Where(static id => id != Guid.Empty).Except(ids).Select(static id => new CountPartitions(id)).ToList();
         yield return All.Calls(inputs);
         ids.UnionWith(inputs.Where(static count => count.Result > 0).Select(static count => count.TopicId));
-        var offsets = new LoggedOffsets(bundle, ids, machine.CutBug);
+        var offsets = new LoggedOffsets(bundle, ids);
         offsets.Add(last);
         replaced.ForEach(transaction => offsets.Add(transaction.Value));
         _waiting = (new() { HomeSince = homeSince, ReplayFrom = from, SampledMs = describe.Result.ClockMs, Ranges = ranges, Offsets = offsets.ToList(homeSince) }, machine.Now);

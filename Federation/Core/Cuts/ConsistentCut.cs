@@ -16,11 +16,10 @@ internal sealed class ConsistentCut
     private readonly CommittedRanges _committed;
     private readonly Dictionary<(Guid TopicId, int Index), CommitLogValue.PartitionRange> _sampled;
     private readonly Dictionary<(Guid TopicId, int Index), long> _needed = [];
-    private readonly CutBug _bug;
 
-    private ConsistentCut(CommitLogValue checkpoint, List<LoggedRecord> prefix, CutBug bug)
+    private ConsistentCut(CommitLogValue checkpoint, List<LoggedRecord> prefix)
     {
-        (_checkpoint, _committed, _bug, LogEnd) = (checkpoint, new(prefix), bug, prefix[^1].Offset + 1);
+        (_checkpoint, _committed, LogEnd) = (checkpoint, new(prefix), prefix[^1].Offset + 1);
         _sampled = checkpoint.Ranges.ToDictionary(static range => (range.TopicId, range.Index));
         foreach (var range in prefix.SelectMany(static record => record.Value.Ranges))
         {
@@ -40,7 +39,7 @@ internal sealed class ConsistentCut
             var prefix = tail.Skip((int)(checkpoint.ReplayFrom - tail[0].Offset)).TakeWhile(record => replica.Has(record.Value, checkpoint)).ToList();
             if (prefix.Count > 0 && prefix[^1].Offset >= offset)
             {
-                return new(checkpoint, prefix, replica.Bug);
+                return new(checkpoint, prefix);
             }
         }
 
@@ -53,7 +52,7 @@ internal sealed class ConsistentCut
         // A marker is written after its transaction is in the commit log, and so after all records of the transactions before it. Therefore no marker that counts is below these.
         var needed = _needed.GetValueOrDefault((topicId, index));
         return _sampled.TryGetValue((topicId, index), out var range)
-            ? new(_committed, (topicId, index), _bug == CutBug.ScanBeginsLate ? range.End : range.First, needed, long.MinValue)
+            ? new(_committed, (topicId, index), range.First, needed, long.MinValue)
 
             // A topic that has joined the bundle after the checkpoint may have older transactions, which are in no commit log.
             : new(_committed, (topicId, index), 0, needed, _checkpoint.SampledMs - ClockSkewMs);

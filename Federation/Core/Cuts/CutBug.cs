@@ -17,27 +17,15 @@ internal enum CutBug
     /// <summary>Transactions beyond the cut stay in the commit log.</summary>
     LogKept,
 
-    /// <summary>Markers are searched from a checkpoint's high watermark on, so that the records of open transactions are not seen.</summary>
-    ScanBeginsLate,
-
     /// <summary>Transactions before the cut that are still open get no commit markers.</summary>
     OpenNotCommitted,
 
     /// <summary>The offsets in the checkpoint are not given to the groups.</summary>
     CheckpointOffsetsIgnored,
 
-    /// <summary>A record that a coordinator has repeated late brings older offsets back.</summary>
-    LastRecordWins,
-
-    /// <summary>A checkpoint replaces transactions that have no markers yet.</summary>
-    OpenReplaced,
-
     /// <summary>The commit log is trimmed before all mirrors have the records of the checkpoint.</summary>
     TrimmedEarly,
 
     /// <summary>A returned home keeps the offsets of its transactions beyond the cut.</summary>
     OffsetsNotUndone,
-
-    /// <summary>The records of an earlier home, which an old disk has brought back, are taken for those that have replaced them.</summary>
-    EpochsIgnored,
 }

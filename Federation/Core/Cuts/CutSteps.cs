@@ -35,7 +35,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
 
         var tail = new CommitLogTail(log, removed.To);
         yield return All.One(tail.ReadFrom(removed.From));
-        if (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), machine.CutBug).Before(tail.Records).ToList() is { Count: > 0 } before)
+        if (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle)).Before(tail.Records).ToList() is { Count: > 0 } before)
         {
             yield return new BundleCall.ReplaceOffsets(before);
         }
@@ -162,7 +162,8 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     /// <param name="tail">Was read back to its last checkpoint.</param>
     private static LoggedOffsets LastOffsets(RegionMachine machine, FederatedBundle bundle, CommitLogTail tail)
     {
-        var (offsets, checkpoint) = (new LoggedOffsets(bundle, machine.Image.IdsOf(bundle), machine.CutBug), tail.Checkpoints.FirstOrDefault()?.Value ?? new());
+        var offsets = new LoggedOffsets(bundle, machine.Image.IdsOf(bundle));
+        var checkpoint = tail.Checkpoints.FirstOrDefault()?.Value ?? new();
         offsets.Add(machine.CutBug == CutBug.CheckpointOffsetsIgnored ? new() : checkpoint);
         foreach (var transaction in tail.Since(checkpoint.ReplayFrom).Where(static record => !record.IsCheckpoint))
         {

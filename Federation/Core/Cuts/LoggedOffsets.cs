@@ -6,7 +6,7 @@ namespace Federation.Core.Cuts;
 
 /// <summary>The offsets that the transactions in a commit log have committed for the bundle's groups and topics. Pure.</summary>
 /// <param name="members">The ids of the bundle's topics.</param>
-internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> members, CutBug bug)
+internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> members)
 {
     private readonly Dictionary<(string Group, Guid TopicId, int Index), (long HomeSince, GroupOffset Offset)> _offsets = [];
 
@@ -16,7 +16,8 @@ internal sealed class LoggedOffsets(FederatedBundle bundle, IReadOnlySet<Guid> m
         foreach (var offset in value.Offsets.Where(offset => members.Contains(offset.TopicId) && bundle.HasIdOnCluster(offset.Group)))
         {
             var key = (offset.Group, offset.TopicId, offset.Index);
-            if (!_offsets.TryGetValue(key, out var known) || (value.HomeSince, offset.CommittedMs).CompareTo((known.HomeSince, known.Offset.CommittedMs)) > 0 || bug == CutBug.LastRecordWins)
+            if (!_offsets.TryGetValue(key, out var known)
+                || (value.HomeSince, offset.CommittedMs).CompareTo((known.HomeSince, known.Offset.CommittedMs)) > 0)
             {
                 _offsets[key] = (value.HomeSince, offset);
             }

@@ -64,7 +64,7 @@ internal sealed class GroupCopies(MoveRun run)
     {
         var (wanted, present, topics) = (source.ToDictionary(static group => group.Name), target.ToDictionary(static group => group.Name), run.Move.Topics);
         var changes = new List<IEnumerable<RegionCall>>();
-        foreach (var name in run.Bug == MoveBug.OffsetsNotCopied ? [] : wanted.Keys.Union(present.Keys))
+        foreach (var name in wanted.Keys.Union(present.Keys))
         {
             var (group, copy) = (wanted.GetValueOrDefault(name), present.GetValueOrDefault(name));
             var (offsets, isShare) = (group?.Offsets.Where(offset => topics.ContainsKey(offset.Key.Topic)).ToDictionary() ?? [], group?.Type == GroupType.Share);

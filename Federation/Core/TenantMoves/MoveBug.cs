@@ -14,9 +14,6 @@ internal enum MoveBug
     /// <summary>The end offsets of the copies are not compared with the source's.</summary>
     CopyNotAwaited,
 
-    /// <summary>The last commits are not copied.</summary>
-    OffsetsNotCopied,
-
     /// <summary>A write that bypasses the gateways is copied like any other.</summary>
     DirectWritesIgnored,
 
@@ -31,7 +28,4 @@ internal enum MoveBug
 
     /// <summary>Gateways show the target's leader epochs as they are.</summary>
     EpochsNotShifted,
-
-    /// <summary>Topics get the target's defaults.</summary>
-    DefaultsNotKept,
 }

@@ -159,7 +159,7 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
     private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) =>
-        run.Bug == MoveBug.DefaultsNotKept ? sample.Defaults.Clear() : MovePlan.DefaultsToKeep(sample, _trial!);
+        MovePlan.DefaultsToKeep(sample, _trial!);
 
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
 

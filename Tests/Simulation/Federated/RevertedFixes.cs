@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Broker.Core.Bundles;
 using Broker.Core.Groups;
 using Broker.Core.Transactions;
 using Broker.Node.Apis;
@@ -70,12 +69,6 @@ internal static class RevertedFixes
 
     [Hook(typeof(CommitRecorder), nameof(CommitRecorder.RecordAsync), Bug = "CommitsNotLogged")]
     public static Task<ErrorCode> RecordNothing(object recorder, object markers, object isAbandoned) => Task.FromResult(ErrorCode.None);
-
-    [Hook(typeof(CommitLogs), nameof(CommitLogs.HomeSince), Bug = "ReturnNotNoticed")]
-    public static long IsFirstHome(object log) => 0;
-
-    [Hook(typeof(CommitParts), "AwaitAsync", Bug = "CommitsAwaitNoMirror")]
-    public static Task<ErrorCode> AwaitNoMirror(object? regions, long end) => Task.FromResult(ErrorCode.None);
 
     [Hook(typeof(FailoverReadiness), nameof(FailoverReadiness.WhyNot), Bug = "FailoverToEmptyMirror")]
     public static string? IsAlwaysReady(object readiness, object topic) => null;

@@ -1,11 +1,15 @@
 using System.Collections.Immutable;
+using Broker.Core.Append;
+using Broker.Core.Bundles;
 using Broker.Core.Metadata;
 using Broker.Node.Bundles;
 using Federation.Core.Bundles;
 using Federation.Core.Cuts;
 using Federation.Core.Groups;
 using Federation.Core.Homes;
+using Federation.Core.RegionControl;
 using Kernel.Machines;
+using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 using Protocol.Wire.Records;
@@ -13,7 +17,7 @@ using Xunit;
 
 namespace Tests.Unit.Homes;
 
-/// <summary>The cases of a bundle's cut that its simulation does not have: topics that come and go, deletions, and damaged records.</summary>
+/// <summary>The cases of a bundle's cut that simulated runs rarely or never have.</summary>
 public sealed class ConsistentCutTests
 {
     private static readonly FederatedBundle Bundle = new(new("demo"), "app", "app-", ["orders"]);
@@ -31,6 +35,57 @@ public sealed class ConsistentCutTests
         LoggedRecord[] records = [new(0, checkpoint), Commit(1, Range(Member, "demo.orders", 0, 2)), Commit(2, Range(Other, topic, 5, 6)), Commit(3, Range(Member, "demo.orders", 3, 4))];
         Assert.Equal(end, ConsistentCut.Find(records, Replica)?.LogEnd);
     }
+
+    [Theory]
+    [InlineData(10, 2)]
+    [InlineData(11, 1)]
+    public void A_transaction_needs_the_input_that_it_has_read(long readTo, long end) =>
+        Assert.Equal(end, ConsistentCut.Find([new(0, new()), Commit(1, Range(Member, "demo.orders", -1, readTo))], Replica)?.LogEnd);
+
+    [Fact]
+    public void The_search_for_markers_begins_at_a_transaction_that_was_open_at_the_checkpoint() => Assert.Equal(
+        3, ConsistentCut.Find([new(0, new() { Ranges = [Range(Member, "demo.orders", 3, 8)] })], Replica)!.Search(Member, 0).Next);
+
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(5, 1)]
+    public void A_checkpoint_replaces_a_transaction_only_when_it_has_its_markers(long lastStable, long replayFrom)
+    {
+        var (ledger, driver) = (new OrdersLedger(), new MachineDriver(OrdersLedger.Eu));
+        ledger.Do(new FederationCommand.CreateBundle("demo", "app", "app-", ["orders"], "eu", ["us", "ap"]));
+        ledger.Do(new FederationCommand.NoteHome("demo", "__bundle_commits.app-", Other));
+        var transaction = Commit(0, Range(OrdersLedger.OrdersId, "demo.orders", 3, 4)).Value;
+        driver.Run(ledger, seconds: 0, static _ => null);
+        driver.Machine.Start(new CheckpointWriter(driver.Machine, homeSince: 0).Run(ledger.Image.BundleOf(ledger.Orders)!));
+        driver.Run(ledger, seconds: 0, call => call switch
+        {
+            BundleCall.DescribeRanges => new DescribeRangesResponse
+            {
+                Ranges = [Range(Other, "", 1, 1), Range(OrdersLedger.OrdersId, "demo.orders", lastStable, 5)],
+            },
+            BundleCall.ReadRecords => (CommitLog.ToBatch(CommitLog.Encode(transaction), 0), 0L),
+            _ => 1L,
+        });
+        Assert.Equal(replayFrom, Assert.Single(driver.Calls.OfType<BundleCall.AppendCheckpoint>()).Checkpoint.ReplayFrom);
+    }
+
+    [Fact]
+    public void A_record_that_a_former_coordinator_repeats_late_brings_no_older_offset_back()
+    {
+        var offsets = new LoggedOffsets(Bundle, new HashSet<Guid> { Member });
+        foreach (var (offset, timeMs) in ((long, long)[])[(5, 100), (9, 200), (5, 100)])
+        {
+            offsets.Add(new() { Offsets = [new() { Group = "demo.app-group", TopicId = Member, Offset = offset, CommittedMs = timeMs }] });
+        }
+
+        Assert.Equal(9, Assert.Single(offsets.ToList(homeSince: 0)).Offset);
+    }
+
+    [Theory]
+    [InlineData(3, ErrorCode.None)]
+    [InlineData(2, ErrorCode.TransactionCoordinatorFenced)]
+    public void A_former_coordinator_is_not_told_about_the_next_transaction(int coordinatorEpoch, ErrorCode expected) =>
+        Assert.Equal(expected, CommitRanges.CheckCoordinator(new ActiveProducer { CoordinatorEpoch = 3 }, coordinatorEpoch));
 
     [Fact]
     public void A_mirror_that_lacks_the_records_of_every_checkpoint_has_no_cut() =>

@@ -4,17 +4,21 @@ using Federation.Core.RegionControl;
 using Kernel;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Messages;
 
-namespace Tests.Simulation.Kafka;
+namespace Tests.Unit.KafkaReplicas;
 
-/// <summary>The limits of appends to Apache Kafka, which random runs do not reach.</summary>
+/// <summary>Appends to Apache Kafka: their limits, and what late requests and other writers do to them.</summary>
 public sealed class KafkaLogTests
 {
-    private readonly KafkaModel _model = new(new Prng(1), static () => 0);
+    private readonly KafkaModel _model = new();
     private readonly RegionMachine _machine = new(new("eu"), 4);
     private readonly KafkaTopic _topic = new("demo.orders");
     private readonly ModelLog _stored;
     private readonly KafkaLog _log;
+
+    // While this is not null, it gets the requests with markers, and they have no answer.
+    private List<KafkaCall>? _delayed;
 
     public KafkaLogTests() => (_stored, _log) = (_model.Create(_topic.Name, 1).Logs[0], new(_machine, _topic, 0));
 
@@ -52,6 +56,25 @@ public sealed class KafkaLogTests
         Assert.Equal("another request has written the records from offset 1 on", Append(offset: 1, logStart: 0, from: 1));
     }
 
+    [Fact]
+    public void A_record_that_a_clients_write_has_shifted_stops_the_mirror()
+    {
+        Assert.Null(Append(offset: 0, logStart: 0));
+        _stored.Produce(ModelLog.BatchOf([(2, 2)], new()));
+        Assert.EndsWith("the record of offset 1 has got offset 2", Append(offset: 1, logStart: 0, from: 1), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Markers_that_arrive_after_their_repetition_take_no_offsets()
+    {
+        var late = _delayed = [];
+        Assert.NotNull(Append(offset: 3, logStart: 0));
+        _delayed = null;
+        Assert.Null(Append(offset: 3, logStart: 0, new KafkaLog(_machine, _topic, 0)));
+        late[0].SendWith(_model);
+        Assert.Equal(4, _stored.End);
+    }
+
     [Theory]
     [InlineData(0, "the mirror on Apache Kafka has another record at offset 0")]
     [InlineData(1, null)]
@@ -80,7 +103,10 @@ public sealed class KafkaLogTests
         KafkaCall? call = null;
         do
         {
-            _machine.Step(new(FederationImage.Empty, null, call, call?.SendWith(_model), null), default, outbox);
+            var isLate = _delayed is not null && call is KafkaCall<WriteTxnMarkersRequest, WriteTxnMarkersResponse>;
+            _delayed?.AddRange(isLate ? [call!] : []);
+            var (answer, failure) = isLate ? (null, new RegionFailure("no answer")) : (call?.SendWith(_model), (RegionFailure?)null);
+            _machine.Step(new(FederationImage.Empty, null, call, answer, failure), default, outbox);
             foreach (var next in outbox.Effects)
             {
                 calls.Enqueue((KafkaCall)next);

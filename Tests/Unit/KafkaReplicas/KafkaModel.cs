@@ -1,11 +1,10 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
-using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
 
-namespace Tests.Simulation.Kafka;
+namespace Tests.Unit.KafkaReplicas;
 
 /// <summary>A topic of a <see cref="KafkaModel"/>.</summary>
 internal sealed record ModelTopic(string Name, Guid Id)
@@ -19,7 +18,7 @@ internal sealed record ModelTopic(string Name, Guid Id)
 /// A cluster of Apache Kafka, as one broker that answers the public protocol. It has only the rules that mirrors depend on. KafkaMirrorsTests in Tests/World checks
 /// them with a real one.
 /// </summary>
-internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<object>
+internal sealed class KafkaModel : IKafkaSender<object>
 {
     private const string TimestampType = "message.timestamp.type";
     private static readonly string[] Settings = ["cleanup.policy", "retention.ms", "max.message.bytes", "compression.type", "delete.retention.ms", TimestampType];
@@ -27,58 +26,23 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
 
     public SortedDictionary<string, ModelTopic> Topics { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The open transactions, by transactional id.</summary>
-    public SortedDictionary<string, ModelTransaction> Transactions { get; } = new(StringComparer.Ordinal);
-
-    /// <summary>Which part of the appends fails because replicas are missing, before or after the append.</summary>
-    public double Failures { get; set; }
-
     /// <summary>Whether the user lacks the right to write markers.</summary>
     public bool RefusesMarkers { get; set; }
 
-    /// <summary>Gets a log, and its entries that a request has added.</summary>
-    public event Action<ModelLog, IReadOnlyList<ModelEntry>>? Appended;
-
-    public event Action<ModelTopic>? Deleting;
-
     public ModelTopic Create(string name, int partitions)
     {
-        var topic = Topics[name] = new(name, new Guid((int)random.NextBits(), 1, 2, BitConverter.GetBytes(random.NextBits())));
+        var topic = Topics[name] = new(name, Guid.NewGuid());
         topic.Logs.AddRange(Enumerable.Range(0, partitions).Select(static _ => new ModelLog()));
         return topic;
     }
 
     public ModelLog? Find(string topic, int partition) => Topics.GetValueOrDefault(topic)?.Logs.ElementAtOrDefault(partition);
 
-    /// <summary>The time that a topic gives its new records; null if they keep their own.</summary>
-    public long? AppendTimeOf(string topic) => Topics[topic].Configs.GetValueOrDefault(TimestampType) == "LogAppendTime" ? wallMs() : null;
-
-    /// <summary>Adds a partition to a transaction, which begins if it is not open.</summary>
-    public ModelTransaction AddToTransaction(string id, string topic, int partition)
-    {
-        Transactions.TryAdd(id, new(++_producerIds));
-        Transactions[id].Partitions.Add((topic, partition));
-        return Transactions[id];
-    }
-
-    /// <summary>Returns false if the transaction has ended before.</summary>
-    public bool EndTransaction(string id, bool commits)
-    {
-        if (!Transactions.Remove(id, out var transaction))
-        {
-            return false;
-        }
-
-        transaction.IsCommitted = commits;
-        transaction.Partitions.ForEach(one => Find(one.Topic, one.Partition)?.AddMarker(transaction.ProducerId, transaction));
-        return true;
-    }
-
     public object Send<TRequest, TResponse>(KafkaCall<TRequest, TResponse> request)
         where TRequest : IWireMessage<TRequest>, new()
         where TResponse : class, IWireMessage<TResponse>, new() => Answer(request.Request);
 
-    public object Answer(object request) => request switch
+    private object Answer(object request) => request switch
     {
         ApiVersionsRequest => new ApiVersionsResponse { ApiKeys = [new() { ApiKey = (short)ApiKey.WriteTxnMarkers, MinVersion = 1, MaxVersion = 1 }] },
         MetadataRequest ask => new MetadataResponse { Brokers = [new() { Host = "kafka", Port = 9092 }], Topics = ask.Topics!.ConvertAll(topic => Describe(topic.Name!)) },
@@ -96,9 +60,7 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
         WriteTxnMarkersRequest write => new WriteTxnMarkersResponse { Markers = [new() { Topics = [new() { Partitions = [new() { ErrorCode = (short)Write(write) }] }] }] },
         FetchRequest { Topics: [{ Partitions: [var part] } topic] } => new FetchResponse { Responses = [new() { Partitions = [Fetch(Find(topic.Topic, part.Partition), part)] }] },
         DeleteRecordsRequest { Topics: [var topic] } => new DeleteRecordsResponse { Topics = [new() { Partitions = [new() { ErrorCode = (short)DeleteRecords(topic) }] }] },
-        InitProducerIdRequest init => Init(init.TransactionalId),
-        ListTransactionsRequest => new ListTransactionsResponse { TransactionStates = [.. Transactions.Keys.Select(static id => new ListTransactionsResponse.ListedTransaction { TransactionalId = id })] },
-        DescribeTransactionsRequest ask => new DescribeTransactionsResponse { TransactionStates = ask.TransactionalIds.ConvertAll(DescribeTransaction) },
+        InitProducerIdRequest => new InitProducerIdResponse { ProducerId = ++_producerIds },
         _ => throw new NotSupportedException($"the model does not know {request.GetType().Name}"),
     };
 
@@ -109,7 +71,6 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
             return ErrorCode.UnknownTopicId;
         }
 
-        Deleting?.Invoke(topic);
         Topics.Remove(topic.Name);
         return ErrorCode.None;
     }
@@ -128,7 +89,7 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
     private static FetchResponse.FetchableTopicResponse.PartitionData Fetch(ModelLog? log, FetchRequest.FetchTopic.FetchPartition part) =>
         log is null ? new() { ErrorCode = (short)ErrorCode.UnknownTopicOrPartition }
         : part.FetchOffset < log.Start || part.FetchOffset > log.End ? new() { ErrorCode = (short)ErrorCode.OffsetOutOfRange }
-        : new() { Records = new(log.Read(part.FetchOffset, part.PartitionMaxBytes == 1 ? 1 : 100).Batches) };
+        : new() { Records = new(log.Read(part.FetchOffset, part.PartitionMaxBytes == 1 ? 1 : 100)) };
 
     private MetadataResponse.MetadataResponseTopic Describe(string name) => Topics.GetValueOrDefault(name) is not { } topic
         ? new() { Name = name, ErrorCode = (short)ErrorCode.UnknownTopicOrPartition }
@@ -178,7 +139,7 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
             Partitions = topic.Partitions.ConvertAll(partition => new ListOffsetsResponse.ListOffsetsTopicResponse.ListOffsetsPartitionResponse
             {
                 PartitionIndex = partition.PartitionIndex,
-                Offset = Find(topic.Name, partition.PartitionIndex) is not { } log ? -1 : partition.Timestamp == -2 ? log.Start : request.IsolationLevel == 1 ? log.Stable : log.End,
+                Offset = Find(topic.Name, partition.PartitionIndex) is not { } log ? -1 : partition.Timestamp == -2 ? log.Start : log.End,
             }),
         }),
     };
@@ -186,31 +147,19 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
     private ProduceResponse.TopicProduceResponse.PartitionProduceResponse Produce(ProduceRequest.TopicProduceData topic)
     {
         var log = Topics.GetValueOrDefault(topic.Name)?.Id == topic.TopicId ? Find(topic.Name, topic.PartitionData[0].Index) : null;
-        var (offset, end) = (-1L, log?.End);
-        var error = Append(log, () => (log!.Produce(topic.PartitionData[0].Records.Memory.Span, AppendTimeOf(topic.Name)) is var result && (offset = result.Offset) >= 0 ? ErrorCode.None : result.Error));
+        var end = log?.End;
+        var (error, offset) = log?.Produce(topic.PartitionData[0].Records.Memory.Span) ?? (ErrorCode.UnknownTopicOrPartition, -1);
 
         // For a repeated batch, Kafka answers with the time of the stored one.
-        return new() { ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1, LogAppendTimeMs = offset < end ? wallMs() : -1 };
+        return new() { ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1, LogAppendTimeMs = offset < end ? 0 : -1 };
     }
 
     /// <summary>Each marker is appended by itself. The answer has only the result of the last one.</summary>
     private ErrorCode Write(WriteTxnMarkersRequest request) => RefusesMarkers ? ErrorCode.ClusterAuthorizationFailed : request.Markers.ConvertAll(marker =>
     {
         var log = Find(marker.Topics[0].Name, marker.Topics[0].PartitionIndexes[0]);
-        return Append(log, () => log!.WriteMarker(marker.ProducerId, marker.ProducerEpoch, marker.CoordinatorEpoch));
+        return log?.WriteMarker(marker.ProducerId, marker.ProducerEpoch, marker.CoordinatorEpoch) ?? ErrorCode.UnknownTopicOrPartition;
     })[^1];
-
-    private ErrorCode Append(ModelLog? log, Func<ErrorCode> append)
-    {
-        if (log is null || random.Chance(Failures))
-        {
-            return log is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.NotEnoughReplicas;
-        }
-
-        var (before, error) = (log.Entries.Count, append());
-        Appended?.Invoke(log, log.Entries.GetRange(before, log.Entries.Count - before));
-        return error == ErrorCode.None && random.Chance(Failures) ? ErrorCode.NotEnoughReplicasAfterAppend : error;
-    }
 
     private ErrorCode DeleteRecords(DeleteRecordsRequest.DeleteRecordsTopic topic)
     {
@@ -223,17 +172,4 @@ internal sealed class KafkaModel(Prng random, Func<long> wallMs) : IKafkaSender<
         log.DeleteBefore(offset);
         return ErrorCode.None;
     }
-
-    private InitProducerIdResponse Init(string? transactionalId)
-    {
-        EndTransaction(transactionalId ?? "", commits: false);
-        return new() { ProducerId = ++_producerIds };
-    }
-
-    private DescribeTransactionsResponse.DescribedTransaction DescribeTransaction(string id) => new()
-    {
-        TransactionalId = id,
-        TransactionState = Transactions.ContainsKey(id) ? "Ongoing" : "CompleteCommit",
-        Topics = Transactions.GetValueOrDefault(id)?.Partitions.ConvertAll(static one => new DescribeTransactionsResponse.DescribedTransaction.TopicData { Topic = one.Topic }) ?? [],
-    };
 }

@@ -7,15 +7,16 @@ using Federation.Core.TenantMoves;
 using Kernel.Machines;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using Replicas = Federation.Core.ApacheKafka.KafkaReplicas;
 
-namespace Tests.Simulation.Kafka;
+namespace Tests.Unit.KafkaReplicas;
 
-/// <summary>What users have on Apache Kafka, which random runs do not create.</summary>
+/// <summary>What users have on Apache Kafka.</summary>
 public sealed class ForeignTopicTests
 {
     private static readonly FederatedTopic Orders = new(new("demo"), "orders", 1, new("us"), [new("eu")], 1, ImmutableSortedDictionary<string, string>.Empty);
 
-    private readonly KafkaModel _model = new(new Prng(1), static () => 0);
+    private readonly KafkaModel _model = new();
     private readonly RegionMachine _machine = new(new("eu"), 4);
     private FederationImage _image = FederationImage.Empty;
 
@@ -23,7 +24,7 @@ public sealed class ForeignTopicTests
     public void An_empty_topic_of_a_user_is_neither_taken_over_nor_deleted()
     {
         var topic = _model.Create(Orders.ClusterName, 1);
-        Assert.Contains("has another topic orders", Run(KafkaReplicas.Create(Orders, new(topic.Name))), StringComparison.Ordinal);
+        Assert.Contains("has another topic orders", Run(Replicas.Create(Orders, new(topic.Name))), StringComparison.Ordinal);
         Assert.Null(Run(TopicCopies.Delete("eu", new(topic.Name, topic.Id, 1, []), isSure: false)));
         Assert.Empty(_model.Topics[topic.Name].Configs);
     }
@@ -32,8 +33,8 @@ public sealed class ForeignTopicTests
     public void The_topic_of_an_interrupted_attempt_is_taken_over_or_deleted()
     {
         var (first, second) = (new KafkaTopic(Orders.ClusterName), new KafkaTopic(Orders.ClusterName));
-        Assert.Null(Run(KafkaReplicas.Create(Orders, first)));
-        Assert.Null(Run(KafkaReplicas.Create(Orders, second)));
+        Assert.Null(Run(Replicas.Create(Orders, first)));
+        Assert.Null(Run(Replicas.Create(Orders, second)));
         Assert.Equal(first.Id, second.Id);
         Assert.Null(Run(TopicCopies.Delete("eu", new(first.Name, first.Id, 1, []), isSure: false)));
         Assert.Empty(_model.Topics);
@@ -43,7 +44,7 @@ public sealed class ForeignTopicTests
     public void A_mirror_loses_its_mark_when_it_gets_its_settings()
     {
         var topic = new KafkaTopic(Orders.ClusterName);
-        Assert.Null(Run(KafkaReplicas.Create(Orders, topic)));
+        Assert.Null(Run(Replicas.Create(Orders, topic)));
         Assert.Null(Run(new KafkaSettings(topic, Orders.Configs).Apply()));
         Assert.Empty(_model.Topics[topic.Name].Configs);
     }
@@ -56,7 +57,7 @@ public sealed class ForeignTopicTests
         {
             Responses = [new() { PartitionResponses = [new() { ErrorCode = (short)ErrorCode.InvalidRecord, ErrorMessage = "Compacted topic cannot accept message without key" }] }],
         };
-        Assert.Null(Run(KafkaReplicas.Create(Orders, topic)));
+        Assert.Null(Run(Replicas.Create(Orders, topic)));
         var problem = Run(new KafkaLog(_machine, topic, 0).Append(new([ModelLog.BatchOf([(1, 1)], new())], 0, 0)), call => call is KafkaCall<ProduceRequest, ProduceResponse> ? refusal : null);
         Assert.Contains("cleanup.policy=delete together with retention.ms=-1", problem, StringComparison.Ordinal);
     }

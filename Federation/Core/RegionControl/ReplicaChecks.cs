@@ -5,6 +5,7 @@ using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Kernel.Machines;
+using Protocol.Wire.Records;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -15,6 +16,8 @@ namespace Federation.Core.RegionControl;
 /// </summary>
 public sealed class ReplicaChecks
 {
+    private const int TopicsAtOnce = 4;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>The first and the longest pause between two checks while producers wait for them.</summary>
@@ -153,6 +156,8 @@ public sealed class ReplicaChecks
             .ToLookup(static mirror => mirror.Replica.TopicId);
         round.Replicas = replicas.ToDictionary(static replica => replica.TopicId);
         var repairs = new List<RegionCall>();
+        var held = round.Topics.Where(topic => topic.Home == region && !topic.KafkaReplicas.IsEmpty && IsHeld(topic.HomeId!.Value));
+        yield return new All(held.Select(topic => CompareWithKafka(topic, round, mirrors[topic.HomeId!.Value])), TopicsAtOnce);
 
         // If a topic has changed meanwhile, the answers may be from before the change or after it.
         foreach (var topic in round.Topics.Where(IsCurrent))
@@ -201,6 +206,36 @@ public sealed class ReplicaChecks
         }
 
         yield return All.Calls(repairs);
+    }
+
+    /// <summary>
+    /// Further records on Apache Kafka may be a client's. But if the link has written them, the home has lost them. It must not go on: the
+    /// offsets of groups, which return from there, would skip its new records.
+    /// </summary>
+    private IEnumerable<RegionCall> CompareWithKafka(
+        FederatedTopic topic, Round round, IEnumerable<(RegionId Region, ReplicaState Replica)> mirrors)
+    {
+        if (round.Replicas.GetValueOrDefault(topic.HomeId!.Value) is not { } own || topic.Move is { IsFailover: true })
+        {
+            yield break;
+        }
+
+        foreach (var (region, replica) in mirrors.Where(mirror => topic.IsOnKafka(mirror.Region) && topic.CutOf(mirror.Region) is null))
+        {
+            var lacking = own.Ends.Index().Where(end => end.Item >= 0 && replica.Ends.ElementAtOrDefault(end.Index) > end.Item);
+            foreach (var (partition, end) in lacking)
+            {
+                var read = new ReadRecords(region, topic, partition, end) { MayFail = true };
+                yield return read;
+                if (read.Result.Records is { Length: > 0 } records && GapMarkers.IsOfLink(new RecordBatchHeader(records).ProducerId))
+                {
+                    var cause = $"{topic.Home} had fewer records than its mirror in {region}";
+                    _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, new FederationCommand.RestoreHome(
+                        topic.Tenant.Name, topic.Name, own.TopicId, topic.FencingEpoch, topic.IsHandingOver, cause));
+                    yield break;
+                }
+            }
+        }
     }
 
     /// <summary>An old disk can lack partitions in which no mirror has records. No other repair would bring them back.</summary>

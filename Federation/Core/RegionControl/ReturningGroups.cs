@@ -26,8 +26,8 @@ internal sealed class ReturningGroups
     private readonly bool _hasEmptyDisk;
     private readonly Dictionary<string, Instant> _comparedSince = [];
 
-    // The offsets at the first answer of each region. Those of a group that reads there would never be reached.
-    private readonly Dictionary<RegionId, IReadOnlyList<RegionOffset>> _wanted = [];
+    // A region's offsets when a topic was first compared with it. The newest ones of a group that reads there would never be reached.
+    private readonly Dictionary<(RegionId Region, string Topic), List<RegionOffset>> _wanted = [];
     private readonly HashSet<string> _restored = [];
     private volatile ImmutableHashSet<string> _awaited;
 
@@ -99,13 +99,14 @@ internal sealed class ReturningGroups
         var (compared, lacking) = (new HashSet<string>(), new HashSet<string>());
         foreach (var (region, other) in readings.Where(one => one.Key != _machine.Region && one.Value.Offsets.Failure is null))
         {
-            _wanted.TryAdd(region, other.Offsets.Result);
-            var behind = RegionOffset.TopicsBehind(_wanted[region], own.Offsets.Result, _machine.Image);
-            var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
-                .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
-
             // A region that has to remove records may have offsets among them.
             var shared = topics.FindAll(topic => topic.HasReplicaIn(region) && topic.CutOf(region) is null);
+            var byTopic = other.Offsets.Result.ToLookup(static offset => offset.Partition.Topic);
+            shared.ForEach(topic => _wanted.TryAdd((region, topic.ClusterName), [.. byTopic[topic.ClusterName]]));
+            var wanted = shared.SelectMany(topic => _wanted[(region, topic.ClusterName)]);
+            var behind = RegionOffset.TopicsBehind(wanted, own.Offsets.Result, _machine.Image);
+            var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
+                .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
             compared.UnionWith(shared.Select(static topic => topic.ClusterName));
             lacking.UnionWith(shared.Where(topic => behind.Contains(topic.ClusterName) || tenants.Contains(topic.Tenant.Name))
                 .Select(static topic => topic.ClusterName));

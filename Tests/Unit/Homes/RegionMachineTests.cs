@@ -247,6 +247,24 @@ public sealed class RegionMachineTests
         Assert.Equal((30, -1), (_ends[Us][0], ends.Of(OrdersId, 0)));
     }
 
+    [Theory]
+    [InlineData(GapMarkers.RecordsProducerId, true)]
+    [InlineData(7, false)]
+    public void A_home_that_starts_copies_back_what_the_link_has_written_to_Apache_Kafka(long producerId, bool restores)
+    {
+        MakeUsTheHome();
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders.WithKafkaReplica(Ap, new(Ap, Guid.NewGuid(), IsFilling: false)));
+        _batchAt = read =>
+        {
+            var batch = new RecordBatchBuilder { BaseOffset = read.Offset, ProducerId = producerId };
+            batch.Append(0, new byte[1], new byte[1]);
+            return batch.Build();
+        };
+        _ = new ReplicaChecks(_machine, _ledger.Image);
+        Run(seconds: 1);
+        Assert.Equal(restores, _ledger.Orders.Move is { IsRestore: true });
+    }
+
     [Fact]
     public void A_broker_that_has_ended_a_failover_holds_writes_until_its_ledger_knows_that()
     {

@@ -44,6 +44,20 @@ public sealed class ReturningGroupsTests
         Assert.False(AwaitsAfter(groups, seconds: 1));
     }
 
+    /// <summary>The first reading may be for another tenant only.</summary>
+    [Fact]
+    public void A_topic_is_not_compared_with_a_reading_for_other_topics()
+    {
+        _ledger.Do(new FederationCommand.CreateTopic("demo", "other", 1, "us", ["eu"], new Dictionary<string, string>()));
+        _ledger.Do(new FederationCommand.NoteHome("demo", "other", Guid.NewGuid()));
+        _offsets[Us] = -1;
+        var groups = Start(hasEmptyDisk: true);
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+        Assert.False(groups.Awaits("demo.other"));
+        (_isHeld, _offsets[Us]) = (false, 110);
+        Assert.True(AwaitsAfter(groups, seconds: 2));
+    }
+
     [Fact]
     public void The_limit_counts_from_the_end_of_a_restore()
     {
@@ -57,7 +71,7 @@ public sealed class ReturningGroupsTests
         Assert.Single(_driver.Calls, static call => call is RegionCall.Log { IsWarning: true });
     }
 
-    private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, _ => _isHeld, hasEmptyDisk);
+    private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, id => _isHeld && id == OrdersId, hasEmptyDisk);
 
     private bool AwaitsAfter(ReturningGroups groups, int seconds)
     {

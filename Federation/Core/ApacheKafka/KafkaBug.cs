@@ -11,9 +11,6 @@ internal enum KafkaBug
     /// <summary>The old home reports its end offsets while gateways still write.</summary>
     GatewaysNotAwaited,
 
-    /// <summary>The old home reports its end offsets while transactions are open.</summary>
-    TransactionsNotEnded,
-
     /// <summary>A mirror that has the old home's end offsets becomes the home, whichever records it has.</summary>
     DrainNotCompared,
 

@@ -97,7 +97,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         if (task.Step is HomeStep.Fenced or HomeStep.Rejoined)
         {
             yield return All.One(Fence(topic, kafka));
-            yield return All.One(topic.KafkaBug == KafkaBug.TransactionsNotEnded ? [kafka.ReadOffsets(LogPlace.Stable, out ends)] : kafka.ReadFinalEnds(read => ends = read));
+            yield return All.One(kafka.ReadFinalEnds(read => ends = read));
         }
         else if (task.Step != HomeStep.None)
         {
@@ -146,10 +146,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
                 + "Start the processes that `fed status` names, or remove them with `fed region forget`");
         }
 
-        if (topic.KafkaBug != KafkaBug.TransactionsNotEnded)
-        {
-            yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName, mayAbort: !isPlanned));
-        }
+        yield return All.One(KafkaTransactions.End(machine, kafka.Brokers, name => name == topic.ClusterName, mayAbort: !isPlanned));
     }
 
     private IEnumerable<RegionCall> Open(FederatedTopic topic, int partitions)

@@ -72,7 +72,8 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         var controllers = layout.Machines.Where(other => other.Region == machine.Region && other.HasAllRoles).Select(other => $"\"{other.Number}@{other.At(BrokerPort + portOffset)}\"");
         var cluster = IsAlone
             ? "# This is the region's only broker, so topics have one replica."
-            : $"# Topics have three replicas, and a write with acks=all needs at least two in sync.\n  controllers: [{string.Join(", ", controllers)}]";
+            : "# Topics have three replicas, and a write with acks=all needs at least two in sync.\n"
+                + $"  controllers: [{string.Join(", ", controllers)}]";
         return $"""
             broker:
               id: {machine.Number}

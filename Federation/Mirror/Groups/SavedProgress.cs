@@ -104,7 +104,8 @@ internal sealed class SavedProgress(ClusterClient cluster, string source)
             }
         }
 
-        if (reply.Message.Topics.Find(static topic => topic.Name == LogName)?.Partitions.Find(static one => one.ErrorCode == 0) is { } first)
+        var positions = reply.Message.Topics.Find(static topic => topic.Name == LogName)?.Partitions;
+        if (positions?.Find(static partition => partition.ErrorCode == 0) is { } first)
         {
             _mark = (first.PartitionIndex, checkpoint.Positions.First(position => position.Key == first.PartitionIndex).Value.Offset);
         }

@@ -151,7 +151,10 @@ internal sealed class KafkaModel : IKafkaSender<object>
         var (error, offset) = log?.Produce(topic.PartitionData[0].Records.Memory.Span) ?? (ErrorCode.UnknownTopicOrPartition, -1);
 
         // For a repeated batch, Kafka answers with the time of the stored one.
-        return new() { ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1, LogAppendTimeMs = offset < end ? 0 : -1 };
+        return new()
+        {
+            ErrorCode = (short)error, BaseOffset = offset, LogStartOffset = log?.Start ?? -1, LogAppendTimeMs = offset < end ? 0 : -1,
+        };
     }
 
     /// <summary>Each marker is appended by itself. The answer has only the result of the last one.</summary>

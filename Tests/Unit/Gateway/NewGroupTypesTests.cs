@@ -117,7 +117,11 @@ public sealed class NewGroupTypesTests(RealClusterTests.Region region) : IClassF
         await Door.CallAsync<DeleteTopicsResponse>(client, 5, new DeleteTopicsRequest { TimeoutMs = 30_000, TopicNames = ["dlq.jobs"] });
         var start = new AlterShareGroupOffsetsRequest { GroupId = "workers", Topics = [new() { TopicName = "jobs", Partitions = [new()] }] };
         await Wait.UntilAsync(async () => await Door.CallAsync<AlterShareGroupOffsetsResponse>(client, 0, start) is { ErrorCode: 0, Responses: [{ Partitions: [{ ErrorCode: 0 }] }] });
-        var produce = new ProduceRequest { Acks = -1, TimeoutMs = 30_000, TopicData = [new() { Name = "jobs", PartitionData = [new() { Records = new(PartitionWorld.Batch()) }] }] };
+
+        // Real brokers apply retention five seconds after their start, and would delete a record with an old timestamp.
+        var batch = PartitionWorld.Batch(timestampMs: DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        var produce = new ProduceRequest { Acks = -1, TimeoutMs = 30_000 };
+        produce.TopicData.Add(new() { Name = "jobs", PartitionData = [new() { Records = new(batch) }] });
         await Wait.UntilAsync(async () => (await Door.CallAsync<ProduceResponse>(client, 9, produce)).Responses[0].PartitionResponses[0].ErrorCode == 0);
 
         var epoch = 0;

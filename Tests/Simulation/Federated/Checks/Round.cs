@@ -67,6 +67,12 @@ internal sealed class Round(World world)
             return true;
         }
 
+        // An old disk has the record, but not its commit marker. The intact replica has kept both.
+        if (Has(Fault.OldDiskOfOne) && write.Transaction is not null && world.History.Saved.Contains(write.Id))
+        {
+            return true;
+        }
+
         // It was written to a cluster that the tenant had left.
         if (write.IsDirect && world.History.Saved.Contains(write.Id))
         {

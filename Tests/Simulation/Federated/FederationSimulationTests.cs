@@ -52,7 +52,7 @@ public sealed class FederationSimulationTests(SimulatorProcess simulator, ITestO
     [InlineData("DefaultsStayBehind", 1, "OtherDefaults MoveTopic")]
     [InlineData("LastCopyDeleted", 4, "Transactions SecondCluster MoveTenant LoseCluster")]
     [InlineData("CutKeepsNoFork", 4, "Bundle SlowLinks EmptyDisks Failover")]
-    [InlineData("FollowerKeepsNothing", 43, "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks")]
+    [InlineData("FollowerKeepsNothing", 89, "Transactions ThreeBrokers TwoReplicas OldDiskOfOne SlowLinks")]
     [InlineData("CommitIgnoresFailover", 3, "Transactions LongTransactions KillRegion Failover MoveTopic")]
     [InlineData("MoveAbortsTransactions", 1, "Transactions MoveTopic")]
     [InlineData("FormerMembersKeepOffsets", 1, "Groups MoveTopic")]

@@ -48,7 +48,10 @@ internal sealed class CopiedRecords
         _committed.Add(batch);
     }
 
-    /// <summary>The fork's batches of which the home has all records. Each record of the home stands for only one of the fork.</summary>
+    /// <summary>
+    /// Returns the fork's batches that need not be appended, because the topic already has all their records. A record that the fork has
+    /// twice must be in the topic twice.
+    /// </summary>
     public IEnumerable<(long Offset, int Records)> TakePresent()
     {
         foreach (var (offset, records) in _copies)

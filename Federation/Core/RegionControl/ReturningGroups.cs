@@ -32,7 +32,7 @@ internal sealed class ReturningGroups
     private volatile ImmutableHashSet<string> _awaited;
 
     /// <param name="image">The ledger before the broker starts.</param>
-    /// <param name="isHeld">See <see cref="ReplicaChecks.IsHeld"/>. Until it is false, nobody knows whether the disk is old.</param>
+    /// <param name="isHeld">Whether the broker still refuses writes to a topic, because it has not compared it with its mirrors.</param>
     public ReturningGroups(RegionMachine machine, FederationImage image, Func<Guid, bool> isHeld, bool hasEmptyDisk)
     {
         (_machine, _start, _isHeld, _hasEmptyDisk) = (machine, image, isHeld, hasEmptyDisk);

@@ -52,8 +52,8 @@ internal sealed class ModelLog
     public (ErrorCode Error, long Offset) Produce(ReadOnlySpan<byte> batch)
     {
         var header = new RecordBatchHeader(batch);
-        if (header.BatchLengthBytes != batch.Length || header.BaseOffset != 0 || header.RecordCount != header.LastOffsetDelta + 1 || header.IsControl || header.IsTransactional
-            || !RecordBatch.HasValidCrc(batch))
+        if (header.BatchLengthBytes != batch.Length || header.BaseOffset != 0 || header.RecordCount != header.LastOffsetDelta + 1
+            || header.IsControl || header.IsTransactional || !RecordBatch.HasValidCrc(batch))
         {
             return (ErrorCode.InvalidRecord, -1);
         }
@@ -61,7 +61,8 @@ internal sealed class ModelLog
         var (first, last) = (header.BaseSequence, header.LastSequence);
         if (_producers.TryGetValue(header.ProducerId, out var producer))
         {
-            if (header.ProducerEpoch == producer.Epoch && producer.Batches.FindIndex(known => (known.First, known.Last) == (first, last)) is >= 0 and var same)
+            if (header.ProducerEpoch == producer.Epoch
+                && producer.Batches.FindIndex(known => (known.First, known.Last) == (first, last)) is >= 0 and var same)
             {
                 return (ErrorCode.None, producer.Batches[same].Offset);
             }
@@ -78,7 +79,8 @@ internal sealed class ModelLog
         while (record.MoveNext())
         {
             Assert.Equal(record.Index, record.OffsetDelta);
-            Entries.Add(new(End++, record.Value.IsNull ? 0 : BinaryPrimitives.ReadInt64BigEndian(record.Value.Span), record.Timestamp, header.ProducerId, offset));
+            var value = record.Value.IsNull ? 0 : BinaryPrimitives.ReadInt64BigEndian(record.Value.Span);
+            Entries.Add(new(End++, value, record.Timestamp, header.ProducerId, offset));
         }
 
         if (header.HasProducerId)
@@ -93,7 +95,8 @@ internal sealed class ModelLog
 
     public ErrorCode WriteMarker(long producerId, short epoch, int coordinatorEpoch)
     {
-        if (_producers.TryGetValue(producerId, out var producer) && (epoch < producer.Epoch || coordinatorEpoch < producer.CoordinatorEpoch))
+        if (_producers.TryGetValue(producerId, out var producer)
+            && (epoch < producer.Epoch || coordinatorEpoch < producer.CoordinatorEpoch))
         {
             return epoch < producer.Epoch ? ErrorCode.InvalidProducerEpoch : ErrorCode.TransactionCoordinatorFenced;
         }

@@ -37,7 +37,9 @@ internal sealed class DirectWriter(World world, Round round, ClusterPlan cluster
         }
     }
 
-    /// <summary>Apache Kafka accepts that. The records are owed to nobody, but must not replace those of the home.</summary>
+    /// <summary>
+    /// Writes to a mirror on Apache Kafka, which does not refuse producers. The checks allow these records to be lost, but not the home's.
+    /// </summary>
     public async Task WriteToMirrorAsync(int forMs)
     {
         var (endMs, orders) = (World.NowMs + forMs, world.Plan["orders"]);

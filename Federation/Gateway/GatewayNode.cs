@@ -53,6 +53,9 @@ public sealed class GatewayNode : IAsyncDisposable
     /// <summary>The reason why the gateway is not ready, for operators; null when it is ready.</summary>
     public string? NotReadyReason => _services.Clusters.Trouble;
 
+    /// <summary>Why the identity provider's keys cannot be read from their address; null if they can, or have none.</summary>
+    public string? TokenProblem => _services.Tokens?.Problem;
+
     /// <summary>The region's clusters, each with the reason why the gateway cannot reach it, or null.</summary>
     public IReadOnlyList<(string Cluster, string? Trouble)> Clusters => [.. _services.Clusters.All.Select(static one => (one.Cluster.Name, one.Worker.Trouble))];
 

@@ -9,6 +9,9 @@ public sealed record TokenOptions
     /// <summary>The address at which the provider publishes its public keys as a JSON Web Key Set; null if they are in a file. A new key is used at once, a removed one for at most another minute.</summary>
     public Uri? KeysUrl { get; init; }
 
+    /// <summary>A PEM file with the CAs that may have signed the certificate of <see cref="KeysUrl"/>; null for the system's.</summary>
+    public string? Authority { get; init; }
+
     /// <summary>The required issuer of tokens; null: tokens of any issuer are valid if one of the keys signed them.</summary>
     public string? Issuer { get; init; }
 

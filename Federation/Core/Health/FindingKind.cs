@@ -18,6 +18,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
         "feature-level-held", Severity.Notice, "To finish the upgrade, remove `feature-level: hold` from all processes, and restart them.");
     public static readonly FindingKind AccessFileInvalid = new(
         "access-file-invalid", Severity.Warning, "Correct the file. The process reads it again by itself, but would not start with it.");
+    public static readonly FindingKind TokenKeysUnreadable = new(
+        "token-keys-unreadable",
+        Severity.Warning,
+        "Repair the identity provider or the network to it, or correct `gateway.oauth.keys`. A private CA needs `gateway.oauth.authority`.");
     public static readonly FindingKind OlderRegionProblem = new(
         "older-region-problem", Severity.Warning, "The region runs an older version, which names no remedy: see its log, and the runbooks in the documentation.");
 

@@ -1,6 +1,8 @@
+using System.Security.Authentication;
 using Federation.Core.Tenancy.Authentication.Tokens;
 using Hosting;
 using Microsoft.Extensions.Logging;
+using Protocol.Transport;
 
 namespace Federation.Gateway.Tokens;
 
@@ -24,21 +26,33 @@ internal sealed class FetchedTokenKeys : ITokenKeys, IAsyncDisposable
     private readonly Uri _url;
     private readonly Clock _clock;
     private readonly ILogger _log;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false }) { Timeout = FetchTimeout, MaxResponseContentBufferSize = MaxBytes };
+    private readonly HttpClient _http;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _fetching;
     private volatile Fetch _next = new();
     private volatile SigningKeys? _keys;
-    private string? _problem;
+    private volatile string? _problem;
 
     /// <summary>Starts to read the keys. Disposing it stops that.</summary>
-    public FetchedTokenKeys(Uri url, Clock clock, ILogger log)
+    /// <param name="trusted">Null for the CAs of the system.</param>
+    public FetchedTokenKeys(Uri url, Clock clock, ILogger log, TrustedAuthorities? trusted = null)
     {
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
+        if (trusted is not null)
+        {
+            handler.SslOptions.CertificateChainPolicy = trusted.CreatePolicy();
+            handler.SslOptions.RemoteCertificateValidationCallback = trusted.CheckServer;
+        }
+
+        _http = new(handler) { Timeout = FetchTimeout, MaxResponseContentBufferSize = MaxBytes };
         _url = url;
         _clock = clock;
         _log = log;
         _fetching = Task.Run(FetchAsync);
     }
+
+    /// <inheritdoc />
+    public string? Problem => _problem;
 
     /// <inheritdoc />
     public SigningKeys? Current() => _keys;
@@ -99,11 +113,12 @@ internal sealed class FetchedTokenKeys : ITokenKeys, IAsyncDisposable
         }
         catch (Exception e) when (e is HttpRequestException or IOException or InvalidDataException or OperationCanceledException)
         {
-            if (_problem != e.Message)
+            var state = _keys is null ? "clients cannot sign in with tokens" : "the previous ones stay in use";
+            var reason = e.InnerException is AuthenticationException refused ? refused.Message : e.Message;
+            var problem = $"the keys for tokens cannot be read from {_url}; {state}: {reason}";
+            if (_problem != problem)
             {
-                _problem = e.Message;
-                _log.LogError(
-                    "the keys for tokens cannot be read from {Url}; {State}: {Reason}", _url, _keys is null ? "clients cannot sign in with tokens" : "the previous ones stay in use", e.Message);
+                _log.LogError("{Problem}", _problem = problem);
             }
 
             return false;

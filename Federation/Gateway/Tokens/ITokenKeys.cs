@@ -5,6 +5,9 @@ namespace Federation.Gateway.Tokens;
 /// <summary>The identity provider's present keys.</summary>
 internal interface ITokenKeys
 {
+    /// <summary>Why the provider's address does not answer with its keys; null if it does, or if they are in a file.</summary>
+    string? Problem => null;
+
     /// <summary>The present keys; null while they are unknown. Does not wait.</summary>
     SigningKeys? Current();
 

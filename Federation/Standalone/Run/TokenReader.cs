@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.Tenancy.Authentication.Tokens;
 using Federation.Gateway;
 using Federation.Standalone.Regions;
+using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
 
@@ -17,6 +18,12 @@ internal static class TokenReader
         var keys = source is null ? null : url is not null ? "" : oauth.ExistingFile("keys", path => CheckKeys(oauth, path));
         var (issuer, audience) = (oauth.Text("issuer"), oauth.Text("audience"));
         var (tenantClaim, principalClaim) = (oauth.Text("tenant-claim"), oauth.Text("principal-claim"));
+        var authority = oauth.ExistingFile("authority", static path => TrustedAuthorities.Read(path));
+        if (authority is not null && url?.Scheme != Uri.UriSchemeHttps)
+        {
+            oauth.Mistake("authority", "has no effect unless `keys` is an https address; remove this setting");
+        }
+
         if (keys is null && issuer is null && audience is null && tenantClaim is null && principalClaim is null)
         {
             return null;
@@ -39,7 +46,11 @@ internal static class TokenReader
         }
 
         return keys is null || audience is null ? null
-            : new TokenOptions { KeysFile = keys, KeysUrl = url, Issuer = issuer, Audience = audience, TenantClaim = tenantClaim ?? "tenant", PrincipalClaim = principalClaim ?? "sub" };
+            : new TokenOptions
+            {
+                KeysFile = keys, KeysUrl = url, Authority = authority, Issuer = issuer, Audience = audience,
+                TenantClaim = tenantClaim ?? "tenant", PrincipalClaim = principalClaim ?? "sub",
+            };
     }
 
     /// <summary>A gateway whose keys were all withdrawn still starts, for the clients that sign in otherwise.</summary>

@@ -41,6 +41,25 @@ public sealed class FetchedTokenKeysTests : IDisposable
         Assert.True(Knows(keys, "second"));
     }
 
+    [Fact]
+    public async Task A_provider_with_a_private_authority_needs_its_file_and_the_problem_has_the_reason()
+    {
+        using var certificates = new TestAuthority();
+        var root = certificates.Issue("root", issuer: null, isCa: true);
+        await using var provider = await FakeService.StartAsync("provider", certificates.Issue("localhost", root));
+        provider.Handler = http => http.Response.WriteAsync(KeySet(_first));
+        var options = new TokenOptions { KeysUrl = provider.Url, Audience = "federation" };
+
+        await using var refusing = TokenVerifier.Open(options, Clock.System, new LogLines());
+        await Wait.UntilAsync(() => refusing.Problem is not null);
+        Assert.Contains("clients cannot sign in with tokens: The remote certificate is invalid", refusing.Problem, StringComparison.Ordinal);
+
+        options = options with { Authority = certificates.Write(root).Certificate };
+        await using var trusting = TokenVerifier.Open(options, Clock.System, new LogLines());
+        await Wait.UntilAsync(() => trusting.IsReady);
+        Assert.Null(trusting.Problem);
+    }
+
     [Theory]
     [InlineData("""{"keys":[]}""")]
     [InlineData("""{"keys":[{"kty":"oct","k":"AAAA"}]}""")]

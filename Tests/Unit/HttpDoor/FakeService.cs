@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -15,9 +16,10 @@ internal sealed record Arrived(string Method, string Target, IReadOnlyDictionary
 internal sealed class FakeService : IAsyncDisposable
 {
     private readonly string _name;
+    private readonly X509Certificate2? _certificate;
     private WebApplication? _app;
 
-    private FakeService(string name) => _name = name;
+    private FakeService(string name, X509Certificate2? certificate) => (_name, _certificate) = (name, certificate);
 
     /// <summary>Requests in the order in which they came, probes left out.</summary>
     public ConcurrentQueue<Arrived> Requests { get; } = [];
@@ -27,7 +29,7 @@ internal sealed class FakeService : IAsyncDisposable
 
     public int Port { get; private set; }
 
-    public Uri Url => new($"http://127.0.0.1:{Port}");
+    public Uri Url => new($"{(_certificate is null ? "http://127.0.0.1" : "https://localhost")}:{Port}");
 
     /// <summary>Answers all but probes.</summary>
     public Func<HttpContext, Task> Handler { get; set; } = null!;
@@ -35,9 +37,10 @@ internal sealed class FakeService : IAsyncDisposable
     /// <summary>Answers probes.</summary>
     public Func<HttpContext, Task> Health { get; set; } = _ => Task.CompletedTask;
 
-    public static async Task<FakeService> StartAsync(string name)
+    /// <param name="certificate">For localhost; null for no TLS.</param>
+    public static async Task<FakeService> StartAsync(string name, X509Certificate2? certificate = null)
     {
-        var service = new FakeService(name);
+        var service = new FakeService(name, certificate);
         service.Handler = http =>
         {
             http.Response.ContentLength = service._name.Length;
@@ -52,11 +55,11 @@ internal sealed class FakeService : IAsyncDisposable
     public async Task StartAsync()
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
             kestrel.Limits.MaxRequestBodySize = null;
-            kestrel.Listen(IPAddress.Loopback, Port);
+            kestrel.Listen(IPAddress.Loopback, Port, listener => _ = _certificate is null ? listener : listener.UseHttps(_certificate));
         });
         var app = builder.Build();
         app.Run(AnswerAsync);

@@ -59,7 +59,7 @@ public sealed class UpTests
         }
 
         await Run.FedAsync(federation.Url("us"), "demo", "start", "eu");
-        await federation.FedAsync("demo", "stop", "us");
+        await federation.FedAsync("demo", "stop", "US");
         using var written = await http.PostAsync($"{federation.Url("eu")}/kafka/topics/orders/records", new StringContent("a"));
         Assert.True(written.IsSuccessStatusCode, await written.Content.ReadAsStringAsync());
         Assert.Equal(0, await federation.StopAsync());

@@ -13,11 +13,11 @@ internal static class OutageCommands
 
     private static Command Build(string verb, string description)
     {
-        var region = new Argument<string>("region") { Description = "The region's name" };
+        var region = new Argument<string>("region") { Description = "The region's name", CustomParser = RegionNames.Read };
         return new Command(verb, description) { region }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(region)!;
-            var (list, _) = await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false);
+            var list = await ListRegionsAsync(client, cancel).ConfigureAwait(false);
             var target = Array.Find(list.Regions, each => each.Name == name)
                 ?? throw new CliException($"'{name}' is not a region here. See `fed region list`.", ExitCode.NotFound);
 
@@ -35,6 +35,18 @@ internal static class OutageCommands
                 format == Output.Json ? JsonSerializer.Serialize(changed, ControlJson.Default.RegionResource) : text).ConfigureAwait(false);
             return ExitCode.Ok;
         });
+    }
+
+    private static async Task<RegionList> ListRegionsAsync(ControlClient client, CancellationToken cancel)
+    {
+        try
+        {
+            return (await client.GetAsync("/v1/regions", ControlJson.Default.RegionList, cancel).ConfigureAwait(false)).Value;
+        }
+        catch (CliException e) when (e.ExitCode == ExitCode.Unreachable)
+        {
+            throw new CliException($"{e.Message} If you have stopped this region, use another one from the table of `fed up`.", e.ExitCode);
+        }
     }
 
     private static async Task<RegionResource> ChangeAsync(ControlClient server, string name, string verb, CancellationToken cancel)

@@ -47,7 +47,10 @@ internal static class CredentialFile
     /// <summary>The region that the user has chosen, or else the credential's default one.</summary>
     public static string RegionOf(IssuedCredential credential, string? chosen, TextWriter messages) =>
         (chosen ?? ClientConfigCommand.DefaultRegionOf(credential, messages)) is var name && credential.Bootstrap.ContainsKey(name) ? name
-        : throw new CliException($"the credential has no address in region '{name}'; it has {string.Join(", ", credential.Bootstrap.Keys)}", ExitCode.Usage);
+        : throw new CliException(
+            $"the credential has no address in region '{name}'; it has {string.Join(", ", credential.Bootstrap.Keys)}. If that region "
+                + "is newer than the file, add its gateways' host:port to `bootstrap` there",
+            ExitCode.Usage);
 
     private static CliException NoCredential(string reason) => new($"this is not what `fed credential create … -o json` prints: {reason}", ExitCode.Usage);
 }

@@ -12,6 +12,10 @@ public static class ClusterFindings
     /// <summary>The commands that act on the default cluster unless another one is named.</summary>
     private static readonly string[] Commands = ["`fed cluster balance", "`fed cluster status"];
 
+    /// <summary>These say that clients wait. None uses the old copy that a tenant has left behind.</summary>
+    private static readonly FindingKind[] OfClients =
+        [FindingKind.RpoWaiting, FindingKind.DeadLettersBlocked, FindingKind.DeadLettersCompacted];
+
     /// <summary>Where a tenant's topics are in a region, as the subject of a sentence: "eu", or "cluster eu-2".</summary>
     public static string PlaceOf(FederationImage image, RegionId region, TenantId tenant) =>
         image.HasSeveralClusters(region) ? $"cluster {image.PlacementOf(region, tenant.Name)}" : region.Name;
@@ -19,8 +23,11 @@ public static class ClusterFindings
     /// <summary>The findings of one cluster.</summary>
     public static IEnumerable<Finding> On(FederationImage image, RegionId region, string cluster, IEnumerable<Finding> findings)
     {
+        bool Applies(Finding finding) => !Array.Exists(OfClients, kind => kind.Code == finding.Code)
+            || finding.Subject.Split().Tenant is not { } tenant || image.PlacementOf(region, tenant) == cluster;
+
         var isDefault = cluster == region.Name;
-        return isDefault && !image.HasSeveralClusters(region) ? findings : findings.Select(finding => finding with
+        return isDefault && !image.HasSeveralClusters(region) ? findings : findings.Where(Applies).Select(finding => finding with
         {
             Subject = finding.Subject == FindingSubject.OwnRegion ? FindingSubject.Cluster(cluster)
                 : finding.Subject.Kind == "broker" && !isDefault ? finding.Subject with { Name = $"{cluster}/{finding.Subject.Name}" }

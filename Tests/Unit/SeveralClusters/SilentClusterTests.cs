@@ -63,6 +63,16 @@ public sealed class SilentClusterTests : IDisposable
         Assert.Equal("Start the brokers of cluster eu-2 and the brokers of us, or run `fed failover --region eu --cluster eu-2`.", named.Remedy);
     }
 
+    [Theory]
+    [InlineData("eu-2", "rpo-waiting", "replica-diverged")]
+    [InlineData("eu", "replica-diverged")]
+    public void No_producer_waits_on_a_cluster_that_its_tenant_has_left(string cluster, params string[] codes)
+    {
+        FindingKind[] kinds = [FindingKind.RpoWaiting, FindingKind.ReplicaDiverged];
+        var findings = kinds.Select(static kind => kind.About(FindingSubject.Topic("acme.t"), "evidence"));
+        Assert.Equal(codes, ClusterFindings.On(_ledger.Image, Eu, cluster, findings).Select(static finding => finding.Code));
+    }
+
     [Fact]
     public void The_remedy_for_a_cluster_is_not_one_for_its_region()
     {

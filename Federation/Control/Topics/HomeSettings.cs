@@ -1,6 +1,10 @@
 using System.Collections.Immutable;
+using Federation.Control.Clusters;
 using Federation.Control.Ledger;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
+using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
@@ -78,20 +82,26 @@ public sealed partial class HomeSettings : IAsyncDisposable
                     continue;
                 }
 
+                var present = HomeDefaults.Without(all);
+                if (topic.Move is null && KafkaSettings.AreOfForgottenMirror(topic, present))
+                {
+                    await PromoteAsync(topic, cancel).ConfigureAwait(false);
+                    continue;
+                }
+
                 var canBeRestored = !topic.Mirrors.IsEmpty || TieredTopics.MayHaveRemoteRecords(topic) || topic.Defaults is not null;
                 if (canBeRestored && SettingsRules.IsNews(topic, SettingsRules.Note(topic, all)))
                 {
                     withDefaults.Add(topic);
                 }
 
-                var present = HomeDefaults.Without(all);
                 if (!present.SequenceEqual(topic.Configs))
                 {
                     await _ledger.ExecuteAsync(new FederationCommand.NoteSettings(topic.Tenant.Name, topic.Name, _region.Name, present), cancel).ConfigureAwait(false);
 
                     // If the mirror lacked a change when it became the home, nothing else remembers the former values.
                     var isKept = !topic.Configs.Except(present).Any()
-                        && !present.Except(HomeDefaults.Effective(Core.Mirroring.MirroredConfigs.Of(topic))).Any();
+                        && !present.Except(HomeDefaults.Effective(MirroredConfigs.Of(topic))).Any();
                     if (_elsewhere.Contains(topic.HomeId!.Value) && !isKept)
                     {
                         LogOtherSettings(topic.ClusterName, _region.Name, Text(present), Text(topic.Configs));
@@ -109,6 +119,23 @@ public sealed partial class HomeSettings : IAsyncDisposable
         }
 
         return took;
+    }
+
+    /// <summary>Gives the home the ledger's settings, unless the ledger has meanwhile learned of another home.</summary>
+    private async Task PromoteAsync(FederatedTopic topic, CancellationToken cancel)
+    {
+        var client = _cluster.Open();
+        await using (client.ConfigureAwait(false))
+        {
+            await client.RunAsync<bool>((_, _) => Promote(new(topic.ClusterName)), cancel).ConfigureAwait(false);
+        }
+
+        IEnumerable<RegionCall> Promote(KafkaTopic kafka)
+        {
+            yield return kafka.Find();
+            var isCurrent = ReferenceEquals(_ledger.Image.Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(_region);
+            yield return RegionCall.All.One(isCurrent ? KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true) : []);
+        }
     }
 
     /// <summary>Reads the settings again, because the first notes of many topics take long.</summary>

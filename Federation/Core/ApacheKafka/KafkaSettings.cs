@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
+using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
@@ -60,6 +61,20 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
 
     /// <summary>Whether a mirror has another value for this setting than its home.</summary>
     internal static bool IsReplacedInMirrors(string name) => ForMirrors.ContainsKey(name);
+
+    /// <summary>
+    /// Whether a home has the settings of a mirror, because a ledger from a backup does not know that the topic had moved away. Kafka
+    /// stores nothing else that shows this.
+    /// </summary>
+    /// <param name="present">The home's own settings.</param>
+    internal static bool AreOfForgottenMirror(FederatedTopic topic, IReadOnlyDictionary<string, string> present)
+    {
+        // Newer versions of Kafka lack message.timestamp.difference.max.ms, and older ones the two settings that replace it.
+        static bool AreOfMirror(IReadOnlyDictionary<string, string> settings) =>
+            ForMirrors.All(one => settings.GetValueOrDefault(one.Key) is { } value ? value == one.Value : one.Value == NoLimit);
+
+        return topic.ReservedEpoch > topic.HomeSince && topic.IsOnKafka(topic.Home) && AreOfMirror(present) && !AreOfMirror(topic.Configs);
+    }
 
     /// <summary>
     /// The procedure that gives a mirror the ledger's settings while it becomes the home. The defaults that the link has given the mirror

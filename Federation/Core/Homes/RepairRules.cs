@@ -107,10 +107,17 @@ public static class RepairRules
     private static ImmutableSortedDictionary<string, FederatedTopic> AfterRestore(ImmutableSortedDictionary<string, FederatedTopic> topics) =>
         topics.SetItems(topics.Select(static topic => KeyValuePair.Create(topic.Key, AfterRestore(topic.Value))));
 
-    /// <summary>A failover that the backup has caught at its beginning gets a new epoch. The new home may have ended it since, and would refuse to begin it again.</summary>
+    /// <summary>
+    /// A failover that the backup has caught at its beginning gets a new epoch. The new home may have ended it since, and would refuse to
+    /// begin it again. And a home that has moved to or from Apache Kafka since has left equal records in different batches.
+    /// </summary>
     private static FederatedTopic AfterRestore(FederatedTopic topic)
     {
-        var reserved = topic with { ReservedEpoch = topic.NextFencingEpoch + UnknownEpochs };
+        var reserved = topic with
+        {
+            ReservedEpoch = topic.NextFencingEpoch + UnknownEpochs,
+            IsRebuilt = topic.IsRebuilt || (!topic.KafkaReplicas.IsEmpty && !topic.Replicas().IsEmpty),
+        };
         return topic.IsStartUnknown ? reserved with { FencingEpoch = reserved.NextFencingEpoch, LastFailover = reserved.NextFencingEpoch } : reserved;
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -18,7 +19,8 @@ internal static class SettingsRules
         var changed = new FederationRecord.SettingsChanged(note.Tenant, note.Name, Sorted(note.Configs)) { Defaults = note.Defaults };
 
         // A new home on Apache Kafka still has the settings of a mirror, and gets its own from the ledger.
-        var isIgnored = topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home));
+        var isIgnored = topic.Home.Name != note.Home || (topic.IsPromoting && topic.IsOnKafka(topic.Home))
+            || KafkaSettings.AreOfForgottenMirror(topic, note.Configs);
         return isIgnored || !IsNews(topic, note)
             ? new([], new FederationReply(FederationError.None, Topic: topic))
             : new([changed], new FederationReply(FederationError.None, Topic: Apply(topic, changed)));

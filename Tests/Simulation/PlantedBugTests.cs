@@ -3,7 +3,6 @@ using System.Globalization;
 using Broker.Core.Cleaning;
 using Tests.Simulation.Consensus;
 using Tests.Simulation.Consumers;
-using Tests.Simulation.Homes;
 using Tests.Simulation.Replication;
 using Tests.Simulation.Routing;
 using Tests.Simulation.Storage;
@@ -56,11 +55,6 @@ public class PlantedBugTests
         foreach (var bug in Enum.GetValues<ReplicationBug>().Where(bug => bug != ReplicationBug.None))
         {
             yield return ($"replication: {bug}", () => ReplicationSimulationTests.FindBug(bug));
-        }
-
-        foreach (var bug in HomeSimulationTests.BugNames)
-        {
-            yield return ($"homes: {bug}", () => HomeSimulationTests.FindBug(bug, firstSeed: 1));
         }
 
         foreach (var bug in ConsumerSimulationTests.BugNames)

@@ -22,7 +22,7 @@ public static class CommitRules
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
             var isLogged = topic is not null && image.BundleOf(topic) is { } bundle && IsInCommitLog(commit, bundle, image);
             var isOnKafka = topic?.KafkaReplicas.Any(replica => replica.TopicId == commit.TopicId) == true;
-            if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka || topic?.Bug == PlantedBug.CommitsByName))
+            if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka))
             {
                 // With another cluster's leader epoch, a consumer would believe that the log was truncated.
                 var hasOwnEpochs = topic is not null && (topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home));

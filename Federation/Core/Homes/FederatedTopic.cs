@@ -79,7 +79,7 @@ public sealed record FederatedTopic(
     /// The home accepts writes only while its region has a lease, so control can give the topic another home once that has ended. False until the home's cluster
     /// has confirmed the mode.
     /// </summary>
-    public bool IsLeased => Failover == FailoverMode.Auto && (Move is not { IsCancelled: true } || Bug == PlantedBug.ModeNotConfirmed);
+    public bool IsLeased => Failover == FailoverMode.Auto && Move is not { IsCancelled: true };
 
     /// <summary>The current move of the home; null if there is none.</summary>
     public TopicMove? Move { get; init; }

@@ -47,7 +47,7 @@ public static class ForkRules
 
     /// <summary>Whether the fork's region has to check that it still has the records.</summary>
     internal static bool IsChecked(FederatedTopic topic, TopicFork fork) =>
-        fork is { Ranges.Count: > 0, State: ForkState.Kept or ForkState.Reconciling } && !IsBeingCopied(topic, fork) && topic.Bug != PlantedBug.LostForkNotNoticed;
+        fork is { Ranges.Count: > 0, State: ForkState.Kept or ForkState.Reconciling } && !IsBeingCopied(topic, fork);
 
     /// <summary>
     /// What a fork lacks if its topic has these end offsets. Records can come back with the right disk. But a reconciliation that runs may have left them out already, so then

@@ -32,7 +32,7 @@ public sealed record HomeTask(RegionId? HomeRegion, long FencingEpoch, HomeStep 
 
         // The new home is set as a replica of itself: so neither producers nor the old home's mirror link can write until the ledger knows the new home's start offsets.
         { Phase: MovePhase.Promoting, IsFailover: true, FencedEnds.IsEmpty: true } when topic.Home == region =>
-            new(topic.Bug == PlantedBug.WrittenBeforeStart ? null : region, topic.FencingEpoch, HomeStep.Fenced, []),
+            new(region, topic.FencingEpoch, HomeStep.Fenced, []),
         { Phase: MovePhase.Promoting } when topic.Home == region => OfHome(topic),
 
         // After a failover, mirrors wait until the new home has reported its start offsets.

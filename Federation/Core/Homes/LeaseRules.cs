@@ -65,7 +65,7 @@ internal static class LeaseRules
     public static string? WhyNoFailover(FederationImage image, FederatedTopic topic, FederationCommand.FailOverTopic failover)
     {
         long? lease = topic.IsLeased ? image.Leases.GetValueOrDefault(image.PlacementOf(topic.Home, topic.Tenant.Name)) : null;
-        return failover.Lease == lease || (topic.Bug == PlantedBug.RenewalIgnored && failover.Lease < lease) ? null
+        return failover.Lease == lease ? null
             : failover.Lease is null ? $"control gives topic {topic.Name} another home by itself, once the lease of {topic.Home} has ended"
             : lease is null ? $"the failover of topic {topic.Name} is not automatic any more"
             : $"{topic.Home} has renewed its lease";

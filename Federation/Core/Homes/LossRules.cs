@@ -84,11 +84,6 @@ public static class LossRules
     /// <summary>The reports to remember when the topic gets another home.</summary>
     internal static ImmutableArray<LossFacts> BeforeMove(FederatedTopic topic)
     {
-        if (topic.Bug == PlantedBug.EarlierLossForgotten)
-        {
-            return [];
-        }
-
         // A fork is complete only when its region has removed the records. Those that it has lost since have a report of their own.
         var kept = With(topic.EarlierLosses, Current(topic).Select(static facts => facts with { Fork = facts is { HasReturned: true, Fork: { } fork } ? fork with { Missing = [] } : null }));
         return topic.Move is { IsRestore: true } restore ? With(kept, [new(new(topic.Home, null), topic.FencingEpoch, restore.FencedEnds) { HasReturned = true }]) : kept;
@@ -134,7 +129,7 @@ public static class LossRules
     private static IEnumerable<LossFacts> All(FederatedTopic topic) => topic.EarlierLosses.Concat(Unlisted(topic)).Concat(Current(topic)).Concat(OfLostForks(topic));
 
     private static IEnumerable<LossFacts> Awaited(FederationImage image, FederatedTopic topic, RegionId region) =>
-        topic.CutOf(region) is null || topic.Bug == PlantedBug.OldDiskClosesReport ? []
+        topic.CutOf(region) is null ? []
         : topic.EarlierLosses.Concat(Current(topic))
             .Where(facts => facts.Home.Region == region && !facts.HasReturned && facts.Home.AtRisk?.Incarnation == image.ClusterOf(region, topic.Tenant).Incarnation);
 

@@ -11,9 +11,6 @@ internal enum PlantedBug
     /// <summary>In a planned move, the new home takes over before it has the old home's last records.</summary>
     DrainNotAwaited,
 
-    /// <summary>After a failover, the new home accepts writes before the ledger knows the offsets at which it begins.</summary>
-    WrittenBeforeStart,
-
     /// <summary>After a failover, other regions keep the records that the new home lacks.</summary>
     NoCutAfterFailover,
 
@@ -29,26 +26,14 @@ internal enum PlantedBug
     /// <summary>Control gives up a region after two seconds without a renewal, while the region's brokers still have their lease.</summary>
     LeaseGivenUpTooEarly,
 
-    /// <summary>Control gives up a region although the region has renewed its lease since.</summary>
-    RenewalIgnored,
-
     /// <summary>The home of a topic with automatic failover accepts writes without a lease.</summary>
     HomeWithoutLease,
-
-    /// <summary>Control fails a topic over before the home has confirmed that it needs a lease.</summary>
-    ModeNotConfirmed,
 
     /// <summary>A returned region removes the records that the home lacks, and does not copy them to a fork.</summary>
     ForkNotCopied,
 
     /// <summary>The new home of a failover does not copy the records that other mirrors have.</summary>
     MirrorsNotGathered,
-
-    /// <summary>The forks that one failover leaves in two regions have the same name.</summary>
-    ForksShareName,
-
-    /// <summary>The next move ends the loss report, although the lost region has not returned.</summary>
-    EarlierLossForgotten,
 
     /// <summary>A broker that starts accepts writes before it is known that its disk is not older than the mirrors.</summary>
     WritesNotHeld,
@@ -65,30 +50,9 @@ internal enum PlantedBug
     /// <summary>A new mirror of a partition whose records were all deleted stays at offset 0.</summary>
     EmptyLogNotFollowed,
 
-    /// <summary>The return of a lost home ends its loss report, although its disk is older than the offsets at which the next home began.</summary>
-    OldDiskClosesReport,
-
-    /// <summary>The ledger says that a region keeps a fork that it has lost with its disk.</summary>
-    LostForkNotNoticed,
-
-    /// <summary>With rpo.max=0, a home that starts accepts writes although no mirror has answered.</summary>
-    RpoHomeNotCompared,
-
-    /// <summary>A committed offset is sent to other regions for whichever topic has the name now.</summary>
-    CommitsByName,
-
     /// <summary>No finding says that another topic has the name of a topic on its home's cluster.</summary>
     TakenNameNotReported,
 
     /// <summary>A removed mirror that an old disk brings back is not noticed.</summary>
     ReturnedMirrorIgnored,
-
-    /// <summary>The ledger forgets that a removed region still has a deleted topic.</summary>
-    LeftoverForgotten,
-
-    /// <summary>A region deletes a removed mirror without comparing it with the home's log.</summary>
-    RemovedMirrorNotCompared,
-
-    /// <summary>A region deletes a removed mirror while the home does not answer.</summary>
-    SilentHomeIgnored,
 }

@@ -118,7 +118,7 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
         topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == fencingEpoch)?.Topic
         ?? Named(
             topic,
-            $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + (topic.Bug == PlantedBug.ForksShareName ? "" : $"-{region}"));
+            $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + $"-{region}");
 
     /// <summary>Whether a topic's name looks like one that <see cref="NameOf"/> returns.</summary>
     public static bool IsNameOfFork(string name) => name.LastIndexOf(".fork-", StringComparison.Ordinal) is >= 0 and var at && name.AsSpan(at + ".fork-".Length) is [>= '0' and <= '9', ..];

@@ -203,11 +203,6 @@ public sealed class MirrorDeletions
         // If the home cannot tell, its log can still be compared.
         var home = new ReadReplicas(topic.Home, [id]) { MayFail = true };
         yield return home;
-        if (topic.Bug == PlantedBug.SilentHomeIgnored && home.Failure is not null)
-        {
-            yield break;
-        }
-
         if (home.Failure is not null || (home.Result is not null && !home.Result.Any(replica => replica.Source is null && replica.FencingEpoch == topic.FencingEpoch)))
         {
             yield return new Fail($"{topic.Home} {(home.Failure is null ? "does not have the topic as its home" : "does not answer")}, so this may be the only copy");
@@ -215,7 +210,7 @@ public sealed class MirrorDeletions
 
         var compare = new Compare(topic, new(_machine.Region, topic.FencingEpoch, [.. ends]), ends);
         yield return compare;
-        if (compare.Result.Beyond(ends) is [var lacked, ..] && topic.Bug != PlantedBug.RemovedMirrorNotCompared)
+        if (compare.Result.Beyond(ends) is [var lacked, ..])
         {
             // The home copies the records back, or they become a fork.
             yield return All.One(ReplicaChecks.NoteIfDiverged(topic, _machine.Region, ends));

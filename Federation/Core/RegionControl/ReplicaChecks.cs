@@ -58,7 +58,7 @@ public sealed class ReplicaChecks
         var mirrored = TopicsOf(image).Where(topic => topic is not { Mirrors.IsEmpty: true, FormerMirrors.IsEmpty: true } && topic.Bug != PlantedBug.WritesNotHeld
             && (topic.IsIn(machine.Region) || topic.FormerMirrorIn(machine.Region) is not null));
         _held = [.. mirrored.Select(static topic => topic.HomeId!.Value)];
-        _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs) && topic.Bug != PlantedBug.RpoHomeNotCompared).Select(static topic => topic.HomeId!.Value)];
+        _uncompared = [.. mirrored.Where(static topic => RpoRules.Applies(topic.Configs)).Select(static topic => topic.HomeId!.Value)];
         machine.Start(Release());
     }
 

@@ -37,8 +37,8 @@ internal static class LeftoverRules
         image with { Leftovers = image.Leftovers.AddRange(added.Where(left => !image.Leftovers.Contains(left))) };
 
     /// <summary>The region's replica of a deleted topic and its forks, also the one that it had begun to copy when it was lost.</summary>
-    private static IEnumerable<Leftover> Of(FederatedTopic topic, RegionId region) => topic.Bug == PlantedBug.LeftoverForgotten ? []
-        : topic.Ids.Select(id => new Leftover(region, topic.ClusterName, id))
+    private static IEnumerable<Leftover> Of(FederatedTopic topic, RegionId region) =>
+        topic.Ids.Select(id => new Leftover(region, topic.ClusterName, id))
             .Concat(ForkRules.DeletedWith(topic, region).Append(topic.FormerMirrorIn(region)?.Fork).OfType<TopicFork>().Select(fork => Of(topic, fork)));
 
     private static Leftover Of(FederatedTopic topic, TopicFork fork) => new(fork.Region, fork.ClusterNameOf(topic.Tenant), fork.IdOf(topic));

@@ -144,6 +144,7 @@ internal sealed class Faults(World world, Round round, Fed fed)
         var backup = ControlRecovery.Read(folder, machine.Name, Clock.System);
         await Task.Delay(ageMs);
         world.Story.Tell("the ledger is restored");
+        world.History.LedgerBeforeRestore = world.Ledger;
         machine.Kill();
         ControlRecovery.Begin(folder, machine.Name, address: null, backup, Clock.System);
         machine.Start();

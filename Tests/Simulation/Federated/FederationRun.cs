@@ -19,6 +19,8 @@ internal sealed class FederationRun(World world)
     private readonly Fed _fed = new(world);
     private readonly Applications _applications = new(world);
 
+    private Removals Removals => field ??= new(world, _fed);
+
     public static RunResult Simulate(RunOrder order)
     {
         using var finalizers = new FinalizerPause();
@@ -53,7 +55,7 @@ internal sealed class FederationRun(World world)
         world.Story.Tell($"{world.Plan}");
         await new SetUp(world, _fed).RunAsync();
         await _applications.CreateLocalTopicsAsync();
-        var audit = new Audit(world, new(world, _fed, _applications), _applications);
+        var audit = new Audit(world, new(world, _fed, _applications, Removals), _applications);
         await audit.BeginAsync();
         await _applications.ProveAsync();
         for (var number = 1; number <= Rounds; number++)
@@ -70,7 +72,7 @@ internal sealed class FederationRun(World world)
 
     private async Task DisturbAsync(Round round)
     {
-        var (faults, commands) = (new Faults(world, round, _fed), new Commands(world, round, _fed, _applications));
+        var (faults, commands) = (new Faults(world, round, _fed), new Commands(world, round, _fed, _applications, Removals));
 
         // A restored ledger would forget the forks and loss reports of further faults.
         var drawn = Enumerable.Range(0, world.Focus.IsSet ? MaxFaults : world.Random.Pick([0, 1, 1, 1, 2, 2, MaxFaults]))
@@ -80,6 +82,7 @@ internal sealed class FederationRun(World world)
         _applications.Start();
         await Task.Delay(CalmMs);
         await Task.WhenAll([.. drawn.Select(static fault => fault()), commands.RunSomeAsync()]);
+        await Removals.AddRegionAgainAsync(round);
         await commands.LimitLinksAsync("none");
         await Task.Delay(CalmMs);
         await _applications.StopAsync();

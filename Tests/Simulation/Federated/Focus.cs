@@ -11,16 +11,21 @@ internal sealed class Focus
     /// <summary>With this name, the links lag in each round.</summary>
     public const string SlowLinks = "SlowLinks";
 
+    private const string ThreeRegions = "ThreeRegions";
+
     private readonly string[] _names;
 
     /// <param name="names">Separated by spaces; null for no limit.</param>
     public Focus(string? names)
     {
         _names = names?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
-        Assert.Empty(_names.Except([SlowLinks, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
+        Assert.Empty(
+            _names.Except([SlowLinks, ThreeRegions, .. Enum.GetNames<Feature>(), .. Enum.GetNames<Fault>(), .. Enum.GetNames<Command>()]));
     }
 
     public bool IsSet => _names.Length > 0;
+
+    public bool NeedsThreeRegions => _names.Contains(ThreeRegions);
 
     public bool Allows(Enum choice) => !IsSet || _names.Contains($"{choice}");
 

@@ -28,10 +28,8 @@ internal sealed class Machine(World world, string name, string region, IPAddress
 
     public IPAddress Address => address;
 
-    /// <summary>Whether it has the region's control node, link and gateway.</summary>
-    public bool HasControl => name == region;
-
-    public bool HasGateway => HasControl || Cluster is null;
+    /// <summary>Its roles besides that of a broker.</summary>
+    public IReadOnlyList<string> Roles { get; init; } = [];
 
     /// <summary>The cluster of its broker; null if it has none.</summary>
     public ClusterPlan? Cluster { get; init; }

@@ -7,6 +7,7 @@ internal static class MachineConfig
 {
     public const string Token = "the-token-of-the-simulated-operator";
     public const int GatewayPort = 9092;
+    public const int HttpPort = 8080;
     public const int ApiPort = 8082;
     public const int LinkPort = 18080;
     public const int BrokerPort = 19092;
@@ -14,7 +15,6 @@ internal static class MachineConfig
     /// <summary>JSON is YAML.</summary>
     public static string Of(Machine machine, World world)
     {
-        string[] roles = machine.HasControl ? ["gateway", "link", "control"] : machine.HasGateway ? ["gateway"] : [];
         var file = new Dictionary<string, object>
         {
             ["region"] = machine.Region,
@@ -22,7 +22,7 @@ internal static class MachineConfig
             ["data"] = machine.Folder,
             ["bind"] = $"{machine.Address}",
             ["host"] = $"{machine.Address}",
-            ["roles"] = machine.Cluster is null ? roles : [.. roles, "broker"],
+            ["roles"] = machine.Cluster is null ? machine.Roles : [.. machine.Roles, "broker"],
             ["control-nodes"] = world.Plan.Regions.ToDictionary(static name => name, name => $"{world.ControlOf(name).Address}:18082"),
         };
         var brokers = world.BrokersOf(machine.Cluster?.Name ?? machine.Region);

@@ -57,6 +57,7 @@ internal sealed class PairCounts
         Feature other => Plan.CanCombine(feature, other),
         Command.MoveBundle or Command.AlterBundle => Plan.CanCombine(feature, Feature.Bundle),
         Command.MoveTenant or Command.CleanUpTenant => feature != Feature.Bundle,
+        Command.ChangeFailover => feature != Feature.ApacheKafka,
         _ => true,
     };
 }

@@ -21,6 +21,9 @@ internal enum Feature
     LongTransactions,
     SecondGateway,
     AppendTime,
+    Deletions,
+    Schemas,
+    SecondLink,
 }
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
@@ -63,6 +66,9 @@ internal sealed class Plan
     /// <summary>A topic without records, which joins and leaves the bundle.</summary>
     public const string SpareTopic = "spare";
 
+    /// <summary>The operator deletes its records, and the whole topic.</summary>
+    public const string DeletedTopic = "notes";
+
     /// <summary>A local topic in the region with two clusters, for the client that bypasses the gateways.</summary>
     public const string DirectTopic = "direct";
 
@@ -76,7 +82,7 @@ internal sealed class Plan
             }
         }
 
-        Regions = Has(Feature.AutoFailover) || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
+        Regions = Has(Feature.AutoFailover) || focus.NeedsThreeRegions || random.Chance(0.25) ? ["eu", "us", "ap"] : ["eu", "us"];
 
         // The only region with the ledger cannot be failed over.
         Home = random.Pick(Regions.Count == 2 ? [.. Regions, Regions[1], Regions[1]] : Regions);
@@ -148,6 +154,11 @@ internal sealed class Plan
         if (SharedRegion is { } shared)
         {
             Topics.Add(new(DirectTopic, shared) { IsLocal = true });
+        }
+
+        if (Has(Feature.Deletions))
+        {
+            Topics.Add(full with { Name = DeletedTopic, IsCompacted = false });
         }
 
         if (Has(Feature.Bundle))

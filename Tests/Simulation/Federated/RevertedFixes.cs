@@ -1,9 +1,12 @@
 using System.Collections.Immutable;
+using Broker.Core.Cleaning;
 using Broker.Core.Groups;
+using Broker.Core.Metadata;
 using Broker.Core.Transactions;
 using Broker.Node.Apis;
 using Broker.Node.Bundles;
 using Broker.Node.Partitions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Connections;
 using Federation.Core.Cuts;
 using Federation.Core.Groups;
@@ -13,6 +16,7 @@ using Federation.Core.Settings;
 using Federation.Core.TenantMoves;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
+using SchemaRegistry.Core.Subjects;
 using Tests.Simulation.Federated.Runtime;
 
 namespace Tests.Simulation.Federated;
@@ -69,6 +73,21 @@ internal static class RevertedFixes
 
     [Hook(typeof(CommitRecorder), nameof(CommitRecorder.RecordAsync), Bug = "CommitsNotLogged")]
     public static Task<ErrorCode> RecordNothing(object recorder, object markers, object isAbandoned) => Task.FromResult(ErrorCode.None);
+
+    [Hook(typeof(ProducerCounter), nameof(ProducerCounter.Next), Bug = "ProducerIdsFromZero")]
+    public static long IgnoreClock(long stored, long wallMs) => stored;
+
+    [Hook(typeof(RegistryCommand), "get_LastFailover", Bug = "SchemaIdsWithoutGap")]
+    public static long NoFailover(object command) => 0;
+
+    [Hook(typeof(MirrorCuts), "RaiseEpochAsync", Bug = "CutWithoutEpoch")]
+    public static Task<AppendOutcome?> KeepEpoch(object cuts, object partition, int epoch) => Task.FromResult<AppendOutcome?>(null);
+
+    [Hook(typeof(CleaningLimit), nameof(CleaningLimit.Of), Bug = "CompactsBeyondMirrors")]
+    public static long NoLimit(object topic, bool isFederated, object commonEnd) => long.MaxValue;
+
+    [Hook(typeof(KafkaSettings), nameof(KafkaSettings.AreOfForgottenMirror), Bug = "HomeKeepsMirrorSettings")]
+    public static bool AreOfHome(object topic, object present) => false;
 
     [Hook(typeof(FailoverReadiness), nameof(FailoverReadiness.WhyNot), Bug = "FailoverToEmptyMirror")]
     public static string? IsAlwaysReady(object readiness, object topic) => null;

@@ -48,11 +48,17 @@ internal sealed class Story : TextWriter, ILoggerProvider
 
     private sealed class ProcessLog(string category) : ILogger
     {
+        private readonly LogLevel _lowest = category.Split('.')[0] switch
+        {
+            "Yarp" => LogLevel.Error,
+            "Microsoft" => LogLevel.Warning,
+            _ => LogLevel.Information,
+        };
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel level) =>
-            level >= (category.StartsWith("Microsoft", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.Information);
+        public bool IsEnabled(LogLevel level) => level >= _lowest;
 
         public void Log<TState>(LogLevel level, EventId id, TState state, Exception? failure, Func<TState, Exception?, string> format)
         {

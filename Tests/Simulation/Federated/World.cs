@@ -11,8 +11,9 @@ namespace Tests.Simulation.Federated;
 /// <summary>The machines of one run, and what its clients, its operator and its checks share.</summary>
 internal sealed class World
 {
+    public const int MaxWaitMs = 180_000;
+
     private const int MaxSkewMs = 60_000;
-    private const int MaxWaitMs = 180_000;
 
     private FederationImage _ledger = FederationImage.Empty;
 
@@ -73,7 +74,7 @@ internal sealed class World
 
     public Machine ControlOf(string region) => Machines.Single(machine => machine.Name == region);
 
-    public List<Machine> GatewaysOf(string region) => Machines.FindAll(machine => machine.Region == region && machine.HasGateway);
+    public List<Machine> GatewaysOf(string region) => Machines.FindAll(one => one.Region == region && one.Roles.Contains("gateway"));
 
     public List<Machine> BrokersOf(string cluster) => Machines.FindAll(machine => machine.Cluster?.Name == cluster);
 
@@ -109,13 +110,20 @@ internal sealed class World
 
         if (Plan.Has(Feature.SecondGateway) && (region == Plan.Home || region == Plan.SharedRegion))
         {
-            Add($"{region}-gateway", cluster: null, id: 0);
+            Add($"{region}-gateway", cluster: null, id: 0, "gateway");
         }
 
-        void Add(string name, ClusterPlan? cluster, int id) => Machines.Add(
+        if (Plan.Has(Feature.SecondLink) && (region == Plan.Home || Random.Chance(0.5)))
+        {
+            Add($"{region}-link", cluster: null, id: 0, "link");
+        }
+
+        void Add(string name, ClusterPlan? cluster, int id, params string[] roles) => Machines.Add(
             new(this, name, region, new IPAddress([198, 18, number, (byte)(Machines.Count + 1)]))
             {
                 Cluster = cluster, BrokerId = id, SkewMs = skewMs,
+                Roles = name != region ? roles
+                    : ["gateway", "link", "control", .. Plan.Has(Feature.Schemas) ? ["registry", "http"] : (string[])[]],
             });
     }
 }

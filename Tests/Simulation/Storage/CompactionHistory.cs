@@ -77,19 +77,17 @@ internal sealed class CompactionHistory(Prng random)
 
     /// <summary>Checks that a replica has the latest value of each key, and no value of a deleted key.</summary>
     /// <param name="mayMissTombstones">Whether a replica has come back for which the cleaners have not waited.</param>
-    /// <param name="mayLoseReplacements">Whether a failover may have chosen a region with only a part of a compacted log. It lacks the values that lost records have replaced.</param>
-    public void CheckLatest(Partition log, string replica, bool mayMissTombstones, bool mayLoseReplacements = false)
+    public void CheckLatest(Partition log, string replica, bool mayMissTombstones)
     {
         var stored = ClusterChecks.ReadCommitted(log);
         var whole = Split(Restore(log, stored));
         var found = Latest(Split(stored));
-        var lost = mayLoseReplacements ? Latest(LostBatches(log, whole)) : [];
         foreach (var (key, wanted) in Latest(whole))
         {
             var has = found.TryGetValue(key, out var record) ? record : (Record?)null;
             Invariant.Require(
                 "K1",
-                has == wanted || (wanted.Value is null && (has?.Value is null || mayMissTombstones)) || (lost.TryGetValue(key, out var later) && later.Offset > wanted.Offset),
+                has == wanted || (wanted.Value is null && (has?.Value is null || mayMissTombstones)),
                 $"for key {key} of {log.Name}, {replica} has {has?.ToString() ?? "nothing"} instead of {wanted}");
         }
     }
@@ -127,10 +125,6 @@ internal sealed class CompactionHistory(Prng random)
 
         return latest;
     }
-
-    /// <summary>The batches that a cleaner has seen, and that are not among these.</summary>
-    private IEnumerable<byte[]> LostBatches(Partition log, List<byte[]> present) => _batches.Keys.Except(present.Select(batch => BatchId.Of(log, batch)))
-        .Where(id => (id.IsInternal, id.Partition) == (log.Topic.IsInternal, log.Index)).OrderBy(static id => id.Offset).Select(id => _batches[id].Bytes);
 
     private void Remember(Partition log)
     {

@@ -36,6 +36,14 @@ public sealed class GroupRulesTests
     }
 
     [Fact]
+    public void A_commit_for_a_deleted_topic_is_not_sent_for_its_successor()
+    {
+        var present = new GroupCommit("demo.g", "demo.orders", 0, 7, -1, "", _nowMs) { TopicId = Homes.OrdersLedger.OrdersId };
+        GroupCommit[] commits = [present with { TopicId = Guid.AllBitsSet }, present];
+        Assert.Equal([present], CommitRules.ForPresentTopics(commits, new Homes.OrdersLedger().Image));
+    }
+
+    [Fact]
     public void Commits_from_before_a_deletion_are_neither_sent_nor_imported_and_later_ones_are()
     {
         Execute(new FederationCommand.DeleteGroup("demo", "g"));

@@ -45,8 +45,10 @@ internal sealed class Audit(World world, Advice advice, Applications application
         await (applications.Member is { } member ? _replicas.OffsetsAsync(member) : Task.CompletedTask);
         await (world.Plan.Has(Feature.Groups) ? _replicas.IdleGroupAsync(world.Plan["orders"]) : Task.CompletedTask);
         await _settings.RequireUnchangedAsync();
+        await new DeletionChecks(world, round).RequireAsync();
+        await (applications.Schemas is { } schemas ? schemas.RequireAsync(round) : Task.CompletedTask);
         await (applications.Worker is { } worker ? QueueChecks.RequireAsync(world, round, worker, after) : Task.CompletedTask);
         world.History.CopiedAgain.Clear();
-        round.IsOver = true;
+        (world.History.LedgerBeforeRestore, round.IsOver) = (null, true);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Federation.Core.Homes;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
@@ -13,6 +14,9 @@ internal sealed class History
 
     public HashSet<string> RegionsThatLostDisks { get; } = [];
 
+    /// <summary>Whether a region may have begun a log again: it has lost a disk, or the operator has removed a mirror.</summary>
+    public bool HasCopiedLogs { get => field || RegionsThatLostDisks.Count > 0; set; }
+
     /// <summary>The regions whose replica the operator has had deleted and copied again in this round.</summary>
     public HashSet<string> CopiedAgain { get; } = [];
 
@@ -20,6 +24,12 @@ internal sealed class History
     public HashSet<(string Region, long Offset)> Cuts { get; } = [];
 
     public HashSet<long> ProducerIds { get; } = [];
+
+    /// <summary>What the operator remembers if the ledger was restored in this round; otherwise null.</summary>
+    public FederationImage? LedgerBeforeRestore { get; set; }
+
+    /// <summary>The groups that have committed only for a topic which was deleted afterwards.</summary>
+    public List<string> GroupsOfDeletedTopics { get; } = [];
 
     /// <summary>The records that the operator has taken from a folder that a finding named.</summary>
     public HashSet<int> Saved { get; } = [];
@@ -58,10 +68,16 @@ internal sealed partial class Write(int id, TopicPlan topic, int partition, int 
     /// <summary>Whether the last audit has found it in all regions; null if it is newer.</summary>
     public bool? WasAudited { get; set; }
 
+    /// <summary>The operator has asked to delete it, or its topic.</summary>
+    public bool MayBeDeleted { get; set; }
+
+    /// <summary>No region may have it after the round.</summary>
+    public bool MustBeDeleted { get; set; }
+
     public bool IsAcknowledged => AcknowledgedMs is not null && transaction is null or { Outcome: Outcome.Committed };
 
     /// <summary>Whether consumers have to get it.</summary>
-    public bool IsOwed => WasAudited ?? IsAcknowledged;
+    public bool IsOwed => !MayBeDeleted && (WasAudited ?? IsAcknowledged);
 
     public static IEnumerable<int> IdsIn(string text) =>
         Values().Matches(text).Select(static match => int.Parse(match.Groups[1].ValueSpan));

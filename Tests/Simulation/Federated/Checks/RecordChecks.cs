@@ -40,7 +40,7 @@ internal sealed class RecordChecks(World world, Round round)
     public void AfterDecisions(TopicLogs before, TopicLogs after)
     {
         var appended = _forked.Where(static write => write is { Transaction: null, Topic: { IsCompacted: false, Name: not "app-state" } });
-        foreach (var write in world.History.Writes.Where(before.Has).Concat(appended))
+        foreach (var write in world.History.Writes.Where(before.Has).Concat(appended).Where(static write => !write.MayBeDeleted))
         {
             write.Offset = before[write].LastOrDefault()?.Offset ?? write.Offset;
             Invariant.Require("N6", after.Has(write) || after.Replaces(write), $"after the advice, the topic lacks {write}");
@@ -58,10 +58,14 @@ internal sealed class RecordChecks(World world, Round round)
         }
     }
 
-    /// <summary>An old disk goes unnoticed if no other region has got what it lacks, and no report is about local topics.</summary>
+    /// <summary>
+    /// An old disk goes unnoticed if no other region has got what it lacks, and no report is about local topics. The removal of a lost
+    /// region closes the reports about it.
+    /// </summary>
     private void RequireReport(Write write) => Invariant.Require(
         "N2",
-        round.Has(Fault.OldDisks) || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
+        round.Has(Fault.OldDisks) || round.LosesDisksOf(round.RemovedRegion)
+            || world.Find(write.Topic) is not { } topic || LossRules.Open(topic).Any(),
         $"{write} is lost without an open report");
 
     private IEnumerable<int> ReplacedBy(Stored record)

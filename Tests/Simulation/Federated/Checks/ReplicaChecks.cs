@@ -74,10 +74,11 @@ internal sealed class ReplicaChecks(World world)
         missing.Select(record => $"{subject} lacks {record}")
             .Concat(further.Select(record => $"{subject} also has {record}")).FirstOrDefault();
 
-    /// <summary>Each region compacts at its own time.</summary>
+    /// <summary>Each region compacts at its own time, and a failover can undo a deletion.</summary>
     private List<Stored> Latest(List<Stored> log) =>
     [
-        .. log.GroupBy(one => (one.Partition, world.History.Writes[one.Id] is { Topic.IsCompacted: true } write ? write.Key : one.Offset))
+        .. log.Where(one => !world.History.Writes[one.Id].MayBeDeleted)
+            .GroupBy(one => (one.Partition, world.History.Writes[one.Id] is { Topic.IsCompacted: true } write ? write.Key : one.Offset))
             .Select(static same => same.Last()),
     ];
 }

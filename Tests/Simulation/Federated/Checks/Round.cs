@@ -26,6 +26,12 @@ internal sealed class Round(World world)
     /// <summary>Those that the product has accepted.</summary>
     public HashSet<Command> Commands { get; } = [];
 
+    /// <summary>The region that the operator has tried to remove; null for none.</summary>
+    public string? RemovedRegion { get; set; }
+
+    /// <summary>The offsets before which the operator has asked to delete records. A late request can also delete newer ones.</summary>
+    public long[] DeletedBefore { get; } = new long[TopicPlan.Partitions];
+
     public bool IsOver { get; set; }
 
     public bool LosesDisks => Faults.Exists(static fault => fault.Kind >= Fault.EmptyDisks);
@@ -36,7 +42,7 @@ internal sealed class Round(World world)
     /// <summary>Whether a replica may have records that its home lacks.</summary>
     public bool MayDiverge => _failovers.Count > 0 || LosesDisks || Has(Fault.OldLedger) || Has(Fault.WritesToMirror);
 
-    public bool LosesDisksOf(string region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
+    public bool LosesDisksOf(string? region) => Faults.Exists(fault => fault.Kind >= Fault.EmptyDisks && fault.Region == region);
 
     public bool IsCalm(string region) => !Faults.Exists(fault => fault.Region == region);
 
@@ -73,6 +79,12 @@ internal sealed class Round(World world)
             return true;
         }
 
+        // It was written to a deleted topic that an old disk has brought back.
+        if (LosesDisks && write.Topic.Name == Plan.DeletedTopic && world.History.Saved.Contains(write.Id))
+        {
+            return true;
+        }
+
         // It was written to a cluster that the tenant had left.
         if (write.IsDirect && world.History.Saved.Contains(write.Id))
         {
@@ -97,14 +109,24 @@ internal sealed class Round(World world)
     public async Task WatchFailoversAsync()
     {
         var topics = world.Plan.Topics.FindAll(static topic => !topic.IsLocal);
-        var known = topics.ToDictionary(static topic => topic, topic => world.Find(topic)!);
+        var known = topics.ToDictionary(static topic => topic, world.Find);
         while (!IsOver)
         {
             await Task.Delay(PollMs);
             var ledger = world.Ledger;
             foreach (var topic in topics)
             {
-                var (before, now) = (known[topic], known[topic] = ledger.Topics[topic.ClusterName]);
+                var (before, now) = (known[topic], known[topic] = ledger.Topics.GetValueOrDefault(topic.ClusterName));
+                if (topic.Name == Plan.DeletedTopic)
+                {
+                    NoteDeletions(topic, isDeleted: now is null && (before is null || world.History.LedgerBeforeRestore is null));
+                }
+
+                if (before is null || now is null || before.HomeId != now.HomeId)
+                {
+                    continue;
+                }
+
                 if (now.FencingEpoch > before.FencingEpoch && (now.Move is { IsFailover: true } || now.LastFailover > before.LastFailover))
                 {
                     AddFailover(topic, before, now);
@@ -123,11 +145,21 @@ internal sealed class Round(World world)
                     failover.RejoinedMs ??= World.NowMs;
                 }
 
-                if (before.Move is { IsFailover: true, From: var lost } && now.Move is null && now.CutOf(lost) is not null)
+                // The report has to outlast later moves. But a restored ledger makes none about a home on Apache Kafka.
+                if (before.Move is { } ended && now.Move is null && (ended.IsFailover || !Has(Fault.OldLedger))
+                    && _failovers.Exists(one => one.Topic == topic && now.CutOf(one.From) is not null))
                 {
                     FailoverChecks.RequireReport(world, topic, now, OnAnyBroker(world.ClusterIn(now.Home.Name)).Concat(_removed));
                 }
             }
+        }
+    }
+
+    private void NoteDeletions(TopicPlan topic, bool isDeleted)
+    {
+        foreach (var write in world.History.Writes.Where(write => write.Topic == topic))
+        {
+            write.MayBeDeleted |= isDeleted || write.Offset < DeletedBefore[write.Partition];
         }
     }
 

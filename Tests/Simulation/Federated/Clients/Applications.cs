@@ -41,6 +41,16 @@ internal sealed class Applications
             _all.Add(Worker = new QueueWorker(world, orders));
         }
 
+        if (plan.Has(Feature.Deletions))
+        {
+            _all.Add(new Producer(world, plan[Plan.DeletedTopic], world.Random.Pick(plan.Regions)));
+        }
+
+        if (plan.Has(Feature.Schemas))
+        {
+            _all.Add(Schemas = new SchemaWriter(world));
+        }
+
         if (plan.SharedRegion is { } shared)
         {
             _all.Add(new Administrator(world, shared));
@@ -52,6 +62,8 @@ internal sealed class Applications
     public GroupMember? Member { get; }
 
     public QueueWorker? Worker { get; }
+
+    public SchemaWriter? Schemas { get; }
 
     public IEnumerable<EpochReader> Readers => _all.OfType<EpochReader>();
 

@@ -48,7 +48,9 @@ internal sealed class EpochReader(World world, TopicPlan topic, string region) :
         }
         catch (RequestFailedException e) when (e.Error == ErrorCode.OffsetOutOfRange)
         {
-            // auto.offset.reset=earliest
+            // Only a log that is copied again may end below a position without a new leader epoch. Then: auto.offset.reset=earliest.
+            var isExplained = World.Plan.Has(Feature.ApacheKafka) || World.History.HasCopiedLogs;
+            Invariant.Require("N5", isExplained, $"in {Region}, the reader's position {_position} is out of range");
             Rewind();
         }
     }

@@ -103,7 +103,7 @@ internal sealed class GroupMember(World world, TopicPlan topic) : Application(wo
         }
         catch (RequestFailedException e) when (e.Error == ErrorCode.OffsetOutOfRange)
         {
-            return await client.StartOfAsync(topic.Name, partition: 0);
+            return await client.OffsetOfAsync(topic.Name, partition: 0, Reads.Earliest);
         }
     }
 }

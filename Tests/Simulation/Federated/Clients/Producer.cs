@@ -3,6 +3,8 @@ namespace Tests.Simulation.Federated.Clients;
 /// <summary>An idempotent producer. Its gateway forwards the records if the home is elsewhere.</summary>
 internal sealed class Producer(World world, TopicPlan topic, string region) : Application(world)
 {
+    private const int IdleFromMs = 7_000;
+
     private ProducerSession? _session;
 
     protected override string ChooseRegion(string? present) => AnyRegionOf(topic, present ?? region);
@@ -15,7 +17,9 @@ internal sealed class Producer(World world, TopicPlan topic, string region) : Ap
             Invariant.Require("N1", World.History.ProducerIds.Add(_session.Id), $"{client.Region} repeats the producer id {_session.Id}");
         }
 
-        await _session.WriteAsync(topic, World.Random.Next(TopicPlan.Partitions));
+        // When the operator deletes the records of an idle partition, its log stays empty.
+        var isIdle = topic.Name == Plan.DeletedTopic && World.NowMs > IdleFromMs;
+        await _session.WriteAsync(topic, isIdle ? 0 : World.Random.Next(TopicPlan.Partitions));
     }
 
     protected override void Restart() => _session = null;

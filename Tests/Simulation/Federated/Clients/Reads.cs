@@ -17,6 +17,9 @@ internal sealed record Fetched(List<Stored> Records, long Next, int? Epoch, long
 /// <summary>The requests with which clients and checks read.</summary>
 internal static class Reads
 {
+    public const long Latest = -1;
+    public const long Earliest = -2;
+
     private const int MaxBytes = 1 << 20;
 
     /// <param name="epoch">The leader epoch that the consumer knows.</param>
@@ -34,10 +37,10 @@ internal static class Reads
         return Parse(answer.Responses[0].Partitions[0], offset);
     }
 
-    public static async Task<long> StartOfAsync(this KafkaClient client, string topic, int partition)
+    public static async Task<long> OffsetOfAsync(this KafkaClient client, string topic, int partition, long timestamp)
     {
         var request = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic }] };
-        request.Topics[0].Partitions.Add(new() { PartitionIndex = partition, Timestamp = -2 });
+        request.Topics[0].Partitions.Add(new() { PartitionIndex = partition, Timestamp = timestamp });
         var answer = await client.CallAsync(request, 7, static (ListOffsetsResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
         return answer.Topics[0].Partitions[0].Offset;
     }
@@ -48,7 +51,7 @@ internal static class Reads
         var (records, endMs) = (new List<Stored>(), World.NowMs + 10_000);
         for (var partition = 0; partition < TopicPlan.Partitions; partition++)
         {
-            var last = new Fetched([], await client.StartOfAsync(topic, partition), null, long.MaxValue);
+            var last = new Fetched([], await client.OffsetOfAsync(topic, partition, Earliest), null, long.MaxValue);
             while (last.Next < last.HighWatermark || last.HighWatermark < 0)
             {
                 last = World.NowMs < endMs ? await client.FetchAsync(topic, partition, last.Next, isCommitted)

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Federation.Mirror.Source;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -38,8 +39,18 @@ internal static class NetworkHooks
         new(new StreamListener((IPEndPoint)bind));
 
     [Hook("System.Net.Http.HttpConnectionPool", "ConnectToTcpHostAsync", "System.Net.Http")]
-    public static ValueTask<Stream> ConnectHttp(object pool, string host, int port, object request, bool async, CancellationToken cancel) =>
-        TcpStream.ConnectAsync(host, port, cancel);
+    public static async ValueTask<Stream> ConnectHttp(
+        object pool, string host, int port, object request, bool async, CancellationToken cancel)
+    {
+        try
+        {
+            return await TcpStream.ConnectAsync(host, port, cancel);
+        }
+        catch (SocketException e)
+        {
+            throw new HttpRequestException(HttpRequestError.ConnectionError, $"{e.Message} ({host}:{port})", e);
+        }
+    }
 
     /// <summary>It knows its clients by their real sockets.</summary>
     [Hook(typeof(OwnConnections), nameof(OwnConnections.Admit))]

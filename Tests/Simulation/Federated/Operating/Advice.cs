@@ -1,6 +1,5 @@
 using Federation.Core.Homes;
 using Protocol.Contracts.Control;
-using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Operating;
@@ -9,7 +8,7 @@ namespace Tests.Simulation.Federated.Operating;
 /// An operator who takes the steps that `fed status` names, and no others. So a run fails if something is stuck without a finding, or if
 /// the advice does not work (N6).
 /// </summary>
-internal sealed class Advice(World world, Fed fed, Applications applications)
+internal sealed class Advice(World world, Fed fed, Applications applications, Removals removals)
 {
     /// <summary>These stay until the operator has decided about forks and loss reports.</summary>
     private static readonly string[] Decisions =
@@ -33,7 +32,7 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
             return "`fed status` fails";
         }
 
-        var findings = all.Where(one => !MayStay(one) && (decides || !Decisions.Contains(one.Code)))
+        var findings = all.Where(one => !MayStay(one) && (decides || !IsDecision(one)))
             .OrderBy(static one => one.Code != "fork-waiting").ToList();
         foreach (var finding in findings)
         {
@@ -44,9 +43,13 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
             }
         }
 
-        return findings.Count == 0 ? Unfinished(decides)
+        return findings.Count == 0 ? await removals.CreateTopicAgainAsync() ?? Unfinished(decides)
             : string.Join('\n', findings.Select(static one => $"{one.Code} in {one.Region}: {one.Evidence} {one.Remedy}"));
     }
+
+    /// <summary>A diverged mirror needs a decision only when its records have become a fork.</summary>
+    private static bool IsDecision(FindingResource finding) =>
+        Decisions.Contains(finding.Code) && !finding.Remedy.StartsWith("Wait a minute", StringComparison.Ordinal);
 
     /// <summary>The plan wants wrong clocks. And a bucket keeps what a lost disk had uploaded for seven days, with a finding.</summary>
     private bool MayStay(FindingResource finding) => finding is { Severity: "notice" } or { Code: "clock-skew" }
@@ -89,10 +92,17 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
             return SaveDivergedReplicas(finding);
         }
 
+        // The deleted topic is back on an old disk, or in a restored ledger.
+        if ($"{finding.Evidence} {finding.Remedy}".Contains("take the new one over with", StringComparison.Ordinal)
+            && finding.Subject.Name == $"demo.{Plan.DeletedTopic}")
+        {
+            return await removals.RepeatDeletionAsync(finding.Region!);
+        }
+
         // The source has come back with an old disk, which no waiting repairs.
         if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: the mirror has ", StringComparison.Ordinal))
         {
-            return await fed.RunAsync("tenant move demo --cancel", finding.Region!) == 0;
+            return await fed.RunAsync("tenant move demo --cancel --no-wait", finding.Region!) == 0;
         }
 
         if (finding.Evidence.Split(" with a Kafka client at a broker of ") is [_, var cluster])
@@ -100,14 +110,14 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
             // Unless the copies are needed, says the finding. The audit shows whether they were.
             SaveDirectWrites(cluster);
             var names = world.Plan.Topics.Select(static topic => topic.ClusterName).Append($"demo.{Administrator.Topic}");
-            return await DeleteAtBrokerAsync(cluster, [.. names, $"demo.{QueueWorker.DeadLetters}"]);
+            return await removals.DeleteAtBrokerAsync(cluster, [.. names, $"demo.{QueueWorker.DeadLetters}"]);
         }
 
         // Regions repair other diverged mirrors by themselves.
         if (finding.Evidence.Contains("whose end the home on Apache Kafka does not have", StringComparison.Ordinal))
         {
             world.History.CopiedAgain.Add(finding.Region!);
-            return await DeleteAtBrokerAsync(world.ClusterIn(finding.Region!).Name, [finding.Subject.Name]);
+            return await removals.DeleteAtBrokerAsync(world.ClusterIn(finding.Region!).Name, [finding.Subject.Name]);
         }
 
         if (finding.Code == "old-copy-in-use" && finding.Evidence.Contains("save these records", StringComparison.Ordinal))
@@ -136,16 +146,6 @@ internal sealed class Advice(World world, Fed fed, Applications applications)
         world.Story.Tell($"{finding.Code}: {finding.Evidence}");
         var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
-    }
-
-    private async Task<bool> DeleteAtBrokerAsync(string cluster, List<string> topics)
-    {
-        world.Story.Tell($"the operator deletes {string.Join(", ", topics)} on {cluster}");
-        var broker = world.BrokersOf(cluster)[0];
-        using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
-        var request = new DeleteTopicsRequest { TopicNames = topics, TimeoutMs = 5_000 };
-        var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
-        return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
     }
 
     private void SaveDirectWrites(string cluster) =>

@@ -1,4 +1,5 @@
 using Federation.Core.Bundles;
+using Federation.Core.Homes;
 using Tests.Simulation.Federated.Checks;
 using Tests.Simulation.Federated.Clients;
 
@@ -17,10 +18,14 @@ internal enum Command
     RemoveMirror,
     AddMirror,
     AddPartitions,
+    ChangeFailover,
+    RemoveRegion,
+    DeleteRecords,
+    DeleteTopic,
 }
 
 /// <summary>An operator who gives random commands during a round. The product may refuse each of them.</summary>
-internal sealed class Commands(World world, Round round, Fed fed, Applications applications)
+internal sealed class Commands(World world, Round round, Fed fed, Applications applications, Removals removals)
 {
     private readonly TopicPlan _orders = world.Plan["orders"];
 
@@ -37,6 +42,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
             var command = world.Random.Pick(weighted);
             var region = world.Random.Pick(world.Plan.Regions.Except(round.Troubled).DefaultIfEmpty(world.Plan.Home));
+            world.History.HasCopiedLogs |= command is Command.RemoveMirror or Command.RemoveRegion;
             if (await RunAsync(command, region) is 0 or Fed.NotYetEverywhere)
             {
                 round.Commands.Add(command);
@@ -63,6 +69,9 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
 
         // A topic whose only disk is lost has to be deleted, which would end the run.
         Command.RemoveMirror => world.RegionsOf(_orders).Count > 2 ? 2 : 0,
+        Command.RemoveRegion => world.RegionsOf(_orders).Count > 2 && round.RemovedRegion is null ? 3 : 0,
+        Command.ChangeFailover => world.Plan.Regions.Count > 2 && !world.Plan.Has(Feature.ApacheKafka) ? 2 : 0,
+        Command.DeleteRecords or Command.DeleteTopic => world.Plan.Has(Feature.Deletions) ? 3 : 0,
         Command.AddMirror => world.RegionsOf(_orders).Count < world.Plan.Regions.Count ? 6 : 0,
         _ => 1,
     };
@@ -87,6 +96,9 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTopic =>
             applications.MoveWithGroupAsync(() => fed.RunAsync(ArgumentsOf(command), region), round),
         Command.CancelMove => CancelAsync(region),
+        Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
+        Command.DeleteRecords => removals.DeleteRecordsAsync(round),
+        Command.DeleteTopic => removals.ReplaceTopicAsync(region),
         _ => fed.RunAsync(ArgumentsOf(command), region),
     };
 
@@ -102,6 +114,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
+        Command.ChangeFailover => $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
         _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
     };
 

@@ -15,7 +15,9 @@ internal sealed class Fed(World world)
         world.Story.Tell($"fed {arguments} (in {region})");
         string[] words = [.. arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries), "--url", $"{UrlOf(region)}"];
         Assert.Empty(CommandTree.ErrorsIn(words));
-        var code = await CommandTree.RunAsync(words, new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+        var command = CommandTree.RunAsync(words, new() { ProcessTerminationTimeout = null, EnableDefaultExceptionHandler = false });
+        Invariant.Require("N6", await Task.WhenAny(command, Task.Delay(World.MaxWaitMs)) == command, $"`fed {arguments}` does not end");
+        var code = await command;
         world.Story.Tell($"    exit code {code}");
         return code;
     }

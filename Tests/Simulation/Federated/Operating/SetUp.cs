@@ -5,6 +5,16 @@ internal sealed class SetUp(World world, Fed fed)
 {
     private readonly Plan _plan = world.Plan;
 
+    /// <summary>The arguments that create a topic with mirrors in all other regions.</summary>
+    public static string CreationOf(TopicPlan topic, Plan plan, string home) =>
+        $"topic create {topic} --partitions {TopicPlan.Partitions} {PlacementOf(plan, home)} "
+        + string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
+
+    /// <summary>The options for a home, and mirrors in all other regions.</summary>
+    public static string PlacementOf(Plan plan, string home) =>
+        $"--home {home} --mirror {string.Join(',', plan.Regions.Except([home]))} "
+        + $"--failover {(plan.Has(Feature.AutoFailover) ? "auto" : "manual")}";
+
     public async Task RunAsync()
     {
         world.Machines.ForEach(static machine => machine.Start());
@@ -15,12 +25,10 @@ internal sealed class SetUp(World world, Fed fed)
             await fed.UntilDoneAsync($"cluster add {cluster.Name} --region {cluster.Region} --bootstrap {brokers}");
         }
 
-        var regions = $"--home {_plan.Home} --mirror {string.Join(',', _plan.Regions.Except([_plan.Home]))} "
-            + $"--failover {(_plan.Has(Feature.AutoFailover) ? "auto" : "manual")}";
+        var regions = PlacementOf(_plan, _plan.Home);
         foreach (var topic in _plan.Topics.Where(static topic => !topic.IsLocal))
         {
-            var settings = string.Join(' ', SettingsOf(topic).Select(static setting => $"--config {setting}"));
-            await fed.UntilDoneAsync($"topic create {topic} --partitions {TopicPlan.Partitions} {regions} {settings}");
+            await fed.UntilDoneAsync(CreationOf(topic, _plan, _plan.Home));
         }
 
         if (_plan.Has(Feature.Bundle))

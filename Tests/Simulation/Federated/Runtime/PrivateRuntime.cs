@@ -26,6 +26,10 @@ internal static class PrivateRuntime
 
             // Makes compiling cheaper, which is most of a short life.
             ["DOTNET_EnableWriteXorExecute"] = "0",
+
+            // By default, frequent methods are optimized only after a second without a new method. These runs have few such seconds.
+            ["DOTNET_TC_CallCountingDelayMs"] = "0",
+            ["DOTNET_TC_CallCountThreshold"] = "0x100",
         },
     };
 

@@ -2,7 +2,7 @@ using Broker.Core.Append;
 using Kernel.Machines;
 using Protocol.Wire;
 
-namespace Tests.Simulation.Homes;
+namespace Tests.Simulation.Producers;
 
 /// <summary>
 /// An idempotent producer with up to five requests in flight, while its partition gets a new home that lacks the old home's last batches. The producer behaves like

@@ -1,4 +1,4 @@
-namespace Tests.Simulation.Homes;
+namespace Tests.Simulation.Producers;
 
 /// <summary>
 /// Idempotent producers continue after a failover that has lost some of their records: without a fatal error, and without storing a record twice or in another

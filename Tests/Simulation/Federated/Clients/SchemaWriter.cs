@@ -1,0 +1,89 @@
+using System.Net;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
+using Protocol.Wire;
+using Tests.Simulation.Federated.Checks;
+
+namespace Tests.Simulation.Federated.Clients;
+
+/// <summary>Registers new schemas in any region. No id names two of them (N1), and all registries end with the same ones (N5).</summary>
+internal sealed class SchemaWriter(World world) : Application(world)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    // Since the last audit. Each schema is a fixed type with another size.
+    private readonly List<(int Id, int Size)> _registered = [];
+    private readonly Dictionary<int, int> _audited = [];
+    private int _lastSize;
+    private long _lastFailover;
+
+    public async Task RequireAsync(Round round)
+    {
+        // An id can repeat if only a lost disk had it, and nothing shows that: see docs/decisions/0005-schema-log.md.
+        var mayRepeat = round.Has(Fault.OldDisks) || round.Has(Fault.OldDiskOfOne) || round.Has(Fault.OldLedger);
+        var twice = _registered.GroupBy(static one => one.Id).FirstOrDefault(same => _audited.ContainsKey(same.Key) || (same.Count() > 1 && !mayRepeat));
+        Invariant.Require("N1", twice is null, $"two schemas have the id {twice?.Key}");
+
+        var lastFailover = World.Ledger.Topics["demo._schemas"].LastFailover;
+        var mayLose = mayRepeat || round.LosesDisks || lastFailover != _lastFailover;
+        var earlier = _audited.Select(static one => (Id: one.Key, Size: one.Value)).TakeLast(3).ToList();
+        foreach (var same in _registered.Concat(earlier).GroupBy(static one => one.Id, static one => one.Size))
+        {
+            await World.EventuallyAsync("N5", async () =>
+            {
+                var sizes = await Task.WhenAll(World.Plan.Regions.Select(region => SizeOfAsync(region, same.Key)));
+                if (sizes.Distinct().ToList() is not [{ } size])
+                {
+                    return $"for the id {same.Key}, the registries have {string.Join(", ", sizes)}";
+                }
+
+                var isExcused = !_audited.ContainsKey(same.Key) && (size == 0 ? mayLose : mayRepeat);
+                Invariant.Require("N2", same.Contains(size) || isExcused, $"the id {same.Key} names schema {size}, not {same.First()}");
+                _ = size > 0 && _audited.TryAdd(same.Key, size);
+                return null;
+            });
+        }
+
+        _registered.Clear();
+        _lastFailover = lastFailover;
+    }
+
+    protected override string ChooseRegion(string? present) => World.Random.Pick(World.Plan.Regions);
+
+    protected override async Task StepAsync(KafkaClient client)
+    {
+        var size = ++_lastSize;
+        var schema = JsonContent.Create(new JsonObject { ["schema"] = $$"""{"type":"fixed","name":"F","size":{{size}}}""" });
+        var (status, answer) = await CallAsync(client.Region, $"subjects/s{size}/versions", schema);
+        Story.Detail($"schema {size} in {client.Region}: {answer?.ToJsonString()}");
+        _registered.Add(status == HttpStatusCode.OK ? ((int)answer!["id"]!, size) : throw new RequestFailedException(null, ErrorCode.NetworkException));
+        await Task.Delay(1_000);
+    }
+
+    protected override void Restart()
+    {
+    }
+
+    /// <summary>0 if the registry has no such id; null if it does not say.</summary>
+    private async Task<int?> SizeOfAsync(string region, int id) => await CallAsync(region, $"schemas/ids/{id}", body: null) switch
+    {
+        (HttpStatusCode.OK, { } answer) => (int)JsonNode.Parse((string)answer["schema"]!)!["size"]!,
+        (HttpStatusCode.NotFound, _) => 0,
+        _ => null,
+    };
+
+    private async Task<(HttpStatusCode? Status, JsonNode? Answer)> CallAsync(string region, string path, HttpContent? body)
+    {
+        using var http = new HttpClient { Timeout = Timeout };
+        var url = new Uri($"http://{World.ControlOf(region).Address}:{MachineConfig.HttpPort}/registry/{path}");
+        try
+        {
+            using var response = await (body is null ? http.GetAsync(url) : http.PostAsync(url, body));
+            return (response.StatusCode, JsonNode.Parse(await response.Content.ReadAsStringAsync()));
+        }
+        catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+        {
+            return (null, null);
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using Federation.Core.Bundles;
+using Protocol.Wire.Messages;
+using Tests.Simulation.Federated.Checks;
+using Tests.Simulation.Federated.Clients;
+
+namespace Tests.Simulation.Federated.Operating;
+
+/// <summary>The operator deletes records, a mirrored topic or a region, and brings the topic and the region back.</summary>
+internal sealed class Removals(World world, Fed fed)
+{
+    private int _deletions;
+
+    private TopicPlan Topic => world.Plan[Plan.DeletedTopic];
+
+    /// <summary>Gives the region's topics other homes first. It removes a region with a fault as lost.</summary>
+    /// <param name="asked">The region whose address the operator uses.</param>
+    public async Task<int> RemoveRegionAsync(Round round, string asked)
+    {
+        var others = world.Plan.Regions.Except([asked]).ToList();
+        var region = round.RemovedRegion = world.Random.Pick(others.Intersect(round.Troubled).DefaultIfEmpty(world.Random.Pick(others)));
+        var isLost = round.Troubled.Contains(region);
+        await fed.RunAsync(isLost ? $"failover --region {region} --accept-loss" : $"region drain {region} --accept-wait", asked);
+        return await fed.RunAsync($"region remove {region} --yes {(isLost ? "--accept-loss" : "")}", asked);
+    }
+
+    /// <summary>The region joins with the disks that it has, and gets all mirrors again.</summary>
+    public async Task AddRegionAgainAsync(Round round)
+    {
+        if (round.RemovedRegion is not { } region)
+        {
+            return;
+        }
+
+        var asked = world.Plan.Regions.First(other => other != region);
+        await World.EventuallyAsync("N6", async () =>
+        {
+            await fed.RunAsync($"region add {region}", asked);
+            return world.Ledger.Regions.ContainsKey(region) && world.ControlOf(region).IsStarted ? null : $"{region} does not join again";
+        });
+        await World.EventuallyAsync("N6", async () =>
+        {
+            var lacking = world.Ledger.Topics.Values.Where(topic => !topic.IsIn(new(region)) && !topic.IsSchemaLog).ToList();
+            foreach (var topic in lacking.DistinctBy(topic => world.Ledger.BundleOf(topic) is null ? topic.Name : null))
+            {
+                var subject = world.Ledger.BundleOf(topic) is null ? $"topic alter {topic.Name}" : "bundle alter app";
+                await fed.RunAsync($"{subject} --mirror {region}", asked);
+            }
+
+            return lacking.Count == 0 ? null : $"{region} gets no mirror of {lacking[0].Name}";
+        });
+    }
+
+    /// <summary>As retention does, mostly up to the end of a log.</summary>
+    public async Task<int> DeleteRecordsAsync(Round round)
+    {
+        using var client = new KafkaClient(world, world.HomeOf(Topic));
+        var partition = world.Random.Next(TopicPlan.Partitions);
+        try
+        {
+            var end = await client.OffsetOfAsync(Topic.Name, partition, Reads.Latest);
+            var offset = world.Random.Chance(0.7) ? end : world.Random.Next((int)end + 1);
+            var deleted = world.History.Writes.FindAll(one => one.Topic == Topic && one.Partition == partition && one.Offset < offset);
+            world.Story.Tell($"the operator deletes the records of {Topic}-{partition} before {offset} in {client.Region}");
+            round.DeletedBefore[partition] = Math.Max(round.DeletedBefore[partition], offset);
+            var request = new DeleteRecordsRequest { TimeoutMs = 5_000, Topics = [new() { Name = Topic.Name }] };
+            request.Topics[0].Partitions.Add(new() { PartitionIndex = partition, Offset = offset });
+            await client.CallAsync(request, 2, static (DeleteRecordsResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
+            deleted.ForEach(write => write.MustBeDeleted |= world.IsCalm && !write.MayBeDeleted);
+            return 0;
+        }
+        catch (RequestFailedException)
+        {
+            return 1;
+        }
+    }
+
+    /// <summary>Deletes the topic just after a group's commit, and tries to create another one with its name.</summary>
+    public async Task<int> ReplaceTopicAsync(string asked)
+    {
+        var (group, id) = ($"readers-{++_deletions}", world.Find(Topic)?.HomeId);
+        using var client = new KafkaClient(world, world.HomeOf(Topic));
+        var commit = new OffsetCommitRequest { GroupId = group, Topics = [new() { Name = Topic.Name, Partitions = [new()] }] };
+        var attempt = client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
+        await Task.WhenAny(attempt, Task.Delay(1_000));
+        var (hasCommitted, old) = (attempt.IsCompletedSuccessfully, world.History.Writes.FindAll(one => one.Topic == Topic && one.IsAcknowledged));
+        var code = await fed.RunAsync($"topic delete {Topic} --yes", asked);
+        if (code == 0)
+        {
+            old.ForEach(static write => write.MustBeDeleted = true);
+            world.History.GroupsOfDeletedTopics.AddRange(hasCommitted && id is not null ? [group] : []);
+            await fed.RunAsync(SetUp.CreationOf(Topic, world.Plan, world.Plan.Home), asked);
+        }
+
+        return code;
+    }
+
+    /// <summary>Takes the next step if the ledger lacks the topic. Returns null if it does not.</summary>
+    public async Task<string?> CreateTopicAgainAsync()
+    {
+        if (!world.Plan.Has(Feature.Deletions) || world.Find(Topic) is { HomeId: not null })
+        {
+            return null;
+        }
+
+        if (world.Find(Topic) is null && world.Ledger.Leaving.IsEmpty && !await AdoptAsync()
+            && await fed.RunAsync(SetUp.CreationOf(Topic, world.Plan, world.Plan.Home), world.Plan.Home) is not (0 or Fed.NotYetEverywhere))
+        {
+            // An old disk has brought the deleted topic back.
+            await Task.WhenAll(world.Plan.Regions.Select(FreeNameAsync));
+        }
+
+        return $"{Topic} cannot be created again";
+    }
+
+    /// <summary>The ledger and a region's cluster have different topics with this name, and the operator knows which was deleted.</summary>
+    public async Task<bool> RepeatDeletionAsync(string region)
+    {
+        var known = world.Find(Topic)?.HomeId;
+        return world.History.LedgerBeforeRestore?.Topics is not { } last || last.GetValueOrDefault(Topic.ClusterName)?.HomeId == known
+            ? await FreeNameAsync(region)
+            : await AdoptAsync() || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
+    }
+
+    public async Task<bool> DeleteAtBrokerAsync(string cluster, List<string> topics)
+    {
+        world.Story.Tell($"the operator deletes {string.Join(", ", topics)} on {cluster}");
+        var broker = world.BrokersOf(cluster)[0];
+        using var client = new KafkaClient(world, broker.Region) { Server = (broker, MachineConfig.BrokerPort) };
+        var request = new DeleteTopicsRequest { TopicNames = topics, TimeoutMs = 5_000 };
+        var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
+        return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
+    }
+
+    /// <summary>Saves the records of a topic that has the name in a region, and deletes it there.</summary>
+    private Task<bool> FreeNameAsync(string region)
+    {
+        var cluster = world.ClusterIn(region).Name;
+        var records = world.BrokersOf(cluster).SelectMany(Disks.RecordsOf);
+        world.History.Saved.UnionWith(records.Where(id => world.History.Writes[id].Topic == Topic));
+        return DeleteAtBrokerAsync(cluster, [Topic.ClusterName]);
+    }
+
+    /// <summary>Takes over a topic that was created after the backup of a restored ledger.</summary>
+    private async Task<bool> AdoptAsync() =>
+        world.History.LedgerBeforeRestore?.Topics.GetValueOrDefault(Topic.ClusterName) is { } last
+        && await fed.RunAsync($"topic create {Topic} {SetUp.PlacementOf(world.Plan, last.Home.Name)} --adopt", world.Plan.Home)
+            is 0 or Fed.NotYetEverywhere;
+}

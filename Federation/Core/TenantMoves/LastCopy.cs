@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -17,6 +19,11 @@ namespace Federation.Core.TenantMoves;
 internal sealed class LastCopy(
     RegionMachine machine, TenantId tenant, string cluster, ImmutableSortedDictionary<string, MovedTopic> entries, OldCopy? old = null)
 {
+    private const int TopicsAtOnce = 8;
+
+    /// <summary>How far to go back from the end of a log over offsets without a record, such as those of markers.</summary>
+    private const int MaxSteps = 8;
+
     /// <summary>Why the copies have to stay; null if they may be deleted. Valid once <see cref="Check"/> has ended.</summary>
     public string? WhyKept { get; private set; }
 
@@ -45,7 +52,12 @@ internal sealed class LastCopy(
         }
 
         all.RequireLeaders();
-        if (Lacked(all, needed, present) is { Count: > 0 } lacked)
+        var lacked = Lacked(all, needed, present);
+
+        // After an old disk, new records can have filled the offsets of the lost ones. Reading them is too costly for a mere watch.
+        var compared = needed.Where(copy => lacked.Count == 0 && old?.IsGivenUp != false && Later(copy) == 0 && Has(present, copy));
+        yield return new All(compared.ToList().Select(copy => CompareLastRecords(copy, own, lacked)), TopicsAtOnce);
+        if (lacked.Count > 0)
         {
             WhyKept = $"{cluster} has records of {MovePlan.NamedOn(machine.Image, cluster, lacked)} that {own}, the cluster of tenant "
                 + $"{tenant}, lacks. {HowToTakeOver(tenant, cluster)} continues with them. "
@@ -81,11 +93,43 @@ internal sealed class LastCopy(
             return false;
         }
 
-        // What clients have written to an old copy after the switch is reported separately. A mirror's home has its open transactions.
-        var entry = entries.GetValueOrDefault(copy.Name);
-        var later = old is not null && entry is { IsMirror: false } ? Math.Max(0, copy.EndSum - entry.EndSum) : 0;
-        var ends = copy.Logs.Select(log => entry is { IsMirror: true } ? log.Stable : log.End);
-        return ends.Select((end, i) => Math.Max(0, end - original.Logs.ElementAtOrDefault(i).End)).Sum() <= later;
+        return EndsOf(copy).Select((end, i) => Math.Max(0, end - original.Logs.ElementAtOrDefault(i).End)).Sum() <= Later(copy);
+    }
+
+    /// <summary>A mirror's home has its open transactions.</summary>
+    private IEnumerable<long> EndsOf(SampledTopic copy) =>
+        copy.Logs.Select(log => entries.GetValueOrDefault(copy.Name) is { IsMirror: true } ? log.Stable : log.End);
+
+    /// <summary>How many records clients have written to an old copy after the switch. They are reported separately.</summary>
+    private long Later(SampledTopic copy) =>
+        old is not null && entries.GetValueOrDefault(copy.Name) is { IsMirror: false } entry ? Math.Max(0, copy.EndSum - entry.EndSum) : 0;
+
+    /// <param name="lacked">Gets the topic's name if the tenant's cluster has another record at the end of one of its logs.</param>
+    private IEnumerable<RegionCall> CompareLastRecords(SampledTopic copy, string own, List<string> lacked)
+    {
+        var (there, here) = (new TopicLogs(machine, copy.Name), new TopicLogs(machine, copy.Name));
+        foreach (var (partition, end) in EndsOf(copy).Index())
+        {
+            bool? isEqual = null;
+            for (var offset = end - 1; isEqual is null && offset >= Math.Max(copy.Logs[partition].Start, end - MaxSteps); offset--)
+            {
+                byte[] copied = [], original = [];
+                yield return All.Calls(
+                [
+                    All.One(there.Read(partition, offset, read => copied = read.Records, maxBytes: 1)) with { Cluster = cluster },
+                    All.One(here.Read(partition, offset, read => original = read.Records, maxBytes: 1)) with { Cluster = own },
+                ]);
+
+                // Retention or compaction may have removed a record that only one log has.
+                isEqual = RecordComparison.At(offset, copied, original, isCompacted: true);
+            }
+
+            if (isEqual == false)
+            {
+                lacked.Add(copy.Name);
+                yield break;
+            }
+        }
     }
 
     /// <summary>The same topic on the tenant's cluster, and not a later one with its name.</summary>

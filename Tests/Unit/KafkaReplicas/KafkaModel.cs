@@ -45,7 +45,11 @@ internal sealed class KafkaModel : IKafkaSender<object>
     private object Answer(object request) => request switch
     {
         ApiVersionsRequest => new ApiVersionsResponse { ApiKeys = [new() { ApiKey = (short)ApiKey.WriteTxnMarkers, MinVersion = 1, MaxVersion = 1 }] },
-        MetadataRequest ask => new MetadataResponse { Brokers = [new() { Host = "kafka", Port = 9092 }], Topics = ask.Topics!.ConvertAll(topic => Describe(topic.Name!)) },
+        MetadataRequest ask => new MetadataResponse
+        {
+            Brokers = [new() { Host = "kafka", Port = 9092 }],
+            Topics = [.. (ask.Topics?.Select(static topic => topic.Name!) ?? Topics.Keys).Select(Describe)],
+        },
         CreateTopicsRequest create => new CreateTopicsResponse { Topics = [new() { ErrorCode = (short)Create(create) }] },
         CreatePartitionsRequest grow => new CreatePartitionsResponse { Results = [new() { ErrorCode = (short)Grow(grow.Topics[0].Name, grow.Topics[0].Count) }] },
         DeleteTopicsRequest delete => new DeleteTopicsResponse { Responses = [new() { ErrorCode = (short)Delete(delete.Topics[0].TopicId) }] },

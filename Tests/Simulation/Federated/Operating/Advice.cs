@@ -100,7 +100,8 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         }
 
         // The source has come back with an old disk, which no waiting repairs.
-        if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: the mirror has ", StringComparison.Ordinal))
+        if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: ", StringComparison.Ordinal)
+            && finding.Evidence.Contains("the mirror has ", StringComparison.OrdinalIgnoreCase))
         {
             return await fed.RunAsync("tenant move demo --cancel --no-wait", finding.Region!) == 0;
         }

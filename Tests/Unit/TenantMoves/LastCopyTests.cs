@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using Federation.Core.ApacheKafka;
+using Federation.Core.Homes;
+using Federation.Core.RegionControl;
+using Federation.Core.TenantMoves;
+using Kernel.Ids;
+using Tests.Unit.Homes;
+using Tests.Unit.KafkaReplicas;
+
+namespace Tests.Unit.TenantMoves;
+
+/// <summary>A move from eu to eu-2 is cancelled. The copy on eu-2 has the records 1, 2 and 3 of a local topic.</summary>
+public sealed class LastCopyTests
+{
+    private const string Topic = "demo.local";
+
+    [Theory]
+    [InlineData(false, 1, 2, 3, 4)]
+    [InlineData(true, 1, 2)]
+    [InlineData(true, 1, 7, 8, 9)]
+    public void A_copy_stays_if_the_source_has_lost_records_also_after_others_have_got_their_offsets(bool stays, params int[] inSource)
+    {
+        var (source, target, tenant) = (ClusterWith(inSource), ClusterWith([1, 2, 3]), new TenantId("demo"));
+        var entry = new MovedTopic(Topic, source.Topics[Topic].Id, source.Topics[Topic].Id, FencingEpoch: 1, IsMirror: false);
+        var driver = new MachineDriver(OrdersLedger.Eu);
+        var last = new LastCopy(driver.Machine, tenant, "eu-2", ImmutableSortedDictionary<string, MovedTopic>.Empty.Add(Topic, entry));
+        bool? isKept = null;
+        IEnumerable<RegionCall> Check()
+        {
+            var copies = new ClusterTopics(tenant, "eu-2", ClusterKind.ApacheKafka);
+            yield return copies.Read();
+            yield return RegionCall.All.One(last.Check(copies, copies.Topics.Values));
+            isKept = last.WhyKept is not null;
+        }
+
+        driver.Machine.Start(Check());
+        driver.Run(new(), seconds: 0, call => call switch
+        {
+            KafkaCall kafka => kafka.SendWith(call.Cluster == "eu-2" ? target : source),
+            _ => ClusterKind.ApacheKafka,
+        });
+        Assert.Equal(stays, isKept);
+    }
+
+    private static KafkaModel ClusterWith(int[] values)
+    {
+        var cluster = new KafkaModel();
+        var log = cluster.Create(Topic, partitions: 1).Logs[0];
+        Array.ForEach(values, value => log.Produce(ModelLog.BatchOf([(value, 1)], new())));
+        return cluster;
+    }
+}

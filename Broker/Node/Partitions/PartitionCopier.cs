@@ -1,6 +1,7 @@
 using System.Buffers;
 using Broker.Core.Metadata;
 using Broker.Core.Replication;
+using Broker.Core.Tiering;
 using Broker.Node.Storage;
 using Broker.Node.Tiering;
 using Microsoft.Extensions.Logging;
@@ -175,7 +176,7 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
                 newFrom = Math.Min(newFrom, walk.PositionBytes);
                 next = header.NextOffset;
             }
-            else if (place == BatchPlace.Stored && !HasSameBatch(log, walk.Current, settings))
+            else if (place == BatchPlace.Stored ? !HasSameBatch(log, walk.Current, settings) : HasUploadedOther(log, header))
             {
                 return AppendOutcome.Refused(ErrorCode.CorruptMessage, $"The mirror has other records at offset {header.BaseOffset}.");
             }
@@ -183,6 +184,12 @@ internal sealed class PartitionCopier(Partition partition) : PartitionPart(parti
 
         return null;
     }
+
+    /// <summary>The last batch of an idle tiered log is only in the object store. Its manifest has the checksum.</summary>
+    private static bool HasUploadedOther(SegmentedLog log, RecordBatchHeader batch) =>
+        log.History?.Manifest is { } manifest && manifest.Segments.ElementAtOrDefault(manifest.IndexOf(batch.LastOffset)) is { } segment
+        && segment.EndOffset == batch.NextOffset && (segment.LastBatchCrc, RemoteIndex.FingerprintOf(batch)) is ({ } own, { } other)
+        && own != other;
 
     /// <summary>Whether the log has exactly these bytes at the batch's offset, or if the two differ only because one of the logs is more compacted.</summary>
     private static bool HasSameBatch(SegmentedLog log, ReadOnlySpan<byte> batch, LogSettings settings)

@@ -18,12 +18,14 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
                 TopicId = topic.Id,
                 HomeRegion = topic.Mirror?.Region,
                 FencingEpoch = topic.FencingEpoch,
-                LogEndOffsets =
-                    [.. Enumerable.Range(0, topic.PartitionCount).Select(i => partitions.Find(topic.Id, i) is { IsLeader: true, HasLog: true } log ? log.LogEndOffset : -1)],
+                LogEndOffsets = [.. Enumerable.Range(0, topic.PartitionCount).Select(i => EndOf(partitions.Find(topic.Id, i)))],
+                HasContinued = Enumerable.Range(0, topic.PartitionCount).Any(i => partitions.Find(topic.Id, i)?.Home.HasContinued == true),
             }),
         ],
     };
 
     protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request) =>
         new(Describe(metadata.Image, partitions, request.Topics));
+
+    private static long EndOf(Partition? log) => log is { IsLeader: true, HasLog: true, History.IsEndUnknown: false } ? log.LogEndOffset : -1;
 }

@@ -18,6 +18,9 @@ internal sealed class PartitionHome(Partition partition) : PartitionPart(partiti
     /// </summary>
     public int ContinuedInEpoch { get; set; }
 
+    /// <summary>Whether that has happened since the topic's last failover.</summary>
+    public bool HasContinued => ContinuedInEpoch >= Math.Max(1, FailoverEpoch(Topic.Image));
+
     /// <summary>
     /// Whether a marker from this cluster is appended. A home that hands the topic over takes only those that end a transaction, so its log grows no more once none is open.
     /// Other mirrors take none, because their home has ended the transaction. The caller holds the lock.

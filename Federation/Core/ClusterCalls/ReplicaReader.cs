@@ -29,7 +29,10 @@ internal static class ReplicaReader
             var newest = views.MaxBy(static view => (view.FencingEpoch, view.HomeRegion is null))!;
             var ends = Enumerable.Range(0, views.Max(static view => view.LogEndOffsets.Count))
                 .Select(i => views.Max(view => i < view.LogEndOffsets.Count ? view.LogEndOffsets[i] : -1));
-            return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), [.. ends]);
+            return new ReplicaState(views.Key, newest.HomeRegion, Math.Max(1, newest.FencingEpoch), [.. ends])
+            {
+                HasContinued = views.Any(view => view.HasContinued && view.FencingEpoch == newest.FencingEpoch),
+            };
         }),
     ];
 }

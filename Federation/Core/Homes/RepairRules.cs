@@ -39,8 +39,20 @@ public static class RepairRules
         }
 
         return newer.Count == 0 && topic.Home == region && !topic.IsStartUnknown && topic.Bug != PlantedBug.OldHomeTrusted && WhyBehind(topic, own, mirrors) is { } cause
-            ? new FederationCommand.RestoreHome(tenant, topic.Name, id, topic.FencingEpoch, topic.IsHandingOver, cause) : null;
+            ? Restore(topic, cause) : null;
     }
+
+    /// <summary>
+    /// The further repair that a member of a bundle may need. Its bucket has brought back transactions that the commit log and the groups'
+    /// offsets have lost with the disk. Their input would be processed again, unless the bundle is cut.
+    /// </summary>
+    internal static FederationCommand? RepairOfMember(FederatedTopic topic, RegionId region, ReplicaState? own) =>
+        own is { HasContinued: true, Source: null } && own.FencingEpoch == topic.FencingEpoch && topic.Home == region && !topic.IsPromoting
+            ? Restore(topic, $"the disks of {region} had fewer records than its bucket") : null;
+
+    /// <summary>The command that lets a home fail over to itself, unless the topic changes first.</summary>
+    internal static FederationCommand.RestoreHome Restore(FederatedTopic topic, string cause) =>
+        new(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, topic.IsHandingOver, cause);
 
     /// <summary>Advice for a topic whose name another topic has on a cluster. It is safe in any case: the command is refused while a region has the ledger's topic.</summary>
     public static string HowToAdopt(FederatedTopic topic) =>

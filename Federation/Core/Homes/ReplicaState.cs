@@ -6,6 +6,9 @@ namespace Federation.Core.Homes;
 /// <param name="Ends">The log end offset of each partition, by number; -1 for a partition without a leader.</param>
 public sealed record ReplicaState(Guid TopicId, string? Source, long FencingEpoch, IReadOnlyList<long> Ends)
 {
+    /// <inheritdoc cref="Protocol.Wire.Messages.DescribeHomesResponse.TopicHome.HasContinued"/>
+    internal bool HasContinued { get; init; }
+
     /// <summary>Whether all end offsets are known.</summary>
     public bool IsComplete => Ends.All(static end => end >= 0);
 

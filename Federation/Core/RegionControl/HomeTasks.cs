@@ -218,7 +218,7 @@ public sealed class HomeTasks
         {
             // The new home may lag too. It would continue at these end offsets, and repeat the schema ids of records that other mirrors have.
             var cause = $"{region} had fewer records than when it became the home";
-            yield return new Execute(new FederationCommand.RestoreHome(topic.Tenant.Name, topic.Name, id, topic.FencingEpoch, IsHandingOver: true, cause));
+            yield return new Execute(RepairRules.Restore(topic, cause));
             yield return new Fail(cause);
         }
 

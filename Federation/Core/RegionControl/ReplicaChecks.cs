@@ -164,7 +164,8 @@ public sealed class ReplicaChecks
         {
             var id = topic.HomeId!.Value;
             var own = round.Replicas.GetValueOrDefault(id);
-            if (RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) is { } repair)
+            var ofMember = _machine.Image.BundleOf(topic) is null ? null : RepairRules.RepairOfMember(topic, region, own);
+            if ((RepairRules.RepairOf(topic, region, own, [.. mirrors[id]]) ?? ofMember) is { } repair)
             {
                 _due[id] = (topic.FencingEpoch, topic.IsHandingOver, repair);
             }
@@ -230,8 +231,7 @@ public sealed class ReplicaChecks
                 if (read.Result.Records is { Length: > 0 } records && GapMarkers.IsOfLink(new RecordBatchHeader(records).ProducerId))
                 {
                     var cause = $"{topic.Home} had fewer records than its mirror in {region}";
-                    _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, new FederationCommand.RestoreHome(
-                        topic.Tenant.Name, topic.Name, own.TopicId, topic.FencingEpoch, topic.IsHandingOver, cause));
+                    _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause));
                     yield break;
                 }
             }

@@ -31,8 +31,12 @@ public sealed partial class DescribeHomesResponse
         [Field("0+")]
         public long FencingEpoch { get; set; }
 
-        /// <summary>The log end offset of each partition, by number; -1 if this broker does not lead it, or cannot open its log.</summary>
+        /// <summary>The log end offset of each partition, by number; -1 if this broker does not lead it, or does not know its end.</summary>
         [Field("0+")]
         public List<long> LogEndOffsets { get; set; } = [];
+
+        /// <summary>Since the last failover, a log has continued after the object store's records, because its disk lacked them.</summary>
+        [Field("0+", Tag = 0, Tagged = "0+")]
+        public bool HasContinued { get; set; }
     }
 }

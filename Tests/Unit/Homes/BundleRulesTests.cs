@@ -35,6 +35,17 @@ public sealed class BundleRulesTests
     private IReadOnlyList<FederatedTopic> Members => Image.MembersOf(Billing);
 
     [Fact]
+    public void A_member_that_has_continued_after_its_bucket_lets_the_whole_bundle_fail_over_to_its_home()
+    {
+        var orders = Image.Topics["acme.orders"];
+        var own = new ReplicaState(orders.HomeId!.Value, Source: null, orders.FencingEpoch, [5]);
+        Assert.Null(RepairRules.RepairOfMember(orders, Eu, own));
+
+        _ledger.Do(RepairRules.RepairOfMember(orders, Eu, own with { HasContinued = true })!);
+        Assert.All(Members, static member => Assert.True(member is { IsStartUnknown: true, Home.Name: "eu" }));
+    }
+
+    [Fact]
     public void A_bundle_has_its_log_its_named_topics_and_the_names_with_its_prefix()
     {
         Create("other");

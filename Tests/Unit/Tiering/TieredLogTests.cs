@@ -48,6 +48,7 @@ public class TieredLogTests
         await node.Broker.RestartAsync(() => Directory.Delete(folder, recursive: true));
 
         await Wait.UntilAsync(() => node.Partition.IsWritable, "the partition accepts no writes");
+        Assert.True(node.Partition.Home.HasContinued);
 
         // A coordinator from an old disk would let the producer continue.
         var next = new RecordBatchBuilder { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 1, IsTransactional = true };
@@ -55,6 +56,21 @@ public class TieredLogTests
         Assert.Equal(ErrorCode.InvalidProducerEpoch, node.Partition.Append(next.Build(), 9, waiter: null, tag: 0, acksAll: true).Error);
         await Wait.UntilAsync(() => node.Partition.LastStableOffset == 3, "the transaction stays open");
         Assert.Equal(1, Assert.Single(node.Partition.FindAborted(2, 3)).FirstOffset);
+    }
+
+    [Fact]
+    public async Task A_mirror_compares_its_last_batch_with_its_homes_although_only_the_store_has_it()
+    {
+        await using var node = await TieredNode.StartAsync();
+        await node.ProduceAsync(2);
+        await node.UntilAllIsRemoteAsync();
+        await node.Broker.ExecuteAsync(new ClusterCommand.AlterHome(node.TopicId, "us", 2, []));
+        byte[] last = [];
+        await Wait.UntilAsync(async () => (last = (await node.FetchAsync(1, 200))[0].Records.Memory.ToArray()).Length > 0);
+
+        var other = Partitions.PartitionWorld.Batch(records: 1, baseOffset: 1);
+        Assert.Equal(ErrorCode.CorruptMessage, node.Partition.AppendMirrored(other, 2, sourceLogStartOffset: 0).Error);
+        Assert.Equal(ErrorCode.None, node.Partition.AppendMirrored(last, 2, sourceLogStartOffset: 0).Error);
     }
 
     [Fact]

@@ -79,8 +79,8 @@ internal sealed class Round(World world)
             return true;
         }
 
-        // It was written to a deleted topic that an old disk has brought back.
-        if (LosesDisks && write.Topic.Name == Plan.DeletedTopic && world.History.Saved.Contains(write.Id))
+        // It was written to a deleted topic that an old disk has brought back, or to one that a restored ledger does not know.
+        if ((LosesDisks || Has(Fault.OldLedger)) && write.Topic.Name == Plan.DeletedTopic && world.History.Saved.Contains(write.Id))
         {
             return true;
         }

@@ -44,7 +44,10 @@ internal static class TransactionChecks
         {
             var found = await world.AskAsync(world.HomeOf(input), "read offsets", client => client.CommittedAsync(group.Key, input));
             var kept = group.LastOrDefault(one => logs.Has(one.Writes[0]))?.Commit!.Value.Offset ?? -1;
-            Invariant.Require("B3", found == kept, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
+
+            // A truncation of the whole input lowers an offset to 0, also one that the commit log has forgotten. That skips nothing.
+            var isRight = found == kept || (found, kept) == (0, -1);
+            Invariant.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
         }
     }
 }

@@ -99,6 +99,12 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return await removals.RepeatDeletionAsync(finding.Region!);
         }
 
+        if (finding.Evidence.Contains($"Apache Kafka has another topic {Plan.DeletedTopic} ", StringComparison.Ordinal))
+        {
+            world.History.CopiedAgain.Add(finding.Region!);
+            return await removals.FreeNameAsync(finding.Region!);
+        }
+
         // The source has come back with an old disk, which no waiting repairs.
         if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains(" is not copied: ", StringComparison.Ordinal)
             && finding.Evidence.Contains("the mirror has ", StringComparison.OrdinalIgnoreCase))

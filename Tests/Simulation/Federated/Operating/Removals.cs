@@ -121,6 +121,15 @@ internal sealed class Removals(World world, Fed fed)
             : await AdoptAsync() || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
     }
 
+    /// <summary>Saves the records of a topic that has the name in a region, and deletes it there.</summary>
+    public Task<bool> FreeNameAsync(string region)
+    {
+        var cluster = world.ClusterIn(region).Name;
+        var records = world.BrokersOf(cluster).SelectMany(Disks.RecordsOf);
+        world.History.Saved.UnionWith(records.Where(id => world.History.Writes[id].Topic == Topic));
+        return DeleteAtBrokerAsync(cluster, [Topic.ClusterName]);
+    }
+
     public async Task<bool> DeleteAtBrokerAsync(string cluster, List<string> topics)
     {
         world.Story.Tell($"the operator deletes {string.Join(", ", topics)} on {cluster}");
@@ -129,15 +138,6 @@ internal sealed class Removals(World world, Fed fed)
         var request = new DeleteTopicsRequest { TopicNames = topics, TimeoutMs = 5_000 };
         var answer = await client.CallAsync<DeleteTopicsRequest, DeleteTopicsResponse>(request, 5, static _ => 0);
         return answer.Responses.Exists(static topic => topic.ErrorCode == 0);
-    }
-
-    /// <summary>Saves the records of a topic that has the name in a region, and deletes it there.</summary>
-    private Task<bool> FreeNameAsync(string region)
-    {
-        var cluster = world.ClusterIn(region).Name;
-        var records = world.BrokersOf(cluster).SelectMany(Disks.RecordsOf);
-        world.History.Saved.UnionWith(records.Where(id => world.History.Writes[id].Topic == Topic));
-        return DeleteAtBrokerAsync(cluster, [Topic.ClusterName]);
     }
 
     /// <summary>Takes over a topic that was created after the backup of a restored ledger.</summary>

@@ -27,5 +27,6 @@ internal sealed class DescribeHomesApi(MetadataStore metadata, PartitionTable pa
     protected override ValueTask<DescribeHomesResponse?> HandleAsync(RequestContext context, DescribeHomesRequest request) =>
         new(Describe(metadata.Image, partitions, request.Topics));
 
-    private static long EndOf(Partition? log) => log is { IsLeader: true, HasLog: true, History.IsEndUnknown: false } ? log.LogEndOffset : -1;
+    private static long EndOf(Partition? log) =>
+        log is { IsLeader: true, HasLog: true, History.IsEndUnknown: false } ? log.LogEndOffset : -1;
 }

@@ -15,10 +15,10 @@ internal sealed class TokenVerifier(TokenOptions options, ITokenKeys keys, Clock
     /// <inheritdoc cref="ITokenKeys.Problem"/>
     public string? Problem => keys.Problem;
 
-    /// <summary>A verifier with the keys that the options name. Throws <see cref="GatewayStartException"/> if a file cannot be used.</summary>
+    /// <summary>A verifier with the options' keys. Throws <see cref="GatewayStartException"/> if a file cannot be used.</summary>
     public static TokenVerifier Open(TokenOptions options, Clock clock, ILogger log) => new(
         options,
-        options.KeysUrl is { } url ? new FetchedTokenKeys(url, clock, log, AuthoritiesOf(options)) : new FileTokenKeys(options.KeysFile, log),
+        options.KeysUrl is { } url ? new FetchedTokenKeys(url, clock, log, TrustOf(options)) : new FileTokenKeys(options.KeysFile, log),
         clock);
 
     /// <summary>Verifies a token. If no known key has signed it, the provider may have a new one: then this waits a few seconds for its present keys.</summary>
@@ -36,7 +36,7 @@ internal sealed class TokenVerifier(TokenOptions options, ITokenKeys keys, Clock
 
     public ValueTask DisposeAsync() => keys is IAsyncDisposable disposable ? disposable.DisposeAsync() : default;
 
-    private static TrustedAuthorities? AuthoritiesOf(TokenOptions options)
+    private static TrustedAuthorities? TrustOf(TokenOptions options)
     {
         try
         {

@@ -124,7 +124,7 @@ internal sealed class GatewayPart : IRegionPart
     [
         .. _gateway.Clusters.Where(static one => one.Trouble is not null).SelectMany(one => ClusterFindings.On(
             _gateway.Options.Directory!.Image, _gateway.Options.Region, one.Cluster, [FindingKind.GatewayWithoutCluster.About(FindingSubject.OwnRegion, one.Trouble!)])),
-        .. _gateway.TokenProblem is { } problem ? [FindingKind.TokenKeysUnreadable.About(FindingSubject.OwnRegion, problem)] : (Finding[])[],
+        .. _gateway.TokenProblem is { } why ? [FindingKind.TokenKeysUnreadable.About(FindingSubject.OwnRegion, why)] : (Finding[])[],
     ];
 
     /// <inheritdoc cref="GatewayNode.Clients"/>

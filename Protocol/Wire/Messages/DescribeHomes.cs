@@ -31,7 +31,7 @@ public sealed partial class DescribeHomesResponse
         [Field("0+")]
         public long FencingEpoch { get; set; }
 
-        /// <summary>The log end offset of each partition, by number; -1 if this broker does not lead it, or does not know its end.</summary>
+        /// <summary>The log end offset of each partition, by number; -1 if this broker does not lead it, or does not know it.</summary>
         [Field("0+")]
         public List<long> LogEndOffsets { get; set; } = [];
 

@@ -52,7 +52,7 @@ public sealed class FetchedTokenKeysTests : IDisposable
 
         await using var refusing = TokenVerifier.Open(options, Clock.System, new LogLines());
         await Wait.UntilAsync(() => refusing.Problem is not null);
-        Assert.Contains("clients cannot sign in with tokens: The remote certificate is invalid", refusing.Problem, StringComparison.Ordinal);
+        Assert.Contains("cannot sign in with tokens: The remote certificate is invalid", refusing.Problem, StringComparison.Ordinal);
 
         options = options with { Authority = certificates.Write(root).Certificate };
         await using var trusting = TokenVerifier.Open(options, Clock.System, new LogLines());

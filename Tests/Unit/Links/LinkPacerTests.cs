@@ -11,7 +11,8 @@ public sealed class LinkPacerTests
     private const int BatchBytes = 1_000;
     private const int TicksPerSecond = 100;
 
-    private readonly LinkPacer[] _pacers = [.. LinkBandwidth.Divide(Limit, [NoDemand, NoDemand]).Select(static rate => new LinkPacer(rate, default))];
+    private readonly LinkPacer[] _pacers =
+        [.. LinkBandwidth.Divide(Limit, [NoDemand, NoDemand]).Select(static rate => new LinkPacer(rate, default))];
     private readonly Dictionary<SourcePartition, int> _backlog = [];
     private Instant _now;
 

@@ -2,7 +2,7 @@ using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Checks;
 
-/// <summary>What the operator has deleted is gone in all regions: records, the offsets for a deleted topic, and removed mirrors (N6).</summary>
+/// <summary>What the operator has deleted is gone everywhere: records, a deleted topic's offsets, and removed mirrors (N6).</summary>
 internal sealed class DeletionChecks(World world, Round round)
 {
     public async Task RequireAsync()

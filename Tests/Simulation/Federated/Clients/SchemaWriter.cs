@@ -21,7 +21,8 @@ internal sealed class SchemaWriter(World world) : Application(world)
     {
         // An id can repeat if only a lost disk had it, and nothing shows that: see docs/decisions/0005-schema-log.md.
         var mayRepeat = round.Has(Fault.OldDisks) || round.Has(Fault.OldDiskOfOne) || round.Has(Fault.OldLedger);
-        var twice = _registered.GroupBy(static one => one.Id).FirstOrDefault(same => _audited.ContainsKey(same.Key) || (same.Count() > 1 && !mayRepeat));
+        var twice = _registered.GroupBy(static one => one.Id)
+            .FirstOrDefault(same => _audited.ContainsKey(same.Key) || (same.Count() > 1 && !mayRepeat));
         Invariant.Require("N1", twice is null, $"two schemas have the id {twice?.Key}");
 
         var lastFailover = World.Ledger.Topics["demo._schemas"].LastFailover;
@@ -56,7 +57,8 @@ internal sealed class SchemaWriter(World world) : Application(world)
         var schema = JsonContent.Create(new JsonObject { ["schema"] = $$"""{"type":"fixed","name":"F","size":{{size}}}""" });
         var (status, answer) = await CallAsync(client.Region, $"subjects/s{size}/versions", schema);
         Story.Detail($"schema {size} in {client.Region}: {answer?.ToJsonString()}");
-        _registered.Add(status == HttpStatusCode.OK ? ((int)answer!["id"]!, size) : throw new RequestFailedException(null, ErrorCode.NetworkException));
+        var id = status == HttpStatusCode.OK ? (int)answer!["id"]! : throw new RequestFailedException(null, ErrorCode.NetworkException);
+        _registered.Add((id, size));
         await Task.Delay(1_000);
     }
 

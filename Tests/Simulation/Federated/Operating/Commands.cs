@@ -114,7 +114,8 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
-        Command.ChangeFailover => $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
+        Command.ChangeFailover =>
+            $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
         _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
     };
 

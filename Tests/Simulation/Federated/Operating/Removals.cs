@@ -34,8 +34,9 @@ internal sealed class Removals(World world, Fed fed)
         var asked = world.Plan.Regions.First(other => other != region);
         await World.EventuallyAsync("N6", async () =>
         {
-            await fed.RunAsync($"region add {region}", asked);
-            return world.Ledger.Regions.ContainsKey(region) && world.ControlOf(region).IsStarted ? null : $"{region} does not join again";
+            var isAllowed = await fed.RunAsync($"region add {region}", asked) is 0 or Fed.NotYetEverywhere;
+            var hasJoined = isAllowed && world.Ledger.Regions.ContainsKey(region) && world.ControlOf(region).IsStarted;
+            return hasJoined ? null : $"{region} does not join again";
         });
         await World.EventuallyAsync("N6", async () =>
         {
@@ -82,7 +83,8 @@ internal sealed class Removals(World world, Fed fed)
         var commit = new OffsetCommitRequest { GroupId = group, Topics = [new() { Name = Topic.Name, Partitions = [new()] }] };
         var attempt = client.CallAsync(commit, 9, static (OffsetCommitResponse answer) => answer.Topics[0].Partitions[0].ErrorCode);
         await Task.WhenAny(attempt, Task.Delay(1_000));
-        var (hasCommitted, old) = (attempt.IsCompletedSuccessfully, world.History.Writes.FindAll(one => one.Topic == Topic && one.IsAcknowledged));
+        var hasCommitted = attempt.IsCompletedSuccessfully;
+        var old = world.History.Writes.FindAll(one => one.Topic == Topic && one.IsAcknowledged);
         var code = await fed.RunAsync($"topic delete {Topic} --yes", asked);
         if (code == 0)
         {
@@ -118,7 +120,8 @@ internal sealed class Removals(World world, Fed fed)
         var known = world.Find(Topic)?.HomeId;
         return world.History.LedgerBeforeRestore?.Topics is not { } last || last.GetValueOrDefault(Topic.ClusterName)?.HomeId == known
             ? await FreeNameAsync(region)
-            : await AdoptAsync() || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
+            : await AdoptAsync()
+                || (!last.ContainsKey(Topic.ClusterName) && await fed.RunAsync($"topic delete {Topic} --yes", region) == 0);
     }
 
     /// <summary>Saves the records of a topic that has the name in a region, and deletes it there.</summary>

@@ -125,6 +125,10 @@ public sealed record FindingKind(string Code, Severity Severity, string Remedy)
     public static readonly FindingKind LossOpen = new(
         "loss-open", Severity.Warning, "Start the lost region with its disks. If the records cannot come back, accept that with `fed moves close`.");
     public static readonly FindingKind ForkWaiting = new("fork-waiting", Severity.Warning, "Append the records to the topic with `fed moves reconcile`.");
+    public static readonly FindingKind ForkForgotten = new(
+        "fork-forgotten",
+        Severity.Warning,
+        "Read the fork with a consumer in its region, and write the records that its topic lacks again. Then delete it with a client.");
     public static readonly FindingKind ForkStuck = new(
         "fork-stuck", Severity.Warning, "Start the region that keeps the fork and the topic's home, with all their brokers. The work then continues by itself.");
 

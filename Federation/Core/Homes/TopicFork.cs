@@ -116,12 +116,14 @@ public sealed record TopicFork(RegionId Region, long FencingEpoch, string Topic,
     /// </summary>
     public static string NameOf(FederatedTopic topic, RegionId region, long fencingEpoch) =>
         topic.Forks.FirstOrDefault(fork => fork.Region == region && fork.FencingEpoch == fencingEpoch)?.Topic
-        ?? Named(
-            topic,
-            $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}-" + $"{topic.HomeId.GetValueOrDefault():N}"[..8] + $"-{region}");
+        ?? Named(topic, $".fork-{Math.Max(fencingEpoch, topic.ReservedEpoch)}{EndOfName(topic, region)}");
 
     /// <summary>Whether a topic's name looks like one that <see cref="NameOf"/> returns.</summary>
     public static bool IsNameOfFork(string name) => name.LastIndexOf(".fork-", StringComparison.Ordinal) is >= 0 and var at && name.AsSpan(at + ".fork-".Length) is [>= '0' and <= '9', ..];
+
+    /// <summary>What the names of a topic's forks in a region have after the fencing epoch.</summary>
+    internal static string EndOfName(FederatedTopic topic, RegionId region) =>
+        $"-{topic.HomeId.GetValueOrDefault().ToString("N")[..8]}-{region}";
 
     /// <summary>The name that older versions gave to a fork. Their records in the ledger do not contain it.</summary>
     internal static string OldNameOf(FederatedTopic topic, long fencingEpoch) => Named(topic, $".fork-{fencingEpoch}");

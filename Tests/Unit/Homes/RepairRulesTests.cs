@@ -144,6 +144,19 @@ public sealed class RepairRulesTests
     }
 
     [Fact]
+    public void A_fork_that_a_restored_ledger_has_forgotten_is_a_finding()
+    {
+        var ledger = new OrdersLedger();
+        var restored = RepairRules.AfterRestore(ledger.Image);
+        ledger.FailOver(Us, [5, 7]);
+        string[] present = ["demo.orders", $"demo.{ledger.Return(Eu, new(0, 5, 9))}"];
+        Assert.Equal(present[1], Assert.Single(Federation.Core.Health.ForgottenForks.Of(Eu, restored, present, restored)).Subject.Name);
+
+        restored = RepairRules.AfterRestore(ledger.Image);
+        Assert.Empty(Federation.Core.Health.ForgottenForks.Of(Eu, restored, present, restored));
+    }
+
+    [Fact]
     public void A_restored_ledger_does_not_repeat_the_name_of_a_fork_that_it_has_forgotten()
     {
         var ledger = new OrdersLedger();

@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Protocol.Contracts.Control;
+using Protocol.Wire.Messages;
 using Tests.Simulation.Federated.Clients;
 
 namespace Tests.Simulation.Federated.Operating;
@@ -87,6 +88,11 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return false;
         }
 
+        if (finding.Code == "fork-forgotten")
+        {
+            return await SaveForkAsync(finding.Region!, finding.Subject.Name["demo.".Length..]);
+        }
+
         if (finding.Code == "replica-diverged")
         {
             return SaveDivergedReplicas(finding);
@@ -153,6 +159,19 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
         world.Story.Tell($"{finding.Code}: {finding.Evidence}");
         var confirmation = command.Contains(" discard ", StringComparison.Ordinal) ? " --yes" : "";
         return await fed.RunAsync(command["fed ".Length..] + confirmation, world.Plan.Home) == 0;
+    }
+
+    private async Task<bool> SaveForkAsync(string region, string name)
+    {
+        world.Story.Tell($"the operator saves and deletes {name}");
+        var isOfClients = world.Plan.Topics.Exists(topic => name.StartsWith($"{topic}.", StringComparison.Ordinal));
+        var records = isOfClients ? await world.ReadAsync(region, name, isCommitted: false) : [];
+        world.History.Saved.UnionWith(records.Select(static record => record.Id));
+        await world.AskAsync(region, $"delete {name}", client => client.CallAsync(
+            new DeleteTopicsRequest { TopicNames = [name], TimeoutMs = 5_000 },
+            5,
+            static (DeleteTopicsResponse answer) => answer.Responses[0].ErrorCode));
+        return true;
     }
 
     private void SaveDirectWrites(string cluster) =>

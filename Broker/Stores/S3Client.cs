@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Security;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -189,8 +188,7 @@ internal sealed class S3Client : IDisposable
             };
             if (location.Authority is { } file)
             {
-                var trusted = TrustedAuthorities.Read(file);
-                handler.SslOptions = new SslClientAuthenticationOptions { CertificateChainPolicy = trusted.CreatePolicy(), RemoteCertificateValidationCallback = trusted.CheckServer };
+                TrustedAuthorities.Read(file).ApplyTo(handler.SslOptions);
             }
 
             return handler;

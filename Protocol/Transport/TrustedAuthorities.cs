@@ -34,6 +34,10 @@ public sealed class TrustedAuthorities(X509Certificate2Collection? certificates,
         return policy;
     }
 
+    /// <summary>Lets a client accept only servers whose certificates these authorities have signed.</summary>
+    public void ApplyTo(SslClientAuthenticationOptions options) =>
+        (options.CertificateChainPolicy, options.RemoteCertificateValidationCallback) = (CreatePolicy(), CheckServer);
+
     /// <summary>A client's validation callback for a handshake with <see cref="CreatePolicy"/>.</summary>
     public bool CheckServer(object sender, X509Certificate? server, X509Chain? sent, SslPolicyErrors errors) =>
         server is not null && errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)

@@ -94,8 +94,7 @@ internal sealed class TenantSession : IAsyncDisposable
         {
             var certificates = new X509Certificate2Collection();
             certificates.ImportFromPem(ca);
-            var authorities = new TrustedAuthorities(certificates, "the listener's `authority`");
-            (options.CertificateChainPolicy, options.RemoteCertificateValidationCallback) = (authorities.CreatePolicy(), authorities.CheckServer);
+            new TrustedAuthorities(certificates, "the listener's `authority`").ApplyTo(options);
         }
 
         try

@@ -4,7 +4,6 @@ using Federation.Control.Ledger;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
-using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
@@ -121,20 +120,13 @@ public sealed partial class HomeSettings : IAsyncDisposable
         return took;
     }
 
-    /// <summary>Gives the home the ledger's settings, unless the ledger has meanwhile learned of another home.</summary>
     private async Task PromoteAsync(FederatedTopic topic, CancellationToken cancel)
     {
         var client = _cluster.Open();
         await using (client.ConfigureAwait(false))
         {
-            await client.RunAsync<bool>((_, _) => Promote(new(topic.ClusterName)), cancel).ConfigureAwait(false);
-        }
-
-        IEnumerable<RegionCall> Promote(KafkaTopic kafka)
-        {
-            yield return kafka.Find();
-            var isCurrent = ReferenceEquals(_ledger.Image.Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(_region);
-            yield return RegionCall.All.One(isCurrent ? KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true) : []);
+            await client.RunAsync<bool>((_, _) => KafkaSettings.PromoteForgottenMirror(topic, () => _ledger.Image), cancel)
+                .ConfigureAwait(false);
         }
     }
 

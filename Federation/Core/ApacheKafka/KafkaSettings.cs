@@ -76,6 +76,15 @@ public sealed class KafkaSettings(KafkaTopic topic, ImmutableSortedDictionary<st
         return topic.ReservedEpoch > topic.HomeSince && topic.IsOnKafka(topic.Home) && AreOfMirror(present) && !AreOfMirror(topic.Configs);
     }
 
+    /// <summary>The procedure that gives such a home the ledger's settings, unless the ledger meanwhile learns of another home.</summary>
+    internal static IEnumerable<RegionCall> PromoteForgottenMirror(FederatedTopic topic, Func<FederationImage> ledger)
+    {
+        var kafka = new KafkaTopic(topic.ClusterName);
+        yield return kafka.Find();
+        var isCurrent = ReferenceEquals(ledger().Topics.GetValueOrDefault(kafka.Name), topic) && kafka.Id == topic.IdIn(topic.Home);
+        yield return All.One(isCurrent ? Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: true) : []);
+    }
+
     /// <summary>
     /// The procedure that gives a mirror the ledger's settings while it becomes the home. The defaults that the link has given the mirror
     /// are newer than the ledger's. A home keeps them as its own settings only where the cluster has other ones.

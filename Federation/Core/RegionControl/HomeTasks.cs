@@ -55,7 +55,7 @@ public sealed class HomeTasks
     /// </summary>
     internal static FederationCommand.RestoreHome? RestoreOfOldHome(FederatedTopic topic, HomeTask task, Kernel.Ids.RegionId region, IReadOnlyList<long> ends) =>
         task.WaitFor.Where((end, i) => ends.ElementAtOrDefault(i) > end).Any()
-            ? new(topic.Tenant.Name, topic.Name, topic.HomeId!.Value, topic.FencingEpoch, IsHandingOver: true, $"{topic.Home} had fewer records than its mirror in {region}")
+            ? RepairRules.Restore(topic, $"{topic.Home} had fewer records than its mirror in {region}") with { IsHandingOver = true }
             : null;
 
     private IEnumerable<RegionCall> Watch()

@@ -38,12 +38,7 @@ internal sealed class FetchedTokenKeys : ITokenKeys, IAsyncDisposable
     public FetchedTokenKeys(Uri url, Clock clock, ILogger log, TrustedAuthorities? trusted = null)
     {
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
-        if (trusted is not null)
-        {
-            handler.SslOptions.CertificateChainPolicy = trusted.CreatePolicy();
-            handler.SslOptions.RemoteCertificateValidationCallback = trusted.CheckServer;
-        }
-
+        trusted?.ApplyTo(handler.SslOptions);
         _http = new(handler) { Timeout = FetchTimeout, MaxResponseContentBufferSize = MaxBytes };
         _url = url;
         _clock = clock;
@@ -118,7 +113,8 @@ internal sealed class FetchedTokenKeys : ITokenKeys, IAsyncDisposable
             var problem = $"the keys for tokens cannot be read from {_url}; {state}: {reason}";
             if (_problem != problem)
             {
-                _log.LogError("{Problem}", _problem = problem);
+                _problem = problem;
+                _log.LogError("the keys for tokens cannot be read from {Url}; {State}: {Reason}", _url, state, reason);
             }
 
             return false;

@@ -46,7 +46,9 @@ internal static class TransactionChecks
             var kept = group.LastOrDefault(one => logs.Has(one.Writes[0]))?.Commit!.Value.Offset ?? -1;
 
             // A truncation of the whole input lowers an offset to 0, also one that the commit log has forgotten. That skips nothing.
-            var isRight = found == kept || (found, kept) == (0, -1);
+            var hasLostAllInput = world.History.Transactions.Exists(one =>
+                one.Input is [{ Offset: 0 } first, ..] && !logs.Records[input].Contains(first));
+            var isRight = found == kept || ((found, kept) == (0, -1) && hasLostAllInput);
             Invariant.Require("B3", isRight, $"{group.Key} is at {found}, but its last transaction in the home has {kept}");
         }
     }

@@ -149,7 +149,8 @@ internal sealed class Round(World world)
                 if (before.Move is { } ended && now.Move is null && (ended.IsFailover || !Has(Fault.OldLedger))
                     && _failovers.Exists(one => one.Topic == topic && now.CutOf(one.From) is not null))
                 {
-                    FailoverChecks.RequireReport(world, topic, now, OnAnyBroker(world.ClusterIn(now.Home.Name)).Concat(_removed));
+                    var held = OnAnyBroker(world.ClusterIn(now.Home.Name)).Concat(_removed);
+                    FailoverChecks.RequireReport(world, topic, now, held.Concat(WrittenAfterReturn(topic)));
                 }
             }
         }
@@ -189,6 +190,14 @@ internal sealed class Round(World world)
 
         _failovers.Add(new(topic, before.Home, [.. safe.Select(static write => write.Id)], isFenced ? World.NowMs : long.MaxValue));
     }
+
+    /// <summary>
+    /// The records that a former home on Apache Kafka has taken after its loss report was closed, from a gateway that had missed the
+    /// failover. The audit requires a fork for them.
+    /// </summary>
+    private IEnumerable<int> WrittenAfterReturn(TopicPlan topic) => _failovers
+        .Where(one => one.Topic == topic && world.ClusterIn(one.From.Name).IsKafka)
+        .SelectMany(one => OnAnyBroker(world.ClusterIn(one.From.Name)).Where(id => world.History.Writes[id].SentMs > one.RejoinedMs));
 
     /// <summary>The records on the target of the tenant's move, or in an old copy that the operator keeps.</summary>
     private IEnumerable<int> InKeptCopy(string region) =>

@@ -113,7 +113,8 @@ public sealed class TenantMoveHost : IAsyncDisposable
                 break;
             case MeasureCall.PlanTakeOver(var tenant, var cluster):
                 var from = machine.Image.PlacementOf(_region.Region, tenant);
-                yield return RegionCall.All.One(TakeOver.Plan(new(tenant), from, cluster, outlook => result(new() { Outlook = outlook })));
+                var takeOver = TakeOver.Plan(machine, new(tenant), from, cluster, outlook => result(new() { Outlook = outlook }));
+                yield return RegionCall.All.One(takeOver);
                 break;
             case MeasureCall.ReadSettings(var topics):
                 yield return RegionCall.All.One(_groups.Answer(machine.Image, topics, settings => result(new() { Settings = settings })));

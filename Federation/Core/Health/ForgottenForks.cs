@@ -18,5 +18,6 @@ internal static class ForgottenForks
             && ReferenceEquals(topic, after.Topics.GetValueOrDefault(topic.ClusterName))
             && !topic.Forks.Append(topic.FormerMirrorIn(region)?.Fork).Any(fork => fork?.ClusterNameOf(topic.Tenant) == name)
         select FindingKind.ForkForgotten.About(
-            FindingSubject.Topic(name), $"{region} has a fork of {topic.ClusterName} that the restored control ledger does not know");
+            FindingSubject.Topic(name),
+            $"{region} has a fork of {topic.ClusterName} that the restored control ledger does not know: {name}");
 }

@@ -62,7 +62,10 @@ public static class TopicChecks
     private static Finding MoveStuck(FederationImage image, FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
         FindingSubject.Topic(topic.ClusterName),
         $"the move of {topic.ClusterName} from {move.From} to {move.To} began {(nowMs - move.StartedMs) / 1000} s ago, and producers wait for its end",
-        move.Phase == MovePhase.Promoting
+        move.IsRestore && topic.IsStartUnknown && !topic.Replicas().IsEmpty
+            ? $"Start {string.Join(" and ", topic.Replicas().Prepend(move.To))} with all their brokers: "
+                + $"{move.To} has lost records, and first copies back those that the others have."
+        : move.Phase == MovePhase.Promoting
             ? $"Start {ClusterFindings.PlaceOf(image, move.To, topic.Tenant)} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
             : $"See in `fed moves` what the move waits for. After `fed {(bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}")} --cancel`, {move.From} accepts writes again.");
 

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using Federation.Core.ClusterCalls;
 using Federation.Core.Homes;
-using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Tenancy.Accounts;
 using Kernel.Ids;
@@ -20,9 +18,6 @@ internal sealed class LastCopy(
     RegionMachine machine, TenantId tenant, string cluster, ImmutableSortedDictionary<string, MovedTopic> entries, OldCopy? old = null)
 {
     private const int TopicsAtOnce = 8;
-
-    /// <summary>How far to go back from the end of a log over offsets without a record, such as those of markers.</summary>
-    private const int MaxSteps = 8;
 
     /// <summary>Why the copies have to stay; null if they may be deleted. Valid once <see cref="Check"/> has ended.</summary>
     public string? WhyKept { get; private set; }
@@ -52,11 +47,17 @@ internal sealed class LastCopy(
         }
 
         all.RequireLeaders();
-        var lacked = Lacked(all, needed, present);
+        var isHeld = needed.ToLookup(copy => Has(present, copy));
+        var lacked = Lacked(all, isHeld[false], present);
+        if (lacked.Count == 0)
+        {
+            // A copy that is only watched is read only if the ledger knows that the topic may have lost records.
+            var compared = isHeld[true].Where(copy => Later(copy) == 0 && (old?.IsGivenUp != false || HasFailedOver(copy))).ToList();
+            var records = new LastRecords(machine, cluster, own);
+            yield return new All(compared.Select(copy => records.Compare(copy, EndsOf(copy))), TopicsAtOnce);
+            lacked = records.Differing;
+        }
 
-        // After an old disk, new records can have filled the offsets of the lost ones. Reading them is too costly for a mere watch.
-        var compared = needed.Where(copy => lacked.Count == 0 && old?.IsGivenUp != false && Later(copy) == 0 && Has(present, copy));
-        yield return new All(compared.ToList().Select(copy => CompareLastRecords(copy, own, lacked)), TopicsAtOnce);
         if (lacked.Count > 0)
         {
             WhyKept = $"{cluster} has records of {MovePlan.NamedOn(machine.Image, cluster, lacked)} that {own}, the cluster of tenant "
@@ -65,14 +66,14 @@ internal sealed class LastCopy(
         }
     }
 
-    private List<string> Lacked(ClusterTopics all, List<SampledTopic> needed, ClusterTopics present)
+    private List<string> Lacked(ClusterTopics all, IEnumerable<SampledTopic> missing, ClusterTopics present)
     {
         // The ledger does not know whether a client has deleted a local topic, or the cluster has lost it. But a cluster that has lost its
         // disks lacks the other topics too, or has copied them back from other regions.
         var isIntact = all.Topics.Values.Any(copy => Has(present, copy) && !MayBeCopiedBack(copy));
         bool IsDeleted(SampledTopic copy) => isIntact && Federated(copy) is null && Original(present, copy) is null;
 
-        return [.. needed.Where(copy => !Has(present, copy) && !IsDeleted(copy)).Select(static copy => copy.Name)];
+        return [.. missing.Where(copy => !IsDeleted(copy)).Select(static copy => copy.Name)];
     }
 
     /// <summary>Removals of mirrors and failovers have compared the region's replica themselves.</summary>
@@ -104,34 +105,6 @@ internal sealed class LastCopy(
     private long Later(SampledTopic copy) =>
         old is not null && entries.GetValueOrDefault(copy.Name) is { IsMirror: false } entry ? Math.Max(0, copy.EndSum - entry.EndSum) : 0;
 
-    /// <param name="lacked">Gets the topic's name if the tenant's cluster has another record at the end of one of its logs.</param>
-    private IEnumerable<RegionCall> CompareLastRecords(SampledTopic copy, string own, List<string> lacked)
-    {
-        var (there, here) = (new TopicLogs(machine, copy.Name), new TopicLogs(machine, copy.Name));
-        foreach (var (partition, end) in EndsOf(copy).Index())
-        {
-            bool? isEqual = null;
-            for (var offset = end - 1; isEqual is null && offset >= Math.Max(copy.Logs[partition].Start, end - MaxSteps); offset--)
-            {
-                byte[] copied = [], original = [];
-                yield return All.Calls(
-                [
-                    All.One(there.Read(partition, offset, read => copied = read.Records, maxBytes: 1)) with { Cluster = cluster },
-                    All.One(here.Read(partition, offset, read => original = read.Records, maxBytes: 1)) with { Cluster = own },
-                ]);
-
-                // Retention or compaction may have removed a record that only one log has.
-                isEqual = RecordComparison.At(offset, copied, original, isCompacted: true);
-            }
-
-            if (isEqual == false)
-            {
-                lacked.Add(copy.Name);
-                yield break;
-            }
-        }
-    }
-
     /// <summary>The same topic on the tenant's cluster, and not a later one with its name.</summary>
     private SampledTopic? Original(ClusterTopics present, SampledTopic copy)
     {
@@ -143,6 +116,8 @@ internal sealed class LastCopy(
         var isSame = named?.Id == (Federated(copy)?.IdIn(machine.Region) ?? noted ?? copy.Id);
         return isSame || (hasMovedOn && Federated(copy) is null && named?.EndSum >= entry?.EndSum) ? named : null;
     }
+
+    private bool HasFailedOver(SampledTopic copy) => Federated(copy)?.LastFailover > entries.GetValueOrDefault(copy.Name)?.FencingEpoch;
 
     private bool MayBeCopiedBack(SampledTopic copy) => Federated(copy) is { } topic
         && (topic.Home != machine.Region || topic.FencingEpoch != entries.GetValueOrDefault(copy.Name)?.FencingEpoch);

@@ -13,7 +13,7 @@ internal static class TakeOver
     private const int TopicsAtOnce = 8;
 
     /// <summary>Compares both clusters. Only the one that takes over has to answer.</summary>
-    public static IEnumerable<RegionCall> Plan(TenantId tenant, string from, string to, Action<MoveOutlook> result)
+    public static IEnumerable<RegionCall> Plan(RegionMachine machine, TenantId tenant, string from, string to, Action<MoveOutlook> result)
     {
         (ClusterTopics? source, ClusterTopics target) = (null, null!);
         var own = All.One(ClusterTopics.ReadComplete(tenant, from, topics => source = topics)) with { MayFail = true };
@@ -27,10 +27,16 @@ internal static class TakeOver
         {
             notes.Add($"{from} does not answer. What only it has stays there, and is missing for the tenant: {own.Failure?.Message}");
         }
-        else if (Ahead(source, target) is { Count: > 0 } left)
+        else
         {
-            notes.Add($"{from} has further records of {MovePlan.Named(left)}. They stay there, and are missing for the tenant");
-            refusal = Ahead(target, source).Count > 0 ? null : $"{from} has all that {to} has, and more. Move without --take-over";
+            var (isAhead, last) = (Ahead(target, source).Count > 0, new LastRecords(machine, to, from));
+            var comparisons = target.Topics.Values.Select(topic => last.Compare(topic, topic.Logs.Select(static log => log.End)));
+            yield return new All(isAhead ? [] : comparisons, TopicsAtOnce) { MayFail = true };
+            if (Ahead(source, target).Union(last.Differing).ToList() is { Count: > 0 } left)
+            {
+                notes.Add($"{from} has further records of {MovePlan.Named(left)}. They stay there, and are missing for the tenant");
+                refusal = isAhead || last.Differing.Count > 0 ? null : $"{from} has all that {to} has, and more. Move without --take-over";
+            }
         }
 
         var records = target.Topics.Values.SelectMany(static topic => topic.Logs).Sum(static log => log.End - log.Start);

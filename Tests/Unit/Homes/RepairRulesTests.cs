@@ -1,5 +1,6 @@
 using Federation.Control.Moves;
 using Federation.Control.Regions;
+using Federation.Core.Health;
 using Federation.Core.Homes;
 using Hosting;
 using Kernel.Ids;
@@ -144,16 +145,24 @@ public sealed class RepairRulesTests
     }
 
     [Fact]
+    public void A_repair_that_waits_names_the_regions_of_the_mirrors()
+    {
+        _ledger.Do(RepairRules.Restore(Orders, "a test"));
+        var stuck = TopicChecks.Of(_ledger.Image, TopicChecks.MaxMoveMs + 1).Single(static finding => finding.Code == "move-stuck");
+        Assert.Matches("^Start eu and (us and ap|ap and us) ", stuck.Remedy);
+    }
+
+    [Fact]
     public void A_fork_that_a_restored_ledger_has_forgotten_is_a_finding()
     {
         var ledger = new OrdersLedger();
         var restored = RepairRules.AfterRestore(ledger.Image);
         ledger.FailOver(Us, [5, 7]);
         string[] present = ["demo.orders", $"demo.{ledger.Return(Eu, new(0, 5, 9))}"];
-        Assert.Equal(present[1], Assert.Single(Federation.Core.Health.ForgottenForks.Of(Eu, restored, present, restored)).Subject.Name);
+        Assert.Equal(present[1], Assert.Single(ForgottenForks.Of(Eu, restored, present, restored)).Subject.Name);
 
         restored = RepairRules.AfterRestore(ledger.Image);
-        Assert.Empty(Federation.Core.Health.ForgottenForks.Of(Eu, restored, present, restored));
+        Assert.Empty(ForgottenForks.Of(Eu, restored, present, restored));
     }
 
     [Fact]

@@ -33,13 +33,32 @@ public sealed class LastCopyTests
             isKept = last.WhyKept is not null;
         }
 
-        driver.Machine.Start(Check());
+        Run(driver, Check(), source, target);
+        Assert.Equal(stays, isKept);
+    }
+
+    [Theory]
+    [InlineData(true, 1, 2, 3, 4)]
+    [InlineData(false, 1, 7, 8, 9)]
+    [InlineData(false, 1, 7, 8)]
+    public void A_take_over_is_refused_only_if_the_tenants_cluster_has_the_records_of_the_copy(bool isRefused, params int[] inSource)
+    {
+        var driver = new MachineDriver(OrdersLedger.Eu);
+        MoveOutlook? outlook = null;
+        var plan = TakeOver.Plan(driver.Machine, new("demo"), "eu", "eu-2", found => outlook = found);
+        Run(driver, plan, ClusterWith(inSource), ClusterWith([1, 2, 3]));
+        Assert.Equal(isRefused, outlook!.Refusal is not null);
+        Assert.StartsWith("eu has further records of", Assert.Single(outlook.Notes), StringComparison.Ordinal);
+    }
+
+    private static void Run(MachineDriver driver, IEnumerable<RegionCall> procedure, KafkaModel source, KafkaModel target)
+    {
+        driver.Machine.Start(procedure);
         driver.Run(new(), seconds: 0, call => call switch
         {
             KafkaCall kafka => kafka.SendWith(call.Cluster == "eu-2" ? target : source),
             _ => ClusterKind.ApacheKafka,
         });
-        Assert.Equal(stays, isKept);
     }
 
     private static KafkaModel ClusterWith(int[] values)

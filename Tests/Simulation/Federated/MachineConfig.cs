@@ -55,7 +55,7 @@ internal static class MachineConfig
         };
         if (cluster.HasOtherDefaults)
         {
-            (properties["log.retention.ms"], properties["message.max.bytes"]) = ("-1", "2000000");
+            (properties["log.retention.ms"], properties["message.max.bytes"]) = ("-1", ClusterPlan.OtherMaxBatchBytes);
         }
 
         return properties;

@@ -28,6 +28,8 @@ internal enum Feature
 
 internal sealed record ClusterPlan(string Name, string Region, int Brokers, bool IsKafka)
 {
+    public const string OtherMaxBatchBytes = "2000000";
+
     /// <summary>The default replication factor.</summary>
     public int Replicas { get; init; }
 

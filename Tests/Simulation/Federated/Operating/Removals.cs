@@ -12,6 +12,11 @@ internal sealed class Removals(World world, Fed fed)
 
     private TopicPlan Topic => world.Plan[Plan.DeletedTopic];
 
+    /// <summary>The tenant may have left the cluster whose defaults the first topic had. Another one would delete old records.</summary>
+    private string Creation => SetUp.CreationOf(Topic, world.Plan, world.Plan.Home)
+        + (world.Plan.Has(Feature.OtherDefaults) && world.Plan.SharedRegion == world.Plan.Home
+            ? $" --config retention.ms=-1 --config max.message.bytes={ClusterPlan.OtherMaxBatchBytes}" : "");
+
     /// <summary>Gives the region's topics other homes first. It removes a region with a fault as lost.</summary>
     /// <param name="asked">The region whose address the operator uses.</param>
     public async Task<int> RemoveRegionAsync(Round round, string asked)
@@ -90,7 +95,7 @@ internal sealed class Removals(World world, Fed fed)
         {
             old.ForEach(static write => write.MustBeDeleted = true);
             world.History.GroupsOfDeletedTopics.AddRange(hasCommitted && id is not null ? [group] : []);
-            await fed.RunAsync(SetUp.CreationOf(Topic, world.Plan, world.Plan.Home), asked);
+            await fed.RunAsync(Creation, asked);
         }
 
         return code;
@@ -105,7 +110,7 @@ internal sealed class Removals(World world, Fed fed)
         }
 
         if (world.Find(Topic) is null && world.Ledger.Leaving.IsEmpty && !await AdoptAsync()
-            && await fed.RunAsync(SetUp.CreationOf(Topic, world.Plan, world.Plan.Home), world.Plan.Home) is not (0 or Fed.NotYetEverywhere))
+            && await fed.RunAsync(Creation, world.Plan.Home) is not (0 or Fed.NotYetEverywhere))
         {
             // An old disk has brought the deleted topic back.
             await Task.WhenAll(world.Plan.Regions.Select(FreeNameAsync));

@@ -26,7 +26,12 @@ public static class CommitRules
             {
                 // With another cluster's leader epoch, a consumer would believe that the log was truncated.
                 var hasOwnEpochs = topic is not null && (topic.IsRebuilt || topic.KafkaReplicas.Any(replica => replica.Region != topic.Home));
-                yield return commit with { TopicId = topic?.HomeId ?? commit.TopicId, LeaderEpoch = hasOwnEpochs ? -1 : commit.LeaderEpoch };
+                yield return commit with
+                {
+                    TopicId = topic?.HomeId ?? commit.TopicId,
+                    LeaderEpoch = hasOwnEpochs ? -1 : commit.LeaderEpoch,
+                    LastFailover = topic?.LastFailover ?? 0,
+                };
             }
         }
     }
@@ -34,9 +39,11 @@ public static class CommitRules
     /// <summary>
     /// Whether a region can import a commit now. After a failover, it may have records that the new home lacks, at offsets where the new home has others. Commits wait until it
     /// has removed them. Otherwise, if it became the home, a group that has read the new home's records would skip the records there.
+    /// They also wait until it has learned of the failover: the removal would lower a newer commit, and other regions would take that over.
     /// </summary>
     public static bool CanImport(GroupCommit commit, FederationImage image, RegionId region) =>
-        !IsOfDeletedGroup(commit, image) && (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId)));
+        !IsOfDeletedGroup(commit, image) && (image.Topics.GetValueOrDefault(commit.Topic) is not { } topic
+            || (!topic.IsCutDue(region) && commit.MayBeFor(topic.HomeId) && KnowsFailover(topic, commit)));
 
     /// <summary>
     /// The highest offset that a commit may have. One from before the last failover may be beyond the records that the new home has kept,
@@ -57,6 +64,10 @@ public static class CommitRules
     /// <summary>Whether a commit was made before an operator deleted its group. It may still be on its way between regions then.</summary>
     public static bool IsOfDeletedGroup(GroupCommit commit, FederationImage image) =>
         commit.CommittedMs > 0 && commit.CommittedMs <= Consumers.GroupRules.EntryOf(image, commit.Group).DeletedMs;
+
+    /// <summary>A restored ledger never learns of the failovers that its backup lacks.</summary>
+    private static bool KnowsFailover(FederatedTopic topic, GroupCommit commit) =>
+        commit.LastFailover <= Math.Max(topic.FencingEpoch, topic.ReservedEpoch);
 
     private static bool IsInCommitLog(GroupCommit commit, FederatedBundle bundle, FederationImage image)
     {

@@ -37,6 +37,9 @@ public sealed record GroupCommit(string Group, string Topic, int Partition, long
     /// <inheritdoc cref="OffsetCommitValue.CommitLogId"/>
     public Guid CommitLogId { get; init; }
 
+    /// <summary>The fencing epoch of the topic's last failover, as the region that has sent the commit knew it.</summary>
+    public long LastFailover { get; init; }
+
     /// <summary>Apache Kafka has stored it for another region. Only the region that has read the record knows this.</summary>
     internal bool IsImported { get; init; }
 

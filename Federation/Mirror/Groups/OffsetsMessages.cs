@@ -18,6 +18,7 @@ internal static class OffsetsMessages
         CommittedMs = commit.CommittedMs,
         IsShare = commit.IsShare,
         FencingEpoch = commit.FencingEpoch,
+        LastFailover = commit.LastFailover,
     };
 
     public static GroupCommit Read(Commit commit) => new(commit.Group, commit.Topic, (int)commit.Partition, commit.Offset, commit.LeaderEpoch, commit.Metadata, commit.CommittedMs)
@@ -25,6 +26,7 @@ internal static class OffsetsMessages
         TopicId = Guid.TryParse(commit.TopicId, out var id) ? id : Guid.Empty,
         IsShare = commit.IsShare,
         FencingEpoch = commit.FencingEpoch,
+        LastFailover = commit.LastFailover,
     };
 
     public static IEnumerable<Position> ToMessages(IReadOnlyDictionary<int, ReadPosition> positions)

@@ -44,6 +44,21 @@ public sealed class GroupRulesTests
     }
 
     [Fact]
+    public void A_region_that_has_missed_a_failover_imports_no_commit_from_a_region_that_knows_it()
+    {
+        var (ledger, ap) = (new Homes.OrdersLedger(), Homes.OrdersLedger.Ap);
+        var outdated = ledger.Image;
+        ledger.FailOver(Homes.OrdersLedger.Us, [80, 0]);
+        var sent = Assert.Single(CommitRules.ForPresentTopics([new("demo.g", "demo.orders", 0, 90, -1, "", 1)], ledger.Image));
+        var received = Federation.Mirror.Groups.OffsetsMessages.Read(Federation.Mirror.Groups.OffsetsMessages.ToMessage(sent));
+        Assert.False(CommitRules.CanImport(received, outdated, ap));
+        Assert.True(CommitRules.CanImport(received, RepairRules.AfterRestore(outdated), ap));
+
+        ledger.Return(ap, new(0, 80, 81));
+        Assert.True(CommitRules.CanImport(received, ledger.Image, ap));
+    }
+
+    [Fact]
     public void Commits_from_before_a_deletion_are_neither_sent_nor_imported_and_later_ones_are()
     {
         Execute(new FederationCommand.DeleteGroup("demo", "g"));

@@ -97,6 +97,7 @@ internal sealed class GroupSettingsMirror
         }
 
         _copied = _copied.RemoveRange(_copied.Keys.Where(key => own.GetValueOrDefault(key)?.Value != _copied[key]));
+        source.AfterGap.IntersectWith(keys);
 
         // A cluster that refuses the dead-letter topic still gets the group's other settings.
         foreach (var some in keys.GroupBy(static key => (key.Group, key.Name is DeadLetter.TopicSetting or DeadLetter.CopySetting)))
@@ -104,25 +105,24 @@ internal sealed class GroupSettingsMirror
             var tenant = new TenantId(QualifiedName.Parse(some.Key.Group).Tenant);
             string[] clusters = [image.PlacementOf(_machine.Region, tenant.Name), image.PlacementOf(source.Region, tenant.Name)];
             var isShared = image.TopicsOf(tenant).Any(topic => topic.IsIn(_machine.Region) && topic.HasReplicaIn(source.Region));
+            source.AfterGap.UnionWith(some.Where(_ => !before.IsSupersetOf(clusters)));
             if (isShared && source.Clusters.IsSupersetOf(clusters) && !_machine.Image.IsHeld(_machine.Region, tenant))
             {
                 var settings = some.ToDictionary(static key => key, key => theirs.GetValueOrDefault(key) ?? new(key.Group, key.Name, null));
-                var copy = Copy(source, settings, own, isAfterGap: !before.IsSupersetOf(clusters));
-                yield return All.One(copy) with { Cluster = clusters[0], MayFail = true };
+                yield return All.One(Copy(source, settings, own)) with { Cluster = clusters[0], MayFail = true };
             }
         }
     }
 
     /// <summary>If the cluster refuses a change, the next round finds the same change again.</summary>
-    private IEnumerable<RegionCall> Copy(
-        Source source, Dictionary<Key, GroupSetting> settings, Dictionary<Key, GroupSetting> own, bool isAfterGap)
+    private IEnumerable<RegionCall> Copy(Source source, Dictionary<Key, GroupSetting> settings, Dictionary<Key, GroupSetting> own)
     {
         var changes = settings.Where(one => own.GetValueOrDefault(one.Key)?.Value is var value && !WouldBlock(value, one.Value)
-            && Follows(value, source.Values.GetValueOrDefault(one.Key), one.Value, isAfterGap || source.Missing.Contains(one.Key)))
+            && Follows(value, source.Values.GetValueOrDefault(one.Key), one.Value, source.AfterGap.Contains(one.Key)))
             .ToList();
         if (changes.Count > 0)
         {
-            source.Missing.UnionWith(changes.Select(static one => one.Key).Where(key => !own.ContainsKey(key)));
+            source.AfterGap.UnionWith(changes.Select(static one => one.Key).Where(key => !own.ContainsKey(key)));
             _copied = _copied.SetItems(changes.Select(static one => KeyValuePair.Create(one.Key, one.Value.Value)));
             var (values, isRefused) = (changes.Select(static one => (one.Key.Name, one.Value.Value)), false);
             yield return All.One(GroupSettings.Alter(changes[0].Key.Group, values, validateOnly: false, _ => isRefused = true));
@@ -134,7 +134,7 @@ internal sealed class GroupSettingsMirror
 
         foreach (var (key, setting) in settings)
         {
-            source.Missing.Remove(key);
+            source.AfterGap.Remove(key);
             source.Values.Remove(key);
             if (setting.Value is { } value)
             {
@@ -157,8 +157,11 @@ internal sealed class GroupSettingsMirror
     {
         public Dictionary<Key, string> Values { get; } = [];
 
-        /// <summary>The settings that this region lacks, and that its cluster has not accepted yet.</summary>
-        public HashSet<Key> Missing { get; } = [];
+        /// <summary>
+        /// The settings that were not compared since a cluster may have lost its disk, and those that this region lacks and its cluster has
+        /// not accepted yet.
+        /// </summary>
+        public HashSet<Key> AfterGap { get; } = [];
 
         public Dictionary<string, MetadataPosition> Positions { get; } = [];
 

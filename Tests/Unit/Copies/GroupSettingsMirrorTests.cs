@@ -8,7 +8,7 @@ using Tests.Unit.Homes;
 
 namespace Tests.Unit.Copies;
 
-/// <summary>A setting disappears from the region's cluster between two rounds, while another region still has it.</summary>
+/// <summary>A setting disappears from one region's cluster between two rounds, while another region still has it.</summary>
 public sealed class GroupSettingsMirrorTests
 {
     [Theory]
@@ -36,6 +36,51 @@ public sealed class GroupSettingsMirrorTests
 
         Assert.True(copies == (isCopied ? 2 : 1), $"{why}: {copies} copies");
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_region_that_has_lost_its_disk_deletes_no_setting_here_also_if_it_gets_its_mirrors_only_later(bool hasLostDisk)
+    {
+        var (ledger, position) = (new OrdersLedger(), new MetadataPosition(3, 50, Guid.NewGuid()));
+        var unshared = ledger.Image with { Topics = ledger.Image.Topics.SetItem("demo.orders", ledger.Orders with { Mirrors = [] }) };
+        var (machine, outbox, changes) = (new RegionMachine(new("eu"), 8), new Outbox<RegionCall>(), 0);
+        _ = new GroupSettingsMirror(machine);
+        RegionSettings with = new(["us"], [new("demo.g", "x", "a")], [], []), without = with with { Groups = [] };
+        (FederationImage, RegionSettings)[] rounds =
+        [
+            (ledger.Image, with), (ledger.Image, with), (unshared, hasLostDisk ? without with { Clusters = [] } : without),
+            (unshared, without), (ledger.Image, without),
+        ];
+        foreach (var (image, other) in rounds)
+        {
+            var (calls, now) = (new Queue<RegionCall?>([null]), machine.Deadline ?? default);
+            while (calls.TryDequeue(out var call))
+            {
+                changes += call is KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> ? 1 : 0;
+                var answer = call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, position);
+                machine.Step(new(image, null, call, answer), new(now, 0), outbox);
+                outbox.Effects.ToList().ForEach(calls.Enqueue);
+                outbox.Clear();
+            }
+        }
+
+        Assert.Equal(hasLostDisk ? 0 : 1, changes);
+    }
+
+    /// <summary>The answers of a cluster that has the setting.</summary>
+    private static object? WithSetting(RegionCall? call) => call switch
+    {
+        KafkaCall<ApiVersionsRequest, ApiVersionsResponse> =>
+            new ApiVersionsResponse { ApiKeys = [new() { ApiKey = (short)Protocol.Wire.ApiKey.ListConfigResources, MaxVersion = 1 }] },
+        KafkaCall<ListConfigResourcesRequest, ListConfigResourcesResponse> =>
+            new ListConfigResourcesResponse { ConfigResources = [new() { ResourceName = "demo.g" }] },
+        KafkaCall<DescribeConfigsRequest, DescribeConfigsResponse> => new DescribeConfigsResponse
+        {
+            Results = [new() { ResourceName = "demo.g", Configs = [new() { Name = "x", Value = "a", ConfigSource = 8 }] }],
+        },
+        _ => null,
+    };
 
     private static object? Answer(RegionCall? call, MetadataPosition position) => call switch
     {

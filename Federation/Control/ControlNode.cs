@@ -227,6 +227,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
 
     internal async Task<ControlOutcome> CreateTopicAsync(FederationCommand.CreateTopic command, bool adopt, bool mustExist, bool isDryRun, CancellationToken cancel)
     {
+        Guid? adopted = null;
         if (Preview(command) is { Error: FederationError.None, Topic: { } wanted })
         {
             if (options.PeerOf(wanted.Home) is not { } home)
@@ -243,6 +244,7 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
             if (verdict.Error == ErrorCode.TopicAlreadyExists && adopt)
             {
                 command = command with { Partitions = verdict.Partitions > 0 ? verdict.Partitions : wanted.Partitions };
+                adopted = verdict.TopicId;
             }
             else if (verdict.Error != ErrorCode.None)
             {
@@ -263,6 +265,12 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
         if (reply is not { Error: FederationError.None, Topic: { } topic })
         {
             return new(reply.Error, reply.Message, null, true);
+        }
+
+        // By itself, the home's region takes no mirror for a new topic. But after a restored ledger, the topic to adopt can be one.
+        if (!isDryRun && topic.HomeId is null && adopted is { } id)
+        {
+            await ledger.ExecuteAsync(new FederationCommand.NoteHome(topic.Tenant.Name, topic.Name, id), cancel).ConfigureAwait(false);
         }
 
         return isDryRun ? new(FederationError.None, null, TopicStates.DescribePlanned(topic), true) : await CompleteAsync(topic, cancel, hasRecords: mustExist).ConfigureAwait(false);

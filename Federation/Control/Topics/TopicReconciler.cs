@@ -131,6 +131,13 @@ public sealed partial class TopicReconciler : IAsyncDisposable
             return error == ErrorCode.None ? null : $"{topic.Home} does not add partitions to the topic: {error} {message}";
         }
 
+        if (present is not null && topic.HomeId is null && await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false)
+            && await _cluster.Homes.ReadReplicasAsync([present.Id], cancel).ConfigureAwait(false) is [var replica]
+            && MissingTopicChecks.WhyNotTaken(topic, replica) is { } foreign)
+        {
+            return foreign;
+        }
+
         return present is not null
                 ? WhyNotHome(topic, present) ?? await NoteAsync(topic, present.Id, cancel).ConfigureAwait(false)
             : trouble == ErrorCode.UnknownTopicOrPartition && topic.HomeId is not null

@@ -22,6 +22,7 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
 
     /// <summary>What the cluster has.</summary>
     private volatile ClusterTopic? _present;
+    private volatile string? _mirroredFrom;
     private volatile bool _refusesNew;
     private volatile string _name = "t";
 
@@ -34,7 +35,10 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
             CreateTopicsRequest create => new CreateTopicsResponse { Topics = [Created(create.Topics[0])] },
             DeleteTopicsRequest delete => new DeleteTopicsResponse { Responses = [Removed(delete.Topics[0], _present, () => _present = null)] },
             CreatePartitionsRequest extend => new CreatePartitionsResponse { Results = [Extended(extend.Topics[0])] },
-            MetadataRequest => new MetadataResponse { Topics = [Known()] },
+            MetadataRequest => new MetadataResponse { Brokers = _broker.DefaultMetadata().Brokers, Topics = [Known()] },
+            MirrorAppendRequest => new MirrorAppendResponse(),
+            DescribeHomesRequest homes =>
+                new DescribeHomesResponse { Topics = [new() { TopicId = homes.Topics[0], HomeRegion = _mirroredFrom }] },
             _ => null,
         });
         _admin = new ClusterAdmin([new("127.0.0.1", _broker.EndPoint.Port)], Clock.System);
@@ -60,6 +64,19 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         var (stands, reason) = await HomeAsync(reconciler);
         Assert.Equal((isThere, isThere), (stands, reason is null));
         Assert.Equal(isThere ? FirstId : null, Topic.HomeId);
+    }
+
+    [Fact]
+    public async Task A_new_topic_waits_until_the_mirror_of_a_deleted_one_is_gone()
+    {
+        (_present, _mirroredFrom) = (new(OtherId, 3), "us");
+        Create("t", partitions: 3);
+        await using var reconciler = Reconciler();
+        Assert.Contains("has a mirror of another topic", (await HomeAsync(reconciler)).Item2, StringComparison.Ordinal);
+        Assert.Null(Topic.HomeId);
+
+        _present = null;
+        await Wait.UntilAsync(() => Task.FromResult(Topic.HomeId == FirstId));
     }
 
     [Fact]

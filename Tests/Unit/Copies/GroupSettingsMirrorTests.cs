@@ -19,19 +19,12 @@ public sealed class GroupSettingsMirrorTests
     public void It_is_copied_again_if_the_cluster_has_lost_it(string why, int epoch, long end, bool isCopied, bool hasNewId = false)
     {
         var ledger = new OrdersLedger();
-        var (machine, outbox, copies) = (new RegionMachine(new("eu"), 8), new Outbox<RegionCall>(), 0);
+        var (machine, copies) = (new RegionMachine(new("eu"), 8), 0);
         _ = new GroupSettingsMirror(machine);
         var first = new MetadataPosition(3, 50, Guid.NewGuid());
         foreach (var position in (MetadataPosition[])[first, first, new(epoch, end, hasNewId ? Guid.NewGuid() : first.OffsetsId)])
         {
-            var (calls, now) = (new Queue<RegionCall?>([null]), machine.Deadline ?? default);
-            while (calls.TryDequeue(out var call))
-            {
-                copies += call is KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> ? 1 : 0;
-                machine.Step(new(ledger.Image, null, call, Answer(call, position)), new(now, 0), outbox);
-                outbox.Effects.ToList().ForEach(calls.Enqueue);
-                outbox.Clear();
-            }
+            copies += RunRound(machine, ledger.Image, call => Answer(call, position));
         }
 
         Assert.True(copies == (isCopied ? 2 : 1), $"{why}: {copies} copies");
@@ -44,7 +37,7 @@ public sealed class GroupSettingsMirrorTests
     {
         var (ledger, position) = (new OrdersLedger(), new MetadataPosition(3, 50, Guid.NewGuid()));
         var unshared = ledger.Image with { Topics = ledger.Image.Topics.SetItem("demo.orders", ledger.Orders with { Mirrors = [] }) };
-        var (machine, outbox, changes) = (new RegionMachine(new("eu"), 8), new Outbox<RegionCall>(), 0);
+        var (machine, changes) = (new RegionMachine(new("eu"), 8), 0);
         _ = new GroupSettingsMirror(machine);
         RegionSettings with = new(["us"], [new("demo.g", "x", "a")], [], []), without = with with { Groups = [] };
         (FederationImage, RegionSettings)[] rounds =
@@ -54,18 +47,28 @@ public sealed class GroupSettingsMirrorTests
         ];
         foreach (var (image, other) in rounds)
         {
-            var (calls, now) = (new Queue<RegionCall?>([null]), machine.Deadline ?? default);
-            while (calls.TryDequeue(out var call))
-            {
-                changes += call is KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> ? 1 : 0;
-                var answer = call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, position);
-                machine.Step(new(image, null, call, answer), new(now, 0), outbox);
-                outbox.Effects.ToList().ForEach(calls.Enqueue);
-                outbox.Clear();
-            }
+            changes += RunRound(
+                machine,
+                image,
+                call => call is ReadRegionSettings { Region.Name: "us" } ? other : WithSetting(call) ?? Answer(call, position));
         }
 
         Assert.Equal(hasLostDisk ? 0 : 1, changes);
+    }
+
+    /// <summary>Returns how often the region has changed a group's settings.</summary>
+    private static int RunRound(RegionMachine machine, FederationImage image, Func<RegionCall?, object?> answer)
+    {
+        var (calls, now, outbox, changes) = (new Queue<RegionCall?>([null]), machine.Deadline ?? default, new Outbox<RegionCall>(), 0);
+        while (calls.TryDequeue(out var call))
+        {
+            changes += call is KafkaCall<IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse> ? 1 : 0;
+            machine.Step(new(image, null, call, answer(call)), new(now, 0), outbox);
+            outbox.Effects.ToList().ForEach(calls.Enqueue);
+            outbox.Clear();
+        }
+
+        return changes;
     }
 
     /// <summary>The answers of a cluster that has the setting.</summary>

@@ -10,7 +10,10 @@ namespace Federation.Core.TenantMoves;
 /// </summary>
 public static class MovedEpochs
 {
-    /// <summary>Translates a client's request. An epoch from before the move becomes -1, which brokers do not check.</summary>
+    /// <summary>
+    /// Translates a client's request. An epoch from before the move becomes the cluster's first. So the broker fences the client if the
+    /// partition has had another epoch, and the client checks whether the log was truncated.
+    /// </summary>
     public static void ToCluster(Arrival arrival, IWireMessage request)
     {
         if (arrival.EpochShift > 0)
@@ -30,7 +33,7 @@ public static class MovedEpochs
 
     private static void Lower(Arrival arrival, IWireMessage request)
     {
-        int Own(int epoch) => epoch < arrival.EpochShift || epoch == int.MaxValue ? -1 : epoch - arrival.EpochShift;
+        int Own(int epoch) => epoch is < 0 or int.MaxValue ? -1 : Math.Max(0, epoch - arrival.EpochShift);
 
         switch (request)
         {

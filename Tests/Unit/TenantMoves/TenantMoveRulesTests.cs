@@ -82,9 +82,10 @@ public sealed class TenantMoveRulesTests
 
     [Theory]
     [InlineData(104, 4)]
-    [InlineData(99, -1)]
+    [InlineData(99, 0)]
     [InlineData(-1, -1)]
-    public void A_leader_epoch_from_before_the_move_is_not_checked(int shown, int own)
+    [InlineData(int.MaxValue, -1)]
+    public void A_leader_epoch_from_before_the_move_is_older_than_that_of_any_truncation(int shown, int own)
     {
         Switch();
         var fetch = new FetchRequest { Topics = [new() { Partitions = [new() { CurrentLeaderEpoch = shown }] }] };

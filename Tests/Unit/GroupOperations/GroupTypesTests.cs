@@ -122,9 +122,34 @@ public sealed class GroupTypesTests(RunningRegions running) : IAsyncDisposable
         var records = Enumerable.Range(0, 10).Select(static n => new LogRecord(0, 0, null, [(byte)n], [])).ToList();
         Assert.Null((await _region.CallGroupsAsync(new GroupCall.Append(new(Topic, 0), records), CancellationToken.None)).Refusal);
 
-        // The first request for a coordinator creates its topic, and the coordinators then load their partitions.
-        await Wait.UntilAsync(async () => await GroupCoordinatorCalls.FindAsync(_calls, Group, CancellationToken.None) is not null
-            && (await AskAsync<ListGroupsRequest, ListGroupsResponse>(new())).ErrorCode == 0);
+        await Wait.UntilAsync(AreCoordinatorsLoadedAsync);
+    }
+
+    /// <summary>
+    /// The first request for a coordinator creates its topic, and the coordinators then load their partitions. A broker also lists its
+    /// groups before it has begun with that, so this asks for offsets, with enough names to reach each partition.
+    /// </summary>
+    private async Task<bool> AreCoordinatorsLoadedAsync()
+    {
+        var found = await _calls!.FindCoordinatorsAsync(Enumerable.Range(0, 200).Select(static n => $"probe-{n}"), CancellationToken.None);
+        foreach (var groups in found.GroupBy(static group => group.Broker))
+        {
+            if (groups.Key is not { } coordinator)
+            {
+                return false;
+            }
+
+            var question = new OffsetFetchRequest();
+            groups.ToList().ForEach(group => question.Groups.Add(new() { GroupId = group.Key, Topics = null }));
+            using var reply = await _calls.CallAsync<OffsetFetchRequest, OffsetFetchResponse>(
+                coordinator, question, 8, CancellationToken.None);
+            if (reply.Message.Groups.Exists(static group => group.ErrorCode != 0))
+            {
+                return false;
+            }
+        }
+
+        return true;
     }
 
     /// <summary>Adds a member, and returns when it has the partition.</summary>

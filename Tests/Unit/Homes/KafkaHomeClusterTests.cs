@@ -126,7 +126,7 @@ public class KafkaHomeClusterTests
         await using var broker = new FakeBroker();
         var (start, clock) = (Guid.NewGuid(), 1000L);
         broker.Answer = request => new(request.Message is MetadataRequest question ? Metadata(broker, question, []) : new GrantLeaseResponse { Incarnation = start, Clock = clock });
-        var brokers = new LeasedBrokers([new("127.0.0.1", broker.EndPoint.Port)], Clock.System, Door.Secret);
+        var brokers = new LeasedBrokers([new("127.0.0.1", broker.EndPoint.Port)], new Clock(new HeldTimers()), Door.Secret);
         await brokers.GrantAsync(
             () =>
             {

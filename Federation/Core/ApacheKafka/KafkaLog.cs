@@ -34,7 +34,6 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
 {
     private const short ProduceVersion = 13;
     private const short MarkersVersion = 1;
-    private const short FetchVersion = 12;
     private const short DeleteRecordsVersion = 2;
     private const short InitVersion = 4;
     private const int FillerRecords = 100_000;
@@ -335,9 +334,9 @@ public sealed class KafkaLog(RegionMachine machine, KafkaTopic topic, int partit
             MaxBytes = maxBytes,
             Topics = [new() { Topic = topic.Name, Partitions = [new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }] }],
         };
-        var fetch = new KafkaCall<FetchRequest, FetchResponse>(Leader, request, FetchVersion);
-        yield return fetch;
-        var fetched = fetch.Answer.Responses is [{ Partitions: [var only] }] ? only : throw new IOException("Apache Kafka throttles the link");
+        FetchResponse answer = null!;
+        yield return All.One(ClusterCalls.PartitionFetch.Run(machine, Leader, request, response => answer = response));
+        var fetched = answer.Responses is [{ Partitions: [var only] }] ? only : throw new IOException("Apache Kafka throttles the link");
         if ((ErrorCode)fetched.ErrorCode is not (ErrorCode.None or ErrorCode.OffsetOutOfRange))
         {
             yield return Refused((ErrorCode)fetched.ErrorCode, $"return the record at offset {offset}", null);

@@ -13,6 +13,7 @@ namespace Federation.Mirror.Destination;
 internal sealed class RebuiltAppends
 {
     private const short FetchVersion = 12;
+    private const int DownloadWaitMs = 100;
 
     // The leader epoch of each mirror's last batch, and whether its open transactions were checked.
     private readonly ConcurrentDictionary<(Guid Topic, int Partition), (int Epoch, bool IsChecked)> _logs = [];
@@ -48,10 +49,19 @@ internal sealed class RebuiltAppends
         var request = new FetchRequest
         {
             MinBytes = 1,
+            MaxWaitMs = DownloadWaitMs,
             MaxBytes = 1,
             Topics = [new() { Topic = append.Topic, Partitions = [new() { Partition = append.Partition, FetchOffset = append.CompleteFrom - 1, PartitionMaxBytes = 1 }] }],
         };
         using var reply = await leader.CallAsync<FetchRequest, FetchResponse>(request, maxVersion: FetchVersion).ConfigureAwait(false);
+        if (reply.Message.Responses is [{ Partitions: [{ ErrorCode: 0, Records.LengthBytes: 0 } empty] }]
+            && append.CompleteFrom <= empty.HighWatermark && !ForkSearch.IsCompacted(append.Target!)
+            && string.Equals(append.Target!.Configs.GetValueOrDefault("remote.storage.enable"), "true", StringComparison.OrdinalIgnoreCase))
+        {
+            // The broker continues the download, so a later attempt gets the batch.
+            throw new IOException("the mirror's last batch has not arrived from tiered storage yet");
+        }
+
         return reply.Message.Responses is [{ Partitions: [var fetched] }] && (ErrorCode)fetched.ErrorCode is ErrorCode.None or ErrorCode.OffsetOutOfRange
             ? (fetched.Records.Memory.ToArray(), fetched.LastStableOffset < fetched.HighWatermark ? fetched.LastStableOffset : -1)
             : throw new IOException("the mirror's last batch cannot be read");

@@ -84,6 +84,14 @@ public sealed class KafkaLogTests
         Assert.Equal(failure, Append(offset: 2, logStart, new KafkaLog(_machine, _topic, 0), from: 1, coversLastOffset: true));
     }
 
+    [Fact]
+    public void A_last_record_in_tiered_storage_is_compared_too()
+    {
+        _stored.Produce(ModelLog.BatchOf([(2, 2)], new()));
+        _model.Downloads = 1;
+        Assert.Equal("the mirror on Apache Kafka has another record at offset 0", Append(offset: 0, logStart: 0, from: 1));
+    }
+
     [Theory]
     [InlineData(Limits.MaxKafkaGap + 1, 0)]
     [InlineData(Limits.MaxKafkaLogStart + 1, Limits.MaxKafkaLogStart + 1)]

@@ -68,6 +68,9 @@ internal sealed class KafkaModel : IKafkaSender<object>
         _ => throw new NotSupportedException($"the model does not know {request.GetType().Name}"),
     };
 
+    /// <summary>So many fetches find nothing, because their records are on the way from tiered storage.</summary>
+    public int Downloads { get; set; }
+
     public ErrorCode Delete(Guid id)
     {
         if (Topics.Values.FirstOrDefault(topic => topic.Id == id) is not { } topic)
@@ -90,9 +93,10 @@ internal sealed class KafkaModel : IKafkaSender<object>
         return ErrorCode.None;
     }
 
-    private static FetchResponse.FetchableTopicResponse.PartitionData Fetch(ModelLog? log, FetchRequest.FetchTopic.FetchPartition part) =>
+    private FetchResponse.FetchableTopicResponse.PartitionData Fetch(ModelLog? log, FetchRequest.FetchTopic.FetchPartition part) =>
         log is null ? new() { ErrorCode = (short)ErrorCode.UnknownTopicOrPartition }
         : part.FetchOffset < log.Start || part.FetchOffset > log.End ? new() { ErrorCode = (short)ErrorCode.OffsetOutOfRange }
+        : Downloads-- > 0 ? new() { HighWatermark = log.End, Records = new(ReadOnlyMemory<byte>.Empty) }
         : new() { Records = new(log.Read(part.FetchOffset, part.PartitionMaxBytes == 1 ? 1 : 100)) };
 
     private MetadataResponse.MetadataResponseTopic Describe(string name) => Topics.GetValueOrDefault(name) is not { } topic

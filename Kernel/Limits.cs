@@ -332,6 +332,12 @@ public static partial class Limits
     /// <summary>One message of the link between regions. gRPC's usual bound, so that no proxy on the way refuses it; longer batches are cut into several.</summary>
     public const int MaxLinkMessageBytes = 4 * 1024 * 1024;
 
+    /// <summary>The records that may wait for an earlier message on another connection of the same mirror link.</summary>
+    public const int MaxLinkHeldBytes = 256 * 1024 * 1024;
+
+    /// <summary>The further connections that one stream of a mirror link may have.</summary>
+    public const int MaxLinkLanes = 64;
+
     /// <summary>Topics that one link follows. A destination allocates for each of its own topics; the source must not do so without end for a stranger's.</summary>
     public const int MaxTopicsPerLink = 100_000;
 

@@ -70,8 +70,17 @@ internal static class TrafficCommands
         var total = new Option<bool>("--total") { Description = "One row for the whole month, instead of one for each day" };
         var regions = new Option<bool>("--regions") { Description = "One row for each region, instead of their sum" };
         var csv = new Option<bool>("--csv") { Description = "Print CSV with exact numbers, for spreadsheets" };
-        return new Command("usage", "What each tenant has written, read and stored on each day of a month") { month, tenant, total, regions, csv }.Does(async (client, parsed, format, cancel) =>
+        var links = new Option<bool>("--links") { Description = "Show each link's present round trip, rate and saving instead" };
+        const string Purpose = "What each tenant has written, read, stored and sent between regions on each day of a month";
+        return new Command("usage", Purpose) { month, tenant, total, regions, csv, links }.Does(async (client, parsed, format, cancel) =>
         {
+            if (parsed.GetValue(links))
+            {
+                return Array.Find<Option>([month, total, regions, csv], other => parsed.GetResult(other) is { Implicit: false }) is { } given
+                    ? throw new CliException($"--links shows the present, and cannot be combined with {given.Name}", ExitCode.Usage)
+                    : await ShowLinksAsync(client, parsed, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
+            }
+
             if (parsed.GetValue(csv) && format == Output.Json)
             {
                 throw new CliException("--csv and -o json both name the format: use one of them", ExitCode.Usage);
@@ -86,9 +95,13 @@ internal static class TrafficCommands
             else
             {
                 Output.Print(
-                    report, TrafficJson.Default.UsageReport, format, ["TENANT", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE"],
+                    report, TrafficJson.Default.UsageReport, format,
+                    ["TENANT", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE", "LINK"],
                     report.Rows.Select(static string[] (row) =>
-                        [row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut), Bytes(row.StoredBytes), Bytes(row.RemoteBytes)]),
+                    [
+                        row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut),
+                        Bytes(row.StoredBytes), Bytes(row.RemoteBytes), Bytes(row.LinkBytes),
+                    ]),
                     parsed.InvocationConfiguration.Output, keepsTenant: true);
             }
 
@@ -106,6 +119,23 @@ internal static class TrafficCommands
         }
 
         return unknown.Length == 0 ? ExitCode.Ok : ExitCode.Partial;
+    }
+
+    private static async Task<int> ShowLinksAsync(ControlClient client, ParseResult parsed, string? tenant, CancellationToken cancel)
+    {
+        var (path, json) = (ControlClient.OfTenant("/v1/traffic", tenant), TrafficJson.Default.TrafficOverview);
+        var (overview, _) = await client.GetAsync(path, json, cancel).ConfigureAwait(false);
+        static string Cell(double? value, string format) => value?.ToString(format, CultureInfo.InvariantCulture) ?? "?";
+        Output.Print(
+            overview, json, CommandTree.FormatOf(parsed), ["FROM", "TO", "STATE", "ROUND-TRIP", "RATE/S", "SAVING"],
+            overview.Links.Select(static string[] (link) =>
+            [
+                link.Source, link.Region, link.State, Cell(link.RoundTripMs, "0.#'ms'"), link.BytesPerSecond is { } rate ? Bytes(rate) : "?",
+                Cell(link.Saving, "0%"),
+            ]),
+            parsed.InvocationConfiguration.Output);
+        Output.SayIfEmpty(parsed, overview.Links, "No link was found. A link appears when a topic has a mirror in another region.");
+        return SayUnknown(parsed, overview.Unknown);
     }
 
     private static async Task<int> ShowTopicAsync(ControlClient client, ParseResult parsed, string name, string? tenant, CancellationToken cancel)

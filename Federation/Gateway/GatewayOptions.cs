@@ -135,6 +135,9 @@ public sealed record GatewayOptions
     /// <summary>Sets up TLS for connections to other regions' links; null for connections without it.</summary>
     public Action<SocketsHttpHandler>? SecureConnections { get; init; }
 
+    /// <summary>Gets a tenant and the bytes that were forwarded for it to another region, after compression. Null: not counted.</summary>
+    public Action<string, long>? CountLinkBytes { get; init; }
+
     /// <summary>The link through which the gateway reaches this cluster; null: it connects directly.</summary>
     internal HomeLink? Link { get; init; }
 
@@ -195,8 +198,11 @@ public sealed record GatewayOptions
 
     /// <summary>A connection to a broker of the cluster. Throws what <see cref="FrameClient.ConnectAsync(string, int, string, CancellationToken)"/> throws.</summary>
     /// <param name="broker">The broker's id. Null: any broker will do, and the address is that of one of them.</param>
-    internal Task<FrameClient> ConnectAsync(int? broker, string host, int port, string clientId, CancellationToken cancel) =>
-        Link is null ? FrameClient.ConnectAsync(host, port, Cluster.OptionsFor(clientId), cancel) : Link.ConnectAsync(broker, clientId, Cluster.Names, cancel);
+    /// <param name="isOfTenant">The connection is for one client, and the client id is its tenant's name.</param>
+    internal Task<FrameClient> ConnectAsync(
+        int? broker, string host, int port, string clientId, CancellationToken cancel, bool isOfTenant = false) =>
+        Link is null ? FrameClient.ConnectAsync(host, port, Cluster.OptionsFor(clientId), cancel)
+            : Link.ConnectAsync(broker, clientId, Cluster.Names, isOfTenant, cancel);
 }
 
 /// <summary>The gateway cannot start, for example because a port is in use or a setting is invalid. The message is for operators.</summary>

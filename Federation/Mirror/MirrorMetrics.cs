@@ -1,3 +1,4 @@
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Hosting;
 using Kernel.Ids;
@@ -7,7 +8,23 @@ namespace Federation.Mirror;
 /// <summary>The link's metrics in Prometheus' text format.</summary>
 internal static class MirrorMetrics
 {
-    /// <summary>Writes them all.</summary>
+    /// <summary>Writes the metrics of the paths from other regions.</summary>
+    public static void Write(MetricWriter metrics, IReadOnlyDictionary<RegionId, LinkFigures> links)
+    {
+        metrics.Begin("federation_link_received_bytes_total", "counter", "Bytes of batches received from another region, as compressed.");
+        foreach (var (source, figures) in links)
+        {
+            metrics.Sample(figures.WireBytes, ("source", source.Name));
+        }
+
+        metrics.Begin("federation_link_round_trip_seconds", "gauge", "The round trip to another region; absent while its link is down.");
+        foreach (var (source, figures) in links.Where(static link => link.Value.RoundTripMs is not null))
+        {
+            metrics.Sample(figures.RoundTripMs!.Value / 1000, ("source", source.Name));
+        }
+    }
+
+    /// <summary>Writes the metrics of the mirrors.</summary>
     /// <param name="status">Both sides' partitions.</param>
     /// <param name="mirrored">Bytes made durable and reconnects, by source region.</param>
     /// <param name="pushed">Bytes pushed, by destination region.</param>

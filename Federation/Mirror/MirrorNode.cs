@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Core.Health;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Federation.Mirror.Destination;
 using Federation.Mirror.Groups;
@@ -74,6 +75,9 @@ public sealed class MirrorNode : IAsyncDisposable
     /// <summary>The bytes that the region's processes have stored in mirrors since they started, by source region.</summary>
     public IReadOnlyDictionary<RegionId, long> RegionBytes() => _region.MirroredBytes();
 
+    /// <summary>What the region's processes have received since they started, and their round trips, by source region.</summary>
+    public IReadOnlyDictionary<RegionId, LinkFigures> RegionFigures() => _region.Figures();
+
     /// <summary>The bytes that this process has stored in mirrors since the start, and how often a stream was lost, by source region.</summary>
     public IReadOnlyDictionary<RegionId, (long Bytes, long Reconnects)> Mirrored() => _loops.Mirrored();
 
@@ -85,6 +89,7 @@ public sealed class MirrorNode : IAsyncDisposable
     public void WriteMetrics(TextWriter writer, string labels = "")
     {
         MirrorMetrics.Write(writer, labels, _options.Region, Status(), Mirrored(), _service.PushedBytes(), _service.Lags);
+        MirrorMetrics.Write(new(writer, labels), _loops.Figures());
         _service.Limiter.WriteMetrics(new(writer, labels));
     }
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Federation.Core.Links;
 
 namespace Federation.Mirror;
 
@@ -9,6 +10,22 @@ internal sealed class RentedMemory(int length) : IDisposable
 
     /// <summary>Exactly as long as asked for.</summary>
     public Memory<byte> Memory => _array.AsMemory(0, length);
+
+    /// <summary>The bytes of a compressed message. Throws <see cref="InvalidDataException"/>.</summary>
+    public static RentedMemory Decompress(ReadOnlySpan<byte> packed, uint plainBytes)
+    {
+        var plain = new RentedMemory(LinkCompression.CheckedSize(plainBytes));
+        try
+        {
+            LinkCompression.Decompress(packed, plain.Memory.Span);
+            return plain;
+        }
+        catch
+        {
+            plain.Dispose();
+            throw;
+        }
+    }
 
     public void Dispose()
     {

@@ -70,10 +70,11 @@ public sealed class RegionMonitor : IAsyncDisposable
             return answer;
         }
 
-        var mirrors = _region.Link.Mirrors();
+        var (mirrors, figures) = (_region.Link.Mirrors(), _region.Link.Figures());
         lock (_gate)
         {
-            return answer with { Links = TrafficResources.Links(_region.Region, mirrors, _links, read.Audience, read.WithSamples) };
+            var links = TrafficResources.Links(_region.Region, mirrors, _links, read.Audience, read.WithSamples);
+            return answer with { Links = links.ConvertAll(link => TrafficResources.With(link, figures, read.Audience)) };
         }
     }
 

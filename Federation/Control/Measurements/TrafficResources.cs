@@ -40,6 +40,17 @@ internal sealed class TrafficResources(DoctorFacts facts, TrafficWatch traffic, 
                     : null)),
     ];
 
+    /// <summary>Adds a link's round trip. Its saving is that of all tenants, like its bytes.</summary>
+    public static LinkTraffic With(LinkTraffic link, IReadOnlyDictionary<RegionId, Core.Links.LinkFigures> figures, Audience audience)
+    {
+        var (measured, seesAll) = (figures.GetValueOrDefault(new(link.Source)), audience.Tenants is null);
+        return link with
+        {
+            RoundTripMs = measured.RoundTripMs is { } roundTrip ? Round(roundTrip) : null,
+            Saving = seesAll && measured.Saving is { } saving ? Round(saving) : null,
+        };
+    }
+
     public List<TenantTraffic> Tenants(Audience audience) =>
     [
         .. Cluster.Stored.Keys.Union(traffic.Tenants).Where(tenant => IsShown(tenant, audience)).Select(tenant => new TenantTraffic(

@@ -46,6 +46,9 @@ public interface IRegionLink
     /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
     IReadOnlyDictionary<RegionId, long> MirroredBytes() => ImmutableDictionary<RegionId, long>.Empty;
 
+    /// <summary>What has arrived on the links since the start, and their round trips, by source region.</summary>
+    IReadOnlyDictionary<RegionId, Core.Links.LinkFigures> Figures() => ImmutableDictionary<RegionId, Core.Links.LinkFigures>.Empty;
+
     /// <summary>Returns when the region's mirror of the topic is open. Throws <see cref="MirrorFailedException"/> when that needs an operator.</summary>
     Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel);
 

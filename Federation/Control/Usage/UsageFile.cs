@@ -14,8 +14,12 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
     /// <summary>The CRC-32C of the names and numbers. A file without it is not checked.</summary>
     public uint? Checksum { get; init; }
 
-    public static byte[] Write(UsageSheet sheet) =>
-        JsonSerializer.SerializeToUtf8Bytes(new(PresentFormat, sheet.Tenants) { Checksum = ChecksumOf(sheet) }, UsageFileJson.Default.UsageFile);
+    /// <summary>The same for the bytes between regions. Older releases ignore both, and so still read the file.</summary>
+    public uint? LinkChecksum { get; init; }
+
+    public static byte[] Write(UsageSheet sheet) => JsonSerializer.SerializeToUtf8Bytes(
+        new(PresentFormat, sheet.Tenants) { Checksum = ChecksumOf(sheet), LinkChecksum = LinkChecksumOf(sheet) },
+        UsageFileJson.Default.UsageFile);
 
     /// <summary>Throws <see cref="InvalidDataException"/> and <see cref="IOException"/>.</summary>
     public static UsageSheet Read(Stream file, SheetVersion named)
@@ -26,7 +30,7 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
                 : throw new InvalidDataException($"it has more than {Limits.MaxUsageSheetBytes} bytes");
             return content is { Format: not PresentFormat } ? throw new InvalidDataException($"it has format {content.Format}, and this version reads format {PresentFormat}")
                 : content is not null && new UsageSheet(named.Id, named.Version, content.Tenants) is var sheet && sheet.IsLegal()
-                    ? content.Checksum is null || content.Checksum == ChecksumOf(sheet) ? sheet : throw new InvalidDataException("its checksum is wrong")
+                    ? content.Matches(sheet) ? sheet : throw new InvalidDataException("its checksum is wrong")
                 : throw new InvalidDataException("it has an invalid name or number");
         }
         catch (JsonException e)
@@ -34,6 +38,12 @@ internal sealed record UsageFile(int Format, IReadOnlyDictionary<string, TenantU
             throw new InvalidDataException(e.Message, e);
         }
     }
+
+    private bool Matches(UsageSheet sheet) =>
+        (Checksum is null || Checksum == ChecksumOf(sheet)) && (LinkChecksum is null || LinkChecksum == LinkChecksumOf(sheet));
+
+    private static uint LinkChecksumOf(UsageSheet sheet) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Join(
+        ' ', sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal).Select(static tenant => tenant.Value.LinkBytes))));
 
     private static uint ChecksumOf(UsageSheet sheet) => Crc32C.Compute(Encoding.UTF8.GetBytes(string.Concat(
         from tenant in sheet.Tenants.OrderBy(static tenant => tenant.Key, StringComparer.Ordinal)

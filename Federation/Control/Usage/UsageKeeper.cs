@@ -43,6 +43,7 @@ public sealed class UsageKeeper : IAsyncDisposable
 
     // When all days were last compared with a region. A failure removes the entry.
     private readonly Dictionary<(RegionId Region, bool IsSent), Instant> _compared = [];
+    private readonly Dictionary<string, long> _linkBytes = new(StringComparer.Ordinal);
     private Instant _takenAt;
     private Instant? _copiedAt;
     private long _sentChanges;
@@ -59,6 +60,15 @@ public sealed class UsageKeeper : IAsyncDisposable
     }
 
     private DateOnly Today => UsageCounter.DayOf(_options.Clock.WallMs);
+
+    /// <summary>Counts bytes that were sent to another region for a tenant. Thread-safe.</summary>
+    public void CountLinkBytes(string tenant, long bytes)
+    {
+        lock (_linkBytes)
+        {
+            _linkBytes[tenant] = _linkBytes.GetValueOrDefault(tenant) + bytes;
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -87,7 +97,15 @@ public sealed class UsageKeeper : IAsyncDisposable
         var report = _options.Take() with { DurationMs = (long)(now.Monotonic - _takenAt).TotalMilliseconds };
         var tenants = report.Partitions.AggregateBy(static counted => counted.Topic.Tenant, default(Traffic), static (sum, counted) => sum + counted.Traffic);
         _takenAt = now.Monotonic;
-        if (_counter.Add(tenants.Select(static tenant => (tenant.Key, new TenantUsage(tenant.Value.BytesIn, tenant.Value.RecordsIn, tenant.Value.BytesOut, 0, 0))), now.WallMs) is { } sheet)
+        var used = tenants.Select(static one => (one.Key, new TenantUsage(one.Value.BytesIn, one.Value.RecordsIn, one.Value.BytesOut, 0, 0)))
+            .ToList();
+        lock (_linkBytes)
+        {
+            used.AddRange(_linkBytes.Select(static sent => (sent.Key, TenantUsage.None with { LinkBytes = sent.Value })));
+            _linkBytes.Clear();
+        }
+
+        if (_counter.Add(used, now.WallMs) is { } sheet)
         {
             _options.Folder.Put(sheet);
         }

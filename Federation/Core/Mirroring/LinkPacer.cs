@@ -4,13 +4,14 @@ using Kernel.Machines;
 namespace Federation.Core.Mirroring;
 
 /// <summary>
-/// Keeps one stream within its <see cref="LinkRate"/>, and decides whose records go next. The records of a tenant within its share go at once. All other partitions
-/// wait for a turn, which tenants get in proportion to their shares (start-time fair queueing). The rate pays for the first kind first, so a backlog never delays
-/// it. No records are held: a partition is read when its turn has come. A <see cref="SourceMachine"/> owns it while the link has a limit.
+/// Decides whose records go next, and keeps one stream within its <see cref="LinkRate"/>. The records of a tenant within its share go at
+/// once. All other partitions wait for a turn, which tenants get in proportion to their shares (start-time fair queueing). The rate pays
+/// for the first kind first, so a backlog never delays it. No records are held: a partition is read when its turn has come.
 /// </summary>
-internal sealed class LinkPacer(LinkRate rate, Instant start)
+/// <param name="rate">Null if the link has no limit. Then all tenants have the same share.</param>
+internal sealed class LinkPacer(LinkRate? rate, Instant start)
 {
-    // A turn is this much of the tenant's share. Shorter turns would need more fetch sessions.
+    // A turn is this much of the tenant's share, at most.
     private const double TurnSeconds = 0.25;
     private const double MinTurnBytes = 4 * 1024;
 
@@ -26,21 +27,29 @@ internal sealed class LinkPacer(LinkRate rate, Instant start)
     // A tenant still counts as waiting between two turns.
     private static readonly TimeSpan WaitMemory = TimeSpan.FromMilliseconds(500);
 
+    // Its shares only weigh the turns.
+    private static readonly LinkRate Unlimited = new(long.MaxValue, 0, 0, FairShare: 16 * 1024 * 1024, new Dictionary<string, double>());
+
     private readonly Dictionary<string, Tenant> _tenants = new(StringComparer.Ordinal);
     private readonly Dictionary<SourcePartition, Turn> _turns = [];
     private readonly SortedSet<Tenant> _waiting = new(Comparer<Tenant>.Create(static (a, b) => a.Tag != b.Tag ? a.Tag.CompareTo(b.Tag) : string.CompareOrdinal(a.Name, b.Name)));
-    private LinkRate _rate = rate;
+    private LinkRate _rate = rate ?? Unlimited;
     private Instant _now = start;
 
     // The bytes that may be sent at once, and in turns. Both can be negative.
-    private double _direct = rate.BurstBytes;
+    private double _direct = rate?.BurstBytes ?? 0;
     private double _inTurns;
 
     // The tag of the last turn.
     private double _virtualTime;
 
+    public bool HasLimit { get; } = rate is not null;
+
+    public bool HasWaiting => _waiting.Count > 0;
+
     /// <summary>When the next turn is due; null if no partition waits.</summary>
-    public Instant? Deadline => _waiting.Count == 0 ? null
+    public Instant? Deadline => !HasWaiting ? null
+        : !HasLimit ? _now
         : _now + TimeSpan.FromSeconds(Math.Clamp((_rate.BurstBytes - _direct - _inTurns) / Math.Max(1, _rate.BytesPerSecond), 0, 60) + 0.001);
 
     /// <summary>The partitions that wait for a turn, or have one.</summary>
@@ -68,13 +77,19 @@ internal sealed class LinkPacer(LinkRate rate, Instant start)
     }
 
     /// <summary>The bytes per second that each tenant needs; infinite for one whose records wait.</summary>
-    public Dictionary<string, double> Demands(Instant now) => _tenants.Values
+    public Dictionary<string, double> Demands(Instant now) => !HasLimit ? [] : _tenants.Values
         .Select(tenant => (tenant.Name, Demand: tenant.Queue.Count > 0 || now - tenant.WaitedAt < WaitMemory ? double.PositiveInfinity : Headroom * tenant.TrafficAt(now)))
         .Where(static tenant => tenant.Demand >= 1).ToDictionary(static tenant => tenant.Name, static tenant => tenant.Demand, StringComparer.Ordinal);
 
     /// <summary>Whether batches may be pushed now. If so, they are paid for.</summary>
     public bool Admit(SourcePartition partition, int bytes)
     {
+        if (!HasLimit)
+        {
+            _turns.GetValueOrDefault(partition)?.Bytes -= bytes;
+            return true;
+        }
+
         var tenant = TenantOf(partition);
         var share = ShareOf(tenant);
         var own = Math.Min(share, tenant.Own + (share * (_now - tenant.SentAt).TotalSeconds));
@@ -102,38 +117,28 @@ internal sealed class LinkPacer(LinkRate rate, Instant start)
         return true;
     }
 
-    /// <summary>Decides how a partition continues after a fetch has found batches, whether they were pushed or not.</summary>
+    /// <summary>Ends a partition's turn, if it has one, and lets it wait for the next.</summary>
     /// <param name="backlogBytes">About how much the partition has that was not pushed.</param>
     /// <param name="batchBytes">About how large its next batch is.</param>
-    /// <param name="end">The end of its log.</param>
-    public void Plan(SourcePartition partition, double backlogBytes, int batchBytes, long end)
+    public void Queue(SourcePartition partition, double backlogBytes, int batchBytes)
     {
-        if (backlogBytes > 0 && _turns.TryGetValue(partition, out var turn) && turn.Bytes >= batchBytes)
-        {
-            partition.MaxBytes = (int)Math.Min(turn.Bytes, int.MaxValue);
-            return;
-        }
-
         Remove(partition);
-        if (backlogBytes > 0)
+        var tenant = TenantOf(partition);
+        if (tenant.Queue.Count == 0)
         {
-            var tenant = TenantOf(partition);
-            if (tenant.Queue.Count == 0)
-            {
-                // A tenant keeps a little credit, because it does not wait while its only partition is read.
-                tenant.Tag = Math.Max(tenant.Tag, _virtualTime - (2 * TurnSeconds));
-                _waiting.Add(tenant);
-            }
-
-            _turns.Add(partition, new() { Place = tenant.Queue.AddLast(partition), Bytes = backlogBytes, BatchBytes = batchBytes, Since = _now });
-            (partition.WatchFrom, partition.MaxBytes) = (end, 1);
+            // A tenant keeps a little credit, because it does not wait while its only partition is read.
+            tenant.Tag = Math.Max(tenant.Tag, _virtualTime - (2 * TurnSeconds));
+            _waiting.Add(tenant);
         }
+
+        _turns.Add(partition, new() { Place = tenant.Queue.AddLast(partition), Bytes = backlogBytes, BatchBytes = batchBytes, Since = _now });
     }
 
-    /// <summary>Gives the next turn, and returns the partition that is to be read now; null if no turn is due.</summary>
-    public SourcePartition? NextTurn()
+    /// <summary>Gives the next turn, which is one read of a partition; null if no turn is due.</summary>
+    /// <param name="maxBytes">The largest turn, unless one batch is larger.</param>
+    public BacklogTurn? NextTurn(int maxBytes)
     {
-        if (_inTurns <= 0 || _waiting.Min is not { } tenant)
+        if ((HasLimit && _inTurns <= 0) || _waiting.Min is not { } tenant)
         {
             return null;
         }
@@ -143,16 +148,15 @@ internal sealed class LinkPacer(LinkRate rate, Instant start)
         Dequeue(tenant, turn);
         tenant.WaitedAt = _now > turn.Since ? _now : tenant.WaitedAt;
         _virtualTime = Math.Max(_virtualTime, tenant.Tag);
-        (turn.Bytes, turn.Since) = (Math.Max(turn.BatchBytes, Math.Min(turn.Bytes, Math.Max(MinTurnBytes, ShareOf(tenant) * TurnSeconds))), _now);
+        var most = Math.Min(maxBytes, Math.Max(MinTurnBytes, ShareOf(tenant) * TurnSeconds));
+        (turn.Bytes, turn.Since) = (Math.Max(turn.BatchBytes, Math.Min(turn.Bytes, most)), _now);
         Charge(tenant, turn.Bytes);
-        (partition.WatchFrom, partition.MaxBytes) = (null, (int)Math.Clamp(turn.Bytes, MinTurnBytes, int.MaxValue));
-        return partition;
+        return new(partition, (int)Math.Max(turn.Bytes, MinTurnBytes));
     }
 
     /// <summary>Ends a partition's wait or its turn. The turn then costs what it has used.</summary>
     public void Remove(SourcePartition partition)
     {
-        (partition.WatchFrom, partition.MaxBytes) = (null, 0);
         if (!_turns.Remove(partition, out var turn))
         {
             return;

@@ -182,14 +182,26 @@ public sealed partial class MirrorMachine
             return;
         }
 
-        Heard(push.SourceMs, now);
+        if (!push.IsLate)
+        {
+            Heard(push.SourceMs, now);
+        }
+
         if (Find(push.Handle, push.Partition) is not { Phase: CopyPhase.Following } partition || partition.Session != push.Session)
         {
             Drop(push.Payload, now, outbox);
             return;
         }
 
-        Observe(partition, push.CommittedEnd, push.LogStart, push.SourceMs, outbox);
+        if (push.IsLate)
+        {
+            partition.ObserveEnds(Math.Max(partition.SourceEnd, push.CommittedEnd), push.LogStart, push.SourceMs);
+        }
+        else
+        {
+            Observe(partition, push.CommittedEnd, push.LogStart, push.SourceMs, outbox);
+        }
+
         var range = push.Payload.Range;
         switch (range.IsMalformed ? PushVerdict.Malformed : partition.Judge(push, LooksBack(partition)))
         {
@@ -323,6 +335,12 @@ public sealed partial class MirrorMachine
             partition.Appended(done.LogStart, done.LogEnd);
             GoesOn(partition, outbox);
             Ack(partition, now);
+            if (!isTrim && Homes.RpoRules.Applies(topic.Configs))
+            {
+                // Producers wait for this.
+                SendAcks(outbox);
+            }
+
             StartAppend(partition, outbox);
             return;
         }

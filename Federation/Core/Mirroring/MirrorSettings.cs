@@ -3,8 +3,14 @@ namespace Federation.Core.Mirroring;
 /// <summary>The bounds by which both sides of a link live.</summary>
 public sealed record MirrorSettings
 {
-    /// <summary>Bytes of records that may be on the way or waiting for the copy's disk, for the whole link. 32 MiB fill 100 ms of distance at 320 MB/s.</summary>
-    public long WindowBytes { get; init; } = 32 * 1024 * 1024;
+    /// <summary>
+    /// The memory of one stream: the bytes of records that may be on the way or wait for the mirror's disk. Backlogs may use three
+    /// quarters, which fill a round trip of 200 ms at 250 MB/s.
+    /// </summary>
+    public long WindowBytes { get; init; } = 64 * 1024 * 1024;
+
+    /// <summary>Whether records are compressed on the link. Both sides have to agree.</summary>
+    public bool Compresses { get; init; } = true;
 
     /// <summary>Pushes that wait behind an append are appended together up to this.</summary>
     public int MaxAppendBytes { get; init; } = 4 * 1024 * 1024;
@@ -39,7 +45,7 @@ public sealed record MirrorSettings
     /// <summary>Polls are not abandoned more often than this: a thousand topics that are made together must not cost a thousand sessions.</summary>
     public TimeSpan JoinPause { get; init; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Durable ends and small credits are gathered this long before they are sent.</summary>
+    /// <summary>Durable ends and small credits are gathered this long before they are sent, unless a producer waits for them.</summary>
     public TimeSpan AckInterval { get; init; } = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The source says that it lives at least so often.</summary>

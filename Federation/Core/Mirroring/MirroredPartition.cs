@@ -206,15 +206,21 @@ internal sealed class MirroredPartition(MirroredTopic topic, int index)
     /// <summary>The source said where it stands.</summary>
     public void Observe(long committedEnd, long logStart, long sourceMs)
     {
+        if (Phase == CopyPhase.Following)
+        {
+            StalledSince = null;
+        }
+
+        ObserveEnds(committedEnd, logStart, sourceMs);
+    }
+
+    /// <summary>The source's log had these ends. That does not say whether it can still be read.</summary>
+    public void ObserveEnds(long committedEnd, long logStart, long sourceMs)
+    {
         if (_isFirstObservation)
         {
             _isFirstObservation = false;
             _backlogEnd = committedEnd;
-        }
-
-        if (Phase == CopyPhase.Following)
-        {
-            StalledSince = null;
         }
 
         SourceEnd = committedEnd;

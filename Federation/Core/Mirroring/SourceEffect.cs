@@ -20,7 +20,11 @@ public abstract record SourceEffect
     /// <param name="IsNewSession">The session begins with this fetch, and <paramref name="Set"/> is all of it.</param>
     /// <param name="Set">Partitions that join, or whose offset moved.</param>
     /// <param name="Forget">Partitions that leave.</param>
-    public sealed record Fetch(int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes) : SourceEffect;
+    public sealed record Fetch(int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes) : SourceEffect
+    {
+        /// <summary>It reads backlogs: beside the long poll, on another connection, and without a session.</summary>
+        internal bool IsBacklog { get; init; }
+    }
 
     /// <summary>Ask a broker where a partition's log begins and ends; then <see cref="SourceInput.BoundsFound"/>.</summary>
     public sealed record FindBounds(int Broker, string Topic, Guid TopicId, int Partition) : SourceEffect;
@@ -30,7 +34,16 @@ public abstract record SourceEffect
 
     /// <summary>Push whole batches, then release the payload.</summary>
     public sealed record SendBatches(
-        uint Handle, int Partition, uint Session, long FromOffset, long CommittedEnd, long LogStart, BatchPayload Payload) : SourceEffect;
+        uint Handle, int Partition, uint Session, long FromOffset, long CommittedEnd, long LogStart, BatchPayload Payload) : SourceEffect
+    {
+        internal string? Tenant { get; init; }
+
+        /// <summary>Its position among all bytes on the lanes; null if it takes the main connection.</summary>
+        internal long? LanePosition { get; init; }
+
+        /// <summary>On the main connection: it follows so many bytes of the lanes.</summary>
+        internal long AfterLanes { get; init; }
+    }
 
     /// <summary>Say that the source lives, and where ends moved.</summary>
     public sealed record SendHeartbeat(ImmutableArray<SourceEnd> Ends) : SourceEffect;

@@ -39,6 +39,9 @@ public abstract record SourceInput
     /// <summary>The destination takes so many more bytes.</summary>
     public sealed record CreditsGranted(long Bytes) : SourceInput;
 
+    /// <summary>So many bytes have arrived on the lanes, without a gap.</summary>
+    internal sealed record LanesReceived(long Position) : SourceInput;
+
     /// <summary>The destination has made copies durable.</summary>
     public sealed record EndsAcked(ImmutableArray<AckedEnd> Ends) : SourceInput;
 

@@ -14,7 +14,8 @@ public sealed partial class SourceMachine
             if ((uint)at.Partition < (uint)topic.Partitions.Count && at.Offset >= 0)
             {
                 var partition = topic.Partitions[at.Partition];
-                _pacer?.Remove(partition);
+                EndWait(partition);
+                partition.HasHadTurn = false;
                 partition.Session = at.Session;
                 partition.Seek(at.Offset);
                 partition.IsWanted = true;
@@ -98,7 +99,8 @@ public sealed partial class SourceMachine
 
     private void TakeOut(SourcePartition partition)
     {
-        _pacer?.Remove(partition);
+        EndWait(partition);
+        partition.HasHadTurn = false;
         if (_brokers.TryGetValue(partition.Leader, out var broker) && broker.Assigned.Remove(partition))
         {
             broker.Changed.Remove(partition);

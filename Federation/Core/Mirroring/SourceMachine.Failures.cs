@@ -75,7 +75,13 @@ public sealed partial class SourceMachine
 
     private void OnFetchFailed(SourceInput.FetchFailed failed, Now now, Outbox<SourceEffect> outbox)
     {
-        if (!_brokers.TryGetValue(failed.Broker, out var broker) || broker.FetchAttempt != failed.Attempt)
+        if (_brokers.TryGetValue(failed.Broker, out var broker) && broker.Backlog.Attempt == failed.Attempt)
+        {
+            OnBacklogFailed(broker, failed.Reason, now, outbox);
+            return;
+        }
+
+        if (broker is null || broker.FetchAttempt != failed.Attempt)
         {
             return;
         }

@@ -1,15 +1,19 @@
 using System.Collections.Immutable;
 using Kernel.Machines;
 using Protocol.Wire;
+using Protocol.Wire.Records;
 
 namespace Federation.Core.Mirroring;
 
 // Reading the cluster: when a broker is asked, and what becomes of the batches that it answers with.
 public sealed partial class SourceMachine
 {
+    // A partition that lacks more than this has a backlog.
+    private const int MaxCurrentBytes = 64 * 1024;
+
     private void StartFetches(Now now, Outbox<SourceEffect> outbox)
     {
-        GiveTurns();
+        ReadBacklogs(now, outbox);
         foreach (var broker in _brokers.Values)
         {
             if (broker is { FetchAttempt: not 0, IsJoinDue: true, Assigned.Count: > 0 } && JoinAt(broker) <= now.Monotonic)
@@ -19,7 +23,7 @@ public sealed partial class SourceMachine
                 broker.JoinedAt = now.Monotonic;
             }
 
-            if (broker.FetchAttempt != 0 || broker.Assigned.Count == 0 || broker.RetryAt > now.Monotonic || _credits <= 0)
+            if (broker.FetchAttempt != 0 || broker.Assigned.Count == 0 || broker.RetryAt > now.Monotonic || _flow.Credits <= 0)
             {
                 continue;
             }
@@ -29,7 +33,7 @@ public sealed partial class SourceMachine
             var set = ImmutableArray.CreateBuilder<FetchAt>(chosen.Count);
             foreach (var partition in chosen)
             {
-                set.Add(new(partition.Topic.Id, partition.Index, partition.FetchOffset) { MaxBytes = partition.MaxBytes });
+                set.Add(new(partition.Topic.Id, partition.Index, partition.FetchOffset) { MaxBytes = partition.WatchFrom is null ? 0 : 1 });
                 partition.SessionOffset = partition.FetchOffset;
             }
 
@@ -40,15 +44,20 @@ public sealed partial class SourceMachine
             broker.FetchAttempt = ++_lastAttempt;
             broker.FetchedAt = now.Monotonic;
             broker.OwingSince ??= now.Monotonic;
-            broker.ReservedBytes = Math.Min(_credits, settings.MaxFetchBytes);
-            _credits -= broker.ReservedBytes;
-            outbox.Add(new SourceEffect.Fetch(broker.Id, broker.FetchAttempt, isNew, set.DrainToImmutable(), forget, (int)broker.ReservedBytes));
+            var maxBytes = (int)Math.Min(_flow.Credits, settings.MaxFetchBytes);
+            outbox.Add(new SourceEffect.Fetch(broker.Id, broker.FetchAttempt, isNew, set.DrainToImmutable(), forget, maxBytes));
         }
     }
 
     private void OnFetched(SourceInput.Fetched fetched, Now now, Outbox<SourceEffect> outbox)
     {
-        if (!_brokers.TryGetValue(fetched.Broker, out var broker) || broker.FetchAttempt != fetched.Attempt)
+        if (_brokers.TryGetValue(fetched.Broker, out var broker) && broker.Backlog.Attempt == fetched.Attempt)
+        {
+            OnBacklogFetched(broker, fetched, now, outbox);
+            return;
+        }
+
+        if (broker is null || broker.FetchAttempt != fetched.Attempt)
         {
             foreach (var partition in fetched.Partitions)
             {
@@ -62,10 +71,7 @@ public sealed partial class SourceMachine
         var wasSilent = broker.SilentSince(now.Monotonic, settings.UnreadablePatience) is not null;
         broker.Failures = 0;
         broker.FailingSince = null;
-        if (fetched.Throttle > TimeSpan.Zero)
-        {
-            broker.RetryAt = now.Monotonic + (fetched.Throttle < settings.MaxThrottle ? fetched.Throttle : settings.MaxThrottle);
-        }
+        NoteThrottle(broker, fetched, now);
 
         // If the link's quota is used up, the broker answers without partitions (KIP-219), so its high watermarks stay unknown.
         var wasThrottled = broker.IsThrottled;
@@ -82,9 +88,10 @@ public sealed partial class SourceMachine
 
         // The next long poll leaves before anything is pushed; only then is there always one outstanding.
         var pushes = new List<SourceEffect>();
+        var hasRecords = fetched.Partitions.Any(static found => found.Payload is not null);
         foreach (var found in fetched.Partitions)
         {
-            TakeFetched(broker, found, now, pushes, outbox);
+            TakeFetched(broker, found, hasRecords, now, pushes, outbox);
         }
 
         if (fetched.Partitions.Length > 0 && fetched.Partitions.All(p => p.Error == ErrorCode.None))
@@ -101,12 +108,33 @@ public sealed partial class SourceMachine
         pushes.ForEach(outbox.Add);
     }
 
-    private void TakeFetched(SourceBroker broker, FetchedPartition found, Now now, List<SourceEffect> pushes, Outbox<SourceEffect> outbox)
+    private void NoteThrottle(SourceBroker broker, SourceInput.Fetched fetched, Now now)
     {
-        // Session offset and position differ when the destination resumed while the fetch was under way: its answer is for nobody.
-        if (!_byId.TryGetValue(found.TopicId, out var topic) || (uint)found.Partition >= (uint)topic.Partitions.Count
-            || topic.Partitions[found.Partition] is not { IsFetchable: true } partition || partition.Leader != broker.Id || partition.SessionOffset != partition.FetchOffset)
+        if (fetched.Throttle > TimeSpan.Zero)
         {
+            broker.RetryAt = now.Monotonic + (fetched.Throttle < settings.MaxThrottle ? fetched.Throttle : settings.MaxThrottle);
+        }
+    }
+
+    /// <param name="hasRecords">The answer has records, so it may have had no room for those of this partition.</param>
+    private void TakeFetched(
+        SourceBroker broker, FetchedPartition found, bool hasRecords, Now now, List<SourceEffect> pushes, Outbox<SourceEffect> outbox)
+    {
+        if (!_byId.TryGetValue(found.TopicId, out var topic) || (uint)found.Partition >= (uint)topic.Partitions.Count
+            || topic.Partitions[found.Partition] is not { IsFetchable: true } partition || partition.Leader != broker.Id)
+        {
+            Release(found.Payload, outbox);
+            return;
+        }
+
+        // The destination has resumed, or the backlog has ended, while the fetch was under way. The session will not repeat the ends.
+        if (partition.SessionOffset != partition.FetchOffset)
+        {
+            if (partition.HasHadTurn && found.Error == ErrorCode.None)
+            {
+                NoteEnds(partition, found, now);
+            }
+
             Release(found.Payload, outbox);
             return;
         }
@@ -118,39 +146,53 @@ public sealed partial class SourceMachine
             return;
         }
 
-        partition.AheadSince = null;
-        if (found.HighWatermark >= 0 && (partition.IsStallTold || found.HighWatermark != partition.HighWatermark || found.LogStart != partition.LogStart))
-        {
-            partition.IsStallTold = false;
-            partition.HighWatermark = found.HighWatermark;
-            partition.LogStart = found.LogStart;
-            EndDue(partition);
-            partition.Marks.Reached(found.LogStart);
-            if (found.HighWatermark > Math.Max(partition.AckedEnd, found.LogStart))
-            {
-                partition.Marks.Add(found.HighWatermark, partition.EarlierMs ?? now.WallMs);
-            }
-
-            partition.EarlierMs = null;
-        }
-
+        NoteEnds(partition, found, now);
         if (partition.WatchFrom is { } watched)
         {
             partition.WatchFrom = Math.Max(watched, Math.Max(found.HighWatermark, found.ReadTo));
             broker.Changed.Add(partition);
             Release(found.Payload, outbox);
-            return;
         }
-
-        if (found.Payload is not { } payload)
+        else if (!TakeBatches(broker, partition, found, pushes, outbox) && hasRecords && HasBacklog(partition, partition.Position))
         {
-            if (found.ReadTo > partition.Position)
+            Watch(broker, partition, partition.HighWatermark);
+        }
+    }
+
+    private void NoteEnds(SourcePartition partition, FetchedPartition found, Now now)
+    {
+        partition.AheadSince = null;
+        var (end, start) = partition.HasHadTurn
+            ? (Math.Max(partition.HighWatermark, found.HighWatermark), Math.Max(partition.LogStart, found.LogStart))
+            : (found.HighWatermark, found.LogStart);
+        if (found.HighWatermark >= 0 && (partition.IsStallTold || end != partition.HighWatermark || start != partition.LogStart))
+        {
+            (partition.IsStallTold, partition.HighWatermark, partition.LogStart) = (false, end, start);
+            EndDue(partition);
+            partition.Marks.Reached(start);
+            if (end > Math.Max(partition.AckedEnd, start))
             {
-                partition.Advance(found.ReadTo, partition.PushedTo);
-                broker.Changed.Add(partition);
+                partition.Marks.Add(end, partition.EarlierMs ?? now.WallMs);
             }
 
-            return;
+            partition.EarlierMs = null;
+        }
+    }
+
+    /// <summary>Pushes what a fetch has found, or lets it wait. Returns false if it has found nothing new.</summary>
+    private bool TakeBatches(
+        SourceBroker broker, SourcePartition partition, FetchedPartition found, List<SourceEffect> pushes, Outbox<SourceEffect> outbox)
+    {
+        if (found.Payload is not { } payload)
+        {
+            if (found.ReadTo <= partition.Position)
+            {
+                return false;
+            }
+
+            partition.Advance(found.ReadTo, partition.PushedTo);
+            Continue(broker, partition);
+            return true;
         }
 
         var range = payload.Range;
@@ -159,13 +201,13 @@ public sealed partial class SourceMachine
         {
             Release(payload, outbox);
             Stop(partition, ErrorCode.CorruptMessage, $"what {Cluster} has at offset {partition.Position} is not a record batch", outbox);
-            return;
+            return true;
         }
 
         if (range.WholeBytes == 0 || readTo <= partition.Position)
         {
             Release(payload, outbox);
-            return;
+            return false;
         }
 
         if (partition.IsPushed && partition.PushedEpoch != range.FirstEpoch && partition.ComparedEpoch < range.FirstEpoch)
@@ -174,42 +216,94 @@ public sealed partial class SourceMachine
             partition.ComparedEpoch = range.FirstEpoch;
             Release(payload, outbox);
             AskToResume(partition, outbox);
-            return;
+            return true;
         }
 
-        broker.Changed.Add(partition);
-        if (!Pace(partition, payload, readTo))
+        partition.BytesPerOffset = (double)range.WholeBytes / (readTo - range.BaseOffset);
+        partition.BatchBytes = RecordBatch.WholeLengthBytes(payload.Bytes.Span);
+        if (PathOf(partition, range.WholeBytes, readTo) is not { } path || !_pacer.Admit(partition, range.WholeBytes))
         {
+            // The batches are read again in the partition's turn.
             Release(payload, outbox);
-            return;
+            Watch(broker, partition, Math.Max(partition.HighWatermark, readTo));
+            return true;
         }
 
-        pushes.Add(new SourceEffect.SendBatches(
-            topic.Handle, partition.Index, partition.Session, partition.PushedTo, partition.HighWatermark, partition.LogStart, payload));
-        partition.IsEndDue = false;
+        pushes.Add(Push(partition, payload, path));
         partition.Advance(readTo, range.NextOffset);
-        partition.IsPushed = true;
-        partition.PushedEpoch = range.LastEpoch;
-        _credits -= range.WholeBytes;
-        PushedBytes += range.WholeBytes;
+        Continue(broker, partition);
+        return true;
     }
+
+    private PushPath? PathOf(SourcePartition partition, int bytes, long readTo)
+    {
+        if (!HasBacklog(partition, readTo) && _flow.PathOfCurrent(partition.Topic, bytes, _now) is { } path)
+        {
+            return path;
+        }
+
+        var isItsTurn = partition.WatchFrom is not null || !_pacer.HasWaiting;
+        return isItsTurn ? _flow.PathOfBacklog(_now) : null;
+    }
+
+    private SourceEffect.SendBatches Push(SourcePartition partition, BatchPayload payload, PushPath path)
+    {
+        var (topic, range) = (partition.Topic, payload.Range);
+        var push = new SourceEffect.SendBatches(
+            topic.Handle, partition.Index, partition.Session, partition.PushedTo, partition.HighWatermark, partition.LogStart, payload)
+        {
+            Tenant = topic.Tenant,
+            AfterLanes = partition.LanesEnd,
+            LanePosition = _flow.Push(partition, range.WholeBytes, path, _now),
+        };
+
+        // Batches that may be late do not take the place of a heartbeat.
+        partition.IsEndDue &= _flow.IsOnLanes(partition);
+        (partition.IsPushed, partition.PushedEpoch) = (true, range.LastEpoch);
+        PushedBytes += range.WholeBytes;
+        return push;
+    }
+
+    /// <summary>Decides who reads a partition next, after its position has moved.</summary>
+    private void Continue(SourceBroker broker, SourcePartition partition)
+    {
+        // Before the watched end, the long poll would have to be abandoned for the partition.
+        var end = Math.Max(partition.HighWatermark, partition.WatchFrom ?? -1);
+        if (partition.WatchFrom > partition.Position || HasBacklog(partition, partition.Position))
+        {
+            Watch(broker, partition, end);
+        }
+        else
+        {
+            Unwatch(partition);
+        }
+    }
+
+    private static bool HasBacklog(SourcePartition partition, long from) =>
+        (partition.HighWatermark - from) * partition.BytesPerOffset > MaxCurrentBytes;
 
     private void GiveUpLateFetches(Now now, Outbox<SourceEffect> outbox)
     {
         List<SourceInput.FetchFailed>? late = null;
         foreach (var broker in _brokers.Values)
         {
-            if (broker.FetchAttempt != 0 && FetchLimitOf(broker) is var limit && broker.FetchedAt + limit <= now.Monotonic)
-            {
-                (late ??= []).Add(new(broker.Id, broker.FetchAttempt, IsSessionLost: false, $"no answer within {limit.TotalSeconds:0.#} s"));
-            }
+            Check(broker.Id, broker.FetchAttempt, broker.FetchedAt, broker.Failures);
+            Check(broker.Id, broker.Backlog.Attempt, broker.Backlog.StartedAt, broker.Backlog.Failures);
         }
 
         late?.ForEach(failed => OnFetchFailed(failed, now, outbox));
+
+        void Check(int broker, int attempt, Instant startedAt, int failures)
+        {
+            if (attempt != 0 && FetchLimitAfter(failures) is var limit && startedAt + limit <= now.Monotonic)
+            {
+                (late ??= []).Add(new(broker, attempt, IsSessionLost: false, $"no answer within {limit.TotalSeconds:0.#} s"));
+            }
+        }
     }
 
-    private TimeSpan FetchLimitOf(SourceBroker broker) =>
-        TimeSpan.FromTicks(Math.Min(settings.MaxFetchLimit.Ticks, settings.FetchLimit.Ticks << Math.Min(broker.Failures, 10)));
+    private TimeSpan FetchLimitAfter(int failures) =>
+        TimeSpan.FromTicks(Math.Min(settings.MaxFetchLimit.Ticks, settings.FetchLimit.Ticks << Math.Min(failures, 10)));
 
     private Instant JoinAt(SourceBroker broker)
     {
@@ -217,13 +311,7 @@ public sealed partial class SourceMachine
         return broker.JoinedAt is { } joined && joined + settings.JoinPause > patient ? joined + settings.JoinPause : patient;
     }
 
-    private void EndFetch(SourceBroker broker)
-    {
-        broker.FetchAttempt = 0;
-        broker.IsJoinDue = false;
-        _credits += broker.ReservedBytes;
-        broker.ReservedBytes = 0;
-    }
+    private static void EndFetch(SourceBroker broker) => (broker.FetchAttempt, broker.IsJoinDue) = (0, false);
 
     private void EndDue(SourcePartition partition)
     {

@@ -21,10 +21,10 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     private readonly SortedDictionary<int, SourceBroker> _brokers = [];
     private readonly HashSet<string> _unresolved = new(StringComparer.Ordinal);
     private readonly List<SourcePartition> _endsDue = [];
+    private readonly LinkFlow _flow = new(hasLanes: false);
     private IReadOnlyDictionary<(string Topic, int Partition), SourceProgress> _earlier = ImmutableDictionary<(string, int), SourceProgress>.Empty;
     private FederationImage _image = image;
     private Instant _now;
-    private long _credits;
     private int _lastAttempt;
     private int _resolveAttempt;
     private int _resolveFailures;
@@ -40,6 +40,9 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
     /// <summary>Bytes of batches that were pushed.</summary>
     public long PushedBytes { get; private set; }
 
+    /// <summary>Whether the destination opens lanes.</summary>
+    internal bool HasLanes { init => _flow = new(value); }
+
     // For messages. The default cluster has its region's name.
     private string Cluster => Route.Source.Cluster == region.Name ? $"the cluster of {region}" : $"cluster {Route.Source.Cluster}";
 
@@ -53,7 +56,7 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
                 due = Earliest(due, _resolveAt);
             }
 
-            if (_credits > 0)
+            if (_flow.Credits > 0)
             {
                 foreach (var broker in _brokers.Values)
                 {
@@ -66,17 +69,17 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
 
             foreach (var broker in _brokers.Values)
             {
-                due = Earliest(due, broker.FetchAttempt == 0 ? null : broker.FetchedAt + FetchLimitOf(broker));
+                due = Earliest(due, broker.FetchAttempt == 0 ? null : broker.FetchedAt + FetchLimitAfter(broker.Failures));
             }
 
-            return Earliest(due, _pacer?.Deadline);
+            return Earliest(due, BacklogDeadline());
         }
     }
 
     public void Step(SourceInput input, Now now, Outbox<SourceEffect> outbox)
     {
         _now = now.Monotonic;
-        _pacer?.Advance(_now);
+        _pacer.Advance(_now);
         switch (input)
         {
             case SourceInput.Fetched fetched:
@@ -86,7 +89,10 @@ public sealed partial class SourceMachine(RegionId region, RegionId destination,
                 OnFetchFailed(failed, now, outbox);
                 break;
             case SourceInput.CreditsGranted granted:
-                _credits += granted.Bytes;
+                _flow.Grant(granted.Bytes);
+                break;
+            case SourceInput.LanesReceived received:
+                _flow.Receive(received.Position, _now);
                 break;
             case SourceInput.RateChanged changed:
                 OnRate(changed.Rate);

@@ -30,6 +30,9 @@ internal sealed class SourceTopic(uint handle, string name, long fencingEpoch)
     public bool HasRpo { get; private set; }
 
     public List<SourcePartition> Partitions { get; } = [];
+
+    /// <summary>What was pushed of it.</summary>
+    public RecentBytes Traffic { get; } = new();
 }
 
 /// <summary>One partition of it. Its position is where the next push begins.</summary>
@@ -99,14 +102,24 @@ internal sealed class SourcePartition(SourceTopic topic, int index)
     public LagMarks Marks { get; } = new();
 
     /// <summary>
-    /// While the partition waits for its turn under a bandwidth limit: the end of its log. It is fetched from there, and nothing is pushed, so that its lag stays known.
+    /// While the partition has a backlog: the end of its log. The long poll asks from there, and pushes nothing, so that the lag stays
+    /// known.
     /// </summary>
     public long? WatchFrom { get; set; }
 
-    /// <summary>See <see cref="FetchAt.MaxBytes"/>.</summary>
-    public int MaxBytes { get; set; }
+    /// <summary>A fetch for its backlog was answered since it joined the session. That answer may be newer than the long poll's.</summary>
+    public bool HasHadTurn { get; set; }
 
-    /// <summary>The offset that its next fetch has.</summary>
+    /// <summary>Where its last push on the lanes ended, among all bytes there.</summary>
+    public long LanesEnd { get; set; }
+
+    /// <summary>The size of its records in the last fetch; a guess before that.</summary>
+    public double BytesPerOffset { get; set; } = 1024;
+
+    /// <summary>The size of the first batch in the last fetch.</summary>
+    public int BatchBytes { get; set; }
+
+    /// <summary>The offset that its next long poll has.</summary>
     public long FetchOffset => WatchFrom ?? Position;
 
     /// <summary>A fetch of it makes sense now.</summary>
@@ -142,8 +155,7 @@ internal sealed class SourceBroker(int id)
     /// <summary>When a fetch was last abandoned for one that joined.</summary>
     public Instant? JoinedAt { get; set; }
 
-    /// <summary>Bytes set aside for the answer of the fetch under way.</summary>
-    public long ReservedBytes { get; set; }
+    public BacklogReads Backlog { get; } = new();
 
     /// <summary>The next fetch opens a session.</summary>
     public bool IsSessionNew { get; set; } = true;

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
+using Federation.Core.Links;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -19,12 +21,18 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
 {
     private const int ChunkBytes = 64 * 1024;
 
+    // One TCP connection carries only its buffer in each round trip, and a lost packet delays all clients on it.
+    private const int ChannelsForClients = 8;
+
     // Short, because clients' writes wait while the gateway still uses connections to an address that the region no longer has.
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stop = new();
-    private GrpcChannel? _channel;
+
+    // The last one is for the gateway's own questions, which must not wait behind clients' writes.
+    private readonly GrpcChannel?[] _channels = new GrpcChannel?[ChannelsForClients + 1];
+    private readonly int[] _calls = new int[ChannelsForClients + 1];
     private Uri? _address;
 
     /// <summary>The name of the cluster; null for the region's default cluster.</summary>
@@ -33,9 +41,12 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
     /// <summary>Opens a connection. Throws <see cref="IOException"/> when the link or the broker cannot be reached.</summary>
     /// <param name="broker">The broker's id; null for any broker.</param>
     /// <param name="names">Translates the names of an imported cluster, which the link does not do; null for any other cluster.</param>
-    public async Task<FrameClient> ConnectAsync(int? broker, string clientId, ImportedNames? names, CancellationToken cancel)
+    /// <param name="isOfTenant">The connection is for one client, and the client id is its tenant's name.</param>
+    public async Task<FrameClient> ConnectAsync(
+        int? broker, string clientId, ImportedNames? names, bool isOfTenant, CancellationToken cancel)
     {
-        var call = new BrokerTunnel.BrokerTunnelClient(Channel()).Open(cancellationToken: _stop.Token);
+        var (channel, index) = TakeChannel(isOfTenant);
+        var call = new BrokerTunnel.BrokerTunnelClient(channel).Open(cancellationToken: _stop.Token);
         try
         {
             var first = new TunnelBytes { Cluster = Cluster ?? "" };
@@ -45,7 +56,7 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             }
 
             await call.RequestStream.WriteAsync(first, cancel).ConfigureAwait(false);
-            await call.ResponseHeadersAsync.WaitAsync(cancel).ConfigureAwait(false);
+            var headers = await call.ResponseHeadersAsync.WaitAsync(cancel).ConfigureAwait(false);
 
             // FrameClient needs a socket, so give it a local one and relay its bytes through the link.
             using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -62,12 +73,15 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             }
 
             socket.NoDelay = true;
-            _ = RelayAsync(socket, call);
+            var compression = isOfTenant && headers.GetValue(LinkCompression.Header) == "zstd" ? new LinkCompression() : null;
+            Action<int>? sent = isOfTenant && options.CountLinkBytes is { } count ? bytes => count(clientId, bytes) : null;
+            _ = RelayAsync(socket, call, index, compression, sent);
             return client;
         }
         catch (Exception e)
         {
             call.Dispose();
+            Interlocked.Decrement(ref _calls[index]);
             cancel.ThrowIfCancellationRequested();
             if (e is RpcException rpc)
             {
@@ -83,34 +97,50 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
         _stop.Cancel();
         lock (_gate)
         {
-            _channel?.Dispose();
+            CloseChannels();
         }
     }
 
-    private GrpcChannel Channel()
+    private void CloseChannels()
+    {
+        Array.ForEach(_channels, static channel => channel?.Dispose());
+        Array.Clear(_channels);
+    }
+
+    /// <summary>Counts another call on the channel that has the fewest.</summary>
+    private (GrpcChannel Channel, int Index) TakeChannel(bool isOfTenant)
     {
         var address = options.LinkOf!(region) ?? throw new IOException($"the address of region {region}'s link is not known");
         lock (_gate)
         {
-            if (_channel is null || _address != address)
+            if (_stop.IsCancellationRequested)
             {
-                // This closes the connections of the old channel. Their clients connect again.
-                _channel?.Dispose();
-                _channel = ServiceChannel.Open(
-                    address, options.SecureConnections, static handler => (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingDelay, PingTimeout));
+                throw new IOException($"the connections to the link of {region} are closed");
+            }
+
+            if (_address != address)
+            {
+                // The clients of the old channels connect again.
+                CloseChannels();
                 _address = address;
             }
 
-            return _channel;
+            var index = isOfTenant ? Enumerable.Range(0, ChannelsForClients).MinBy(one => _calls[one]) : ChannelsForClients;
+            Interlocked.Increment(ref _calls[index]);
+            _channels[index] ??= ServiceChannel.Open(
+                address, options.SecureConnections,
+                static handler => (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingDelay, PingTimeout));
+            return (_channels[index]!, index);
         }
     }
 
-    private static async Task RelayAsync(Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call)
+    private async Task RelayAsync(
+        Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, int channel, LinkCompression? compression, Action<int>? sent)
     {
         using (call)
         using (socket)
         {
-            var sending = SendAsync(socket, call.RequestStream);
+            var sending = SendAsync(socket, call.RequestStream, compression, sent);
             try
             {
                 while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
@@ -128,20 +158,30 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             }
 
             socket.Close();
+            Interlocked.Decrement(ref _calls[channel]);
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <summary>Sends what the socket receives through the link, until the socket is closed.</summary>
-    internal static async Task SendAsync(Socket socket, IClientStreamWriter<TunnelBytes> to)
+    /// <param name="compression">Null to send the bytes as they are.</param>
+    /// <param name="sent">Gets the size of each message.</param>
+    internal static async Task SendAsync(
+        Socket socket, IClientStreamWriter<TunnelBytes> to, LinkCompression? compression = null, Action<int>? sent = null)
     {
         var buffer = new byte[ChunkBytes];
         try
         {
             while (await socket.ReceiveAsync(buffer).ConfigureAwait(false) is > 0 and var count)
             {
-                // WriteAsync has copied the buffer when it returns, so the buffer can be used again.
-                await to.WriteAsync(new() { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, count)) }).ConfigureAwait(false);
+                using var packed = compression is null ? null : MemoryPool<byte>.Shared.Rent(count);
+                var message = compression?.Compress(buffer.AsSpan(0, count), packed!.Memory.Span) is { } length
+                    ? new TunnelBytes { Data = UnsafeByteOperations.UnsafeWrap(packed!.Memory[..length]), PlainBytes = (uint)count }
+                    : new TunnelBytes { Data = UnsafeByteOperations.UnsafeWrap(buffer.AsMemory(0, count)) };
+
+                // WriteAsync has copied the bytes when it returns, so both buffers can be used again.
+                await to.WriteAsync(message).ConfigureAwait(false);
+                sent?.Invoke(message.Data.Length);
             }
         }
         finally

@@ -19,8 +19,11 @@ namespace Federation.Mirror.Destination;
 internal sealed class CopyBroker(
     ClusterAddress cluster, string clientId, ReadOnlyMemory<byte> secret, Action<MirrorInput> post, TimeProvider? time = null) : IMirrorDestination
 {
+    // Larger appends have a connection of their own, so that small ones do not wait behind them.
+    private const int MaxSmallBytes = LinkFlow.MaxMainBytes / 4;
+
     private readonly ClusterClient _opens = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
-    private readonly ConcurrentDictionary<DnsEndPoint, ClusterConnection> _appends = [];
+    private readonly ConcurrentDictionary<(DnsEndPoint Broker, bool IsLarge), ClusterConnection> _appends = [];
     private readonly ConcurrentDictionary<(Guid Topic, int Partition), DnsEndPoint> _leaders = [];
     private readonly CancellationTokenSource _closing = new();
     private readonly RebuiltAppends _rebuilt = new();
@@ -59,7 +62,7 @@ internal sealed class CopyBroker(
         post(answer);
     }
 
-    /// <summary>Appends to a copy and gives the payloads back; the answer arrives as an input. Appends leave in the order of the calls.</summary>
+    /// <summary>Appends to a copy and gives the payloads back; the answer arrives as an input. A partition has one append at a time.</summary>
     public async Task AppendAsync(MirrorEffect.Append append)
     {
         using var joined = append.Target is { IsRebuilt: true } ? null : Join(append.Payloads);
@@ -168,10 +171,11 @@ internal sealed class CopyBroker(
     private ClusterConnection LeaderOf(MirrorEffect.Append append)
     {
         var address = _leaders.TryGetValue((append.TopicId, append.Partition), out var leader) ? leader : _opens.Current;
-        if (!_appends.TryGetValue(address, out var connection))
+        var isLarge = append.Payloads.Sum(static payload => payload.Bytes.Length) > MaxSmallBytes;
+        if (!_appends.TryGetValue((address, isLarge), out var connection))
         {
-            _appends[address] = connection = cluster.Connect(address, clientId, hasFixedVersions: true, time: time);
-            _ = WatchAsync(connection);
+            _appends[(address, isLarge)] = connection = cluster.Connect(address, clientId, hasFixedVersions: true, time: time);
+            _ = WatchAsync(connection, isLarge);
         }
 
         return connection;
@@ -181,7 +185,7 @@ internal sealed class CopyBroker(
     /// Closes a connection for appends once its broker does not answer on another connection: a machine that vanishes does not close its connections. The appends
     /// then fail, and the link asks for the new leaders.
     /// </summary>
-    private async Task WatchAsync(ClusterConnection appends)
+    private async Task WatchAsync(ClusterConnection appends, bool isLarge)
     {
         await using var checks = cluster.Connect(appends.Broker, clientId, hasFixedVersions: true, ClusterConnection.QueryLimit, time);
         try
@@ -194,7 +198,7 @@ internal sealed class CopyBroker(
         }
         catch (Exception e) when (BrokerFailure.Is(e))
         {
-            _appends.TryRemove(KeyValuePair.Create(appends.Broker, appends));
+            _appends.TryRemove(KeyValuePair.Create((appends.Broker, isLarge), appends));
             await appends.DisposeAsync().ConfigureAwait(false);
         }
     }

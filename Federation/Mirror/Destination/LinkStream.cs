@@ -1,62 +1,34 @@
-using System.Collections.Immutable;
 using System.Threading.Channels;
-using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
 using Grpc.Core;
 using Protocol.Channels;
 using Protocol.Contracts.Link;
-using Protocol.Wire;
 
 namespace Federation.Mirror.Destination;
 
-/// <summary>The destination side of one gRPC stream: greets, turns what comes into inputs, writes what the machine sends. Once ended it stays ended.</summary>
-internal sealed class LinkStream : IDisposable
+/// <summary>
+/// The destination side of one stream: greets, opens the lanes, passes on what comes, and writes what the machine sends. It ends when one
+/// of its connections does, and stays ended.
+/// </summary>
+internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter meter, Action<MirrorInput> post) : IDisposable
 {
-    private static readonly Method<FromDestination, SourceMessage> Method = new(
-        MethodType.DuplexStreaming,
-        "federation.link.v1.Link",
-        "Follow",
-        Marshallers.Create(
-            static (message, context) =>
-            {
-                context.SetPayloadLength(message.CalculateSize());
-                message.WriteTo(context.GetBufferWriter());
-                context.Complete();
-            },
-            static context => FromDestination.Parser.ParseFrom(context.PayloadAsReadOnlySequence())),
-        Marshallers.Create(
-            static (SourceMessage _, SerializationContext _) => throw new NotSupportedException("the destination sends no such message"),
-            static context => SourceMessage.Read(context.PayloadAsReadOnlySequence())));
+    private static readonly Method<FromDestination, SourceMessage> Follow = MethodOf("Follow", FromDestination.Parser);
+    private static readonly Method<FromLane, SourceMessage> Carry = MethodOf("Carry", FromLane.Parser);
 
-    private readonly int _number;
-    private readonly Action<MirrorInput> _post;
     private readonly CancellationTokenSource _end = new();
     private readonly Channel<FromDestination> _outgoing = Channel.CreateUnbounded<FromDestination>(new() { SingleReader = true });
 
-    private LinkStream(int number, Action<MirrorInput> post)
-    {
-        _number = number;
-        _post = post;
-    }
+    // The reader of a connection also passes its message on, unless another one is doing that.
+    private readonly Channel<(SourceMessage Message, bool IsOfLane)> _incoming =
+        Channel.CreateUnbounded<(SourceMessage, bool)>(new() { SingleReader = true, AllowSynchronousContinuations = true });
 
     /// <summary>
-    /// Makes a stream. Everything that happens to it arrives as inputs with its number, beginning with StreamOpened or StreamLost and ending with
-    /// StreamLost, except after <see cref="Dispose"/>.
+    /// Everything that happens to the stream arrives as inputs with its number, beginning with StreamOpened or StreamLost and ending with
+    /// StreamLost.
     /// </summary>
-    /// <param name="address">The address of the source's link.</param>
-    public static LinkStream Start(
-        int number, CallInvoker invoker, Uri address, LinkRoute route, long clockMs, TransactionSupport transactions, Action<MirrorInput> post)
-    {
-        var stream = new LinkStream(number, post);
-        var hello = new Hello
-        {
-            SourceRegion = route.Source.Region.Name, SourceCluster = route.Source.Cluster, ClockMs = clockMs,
-            DestinationRegion = route.Destination.Region.Name, DestinationCluster = route.Destination.Cluster, DestinationProcess = route.Destination.Process,
-        };
-        _ = Task.Run(() => stream.RunAsync(invoker, address, hello, transactions));
-        return stream;
-    }
+    /// <param name="hello">Without the version.</param>
+    public void Start(Hello hello, TransactionSupport transactions) => _ = Task.Run(() => RunAsync(hello, transactions));
 
     /// <summary>Puts a message in line.</summary>
     public void Send(FromDestination message) => _outgoing.Writer.TryWrite(message);
@@ -68,16 +40,34 @@ internal sealed class LinkStream : IDisposable
         _end.Cancel();
     }
 
-    private async Task RunAsync(CallInvoker invoker, Uri address, Hello hello, TransactionSupport transactions)
+    private static Method<TRequest, SourceMessage> MethodOf<TRequest>(string name, MessageParser<TRequest> parser)
+        where TRequest : IMessage<TRequest> => new(
+        MethodType.DuplexStreaming,
+        "federation.link.v1.Link",
+        name,
+        Marshallers.Create(
+            static (message, context) =>
+            {
+                context.SetPayloadLength(message.CalculateSize());
+                message.WriteTo(context.GetBufferWriter());
+                context.Complete();
+            },
+            context => parser.ParseFrom(context.PayloadAsReadOnlySequence())),
+        Marshallers.Create(
+            static (SourceMessage _, SerializationContext _) => throw new NotSupportedException("the destination sends no such message"),
+            static context => SourceMessage.Read(context.PayloadAsReadOnlySequence())));
+
+    private async Task RunAsync(Hello hello, TransactionSupport transactions)
     {
-        string reason;
+        var reason = "the source ended the stream";
         try
         {
             var hasTransactions = await transactions.AskAsync(_end.Token).ConfigureAwait(false);
             hello.Version = hasTransactions ? Source.LinkService.Version : Source.LinkService.VersionWithoutTransactions;
-            using var call = invoker.AsyncDuplexStreamingCall(Method, null, new CallOptions(cancellationToken: _end.Token));
+            using var call = channels.Main().AsyncDuplexStreamingCall(Follow, null, new CallOptions(cancellationToken: _end.Token));
             await call.RequestStream.WriteAsync(new() { Hello = hello }, _end.Token).ConfigureAwait(false);
-            if (!await call.ResponseStream.MoveNext(_end.Token).ConfigureAwait(false) || call.ResponseStream.Current.Other?.Hello is not { } answer)
+            var isAnswered = await call.ResponseStream.MoveNext(_end.Token).ConfigureAwait(false);
+            if (!isAnswered || call.ResponseStream.Current.Other?.Hello is not { } answer)
             {
                 throw new InvalidDataException("the source did not greet");
             }
@@ -87,25 +77,75 @@ internal sealed class LinkStream : IDisposable
                 throw new InvalidDataException($"the source is {answer.SourceRegion} and speaks version {answer.Version}");
             }
 
-            _post(new MirrorInput.StreamOpened(_number));
+            post(new MirrorInput.StreamOpened(number));
             _ = hasTransactions ? Task.CompletedTask : RenewAsync(transactions);
-            var writing = WriteAsync(call.RequestStream);
-            await ReadAsync(call.ResponseStream).ConfigureAwait(false);
-            reason = "the source ended the stream";
-            await _end.CancelAsync().ConfigureAwait(false);
-            await writing.ConfigureAwait(false);
+            _ = EndWithAsync(WriteAsync(call.RequestStream));
+            _ = EndWithAsync(ReadMainAsync(call.ResponseStream));
+            await PassOnAsync(answer).ConfigureAwait(false);
         }
         catch (RpcException e)
         {
-            reason = ServiceChannel.Explain(e, "link", address);
+            reason = ServiceChannel.Explain(e, "link", channels.Address);
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or InvalidProtocolBufferException or OperationCanceledException or InvalidOperationException)
+        catch (Exception e) when (e is IOException or InvalidDataException or OperationCanceledException or InvalidOperationException)
         {
             reason = e.Message;
         }
 
         await _end.CancelAsync().ConfigureAwait(false);
-        _post(new MirrorInput.StreamLost(_number, reason));
+        _incoming.Writer.TryComplete();
+        while (_incoming.Reader.TryRead(out var left))
+        {
+            left.Message.Records?.Dispose();
+        }
+
+        meter.Lost();
+        post(new MirrorInput.StreamLost(number, reason));
+    }
+
+    /// <summary>Returns or throws when the first connection has ended.</summary>
+    private async Task PassOnAsync(Hello answer)
+    {
+        using var arrivals = new LinkArrivals(number, post);
+        var (confirmed, areLanesOpen) = (0L, false);
+        while (await _incoming.Reader.WaitToReadAsync(CancellationToken.None).ConfigureAwait(false))
+        {
+            while (_incoming.Reader.TryRead(out var next))
+            {
+                if (next.Message.Other?.OpenLanes is not null && !areLanesOpen)
+                {
+                    areLanesOpen = true;
+                    for (var lane = 0; lane < Math.Min(answer.Lanes, LinkChannels.Lanes); lane++)
+                    {
+                        _ = EndWithAsync(ReadLaneAsync(new() { StreamId = answer.StreamId, Lane = (uint)lane }));
+                    }
+                }
+
+                Measure(next.Message);
+                arrivals.Add(next.Message, next.IsOfLane);
+            }
+
+            if (arrivals.Position > confirmed)
+            {
+                Send(new() { Receipt = new() { Position = confirmed = arrivals.Position } });
+            }
+        }
+    }
+
+    private void Measure(SourceMessage message)
+    {
+        if (message.Records is { } records)
+        {
+            meter.Count(records.Memory.Length, message.WireBytes);
+        }
+        else if (message.Other?.Probe is { } probe)
+        {
+            meter.Answered(probe.Ticks);
+        }
+        else if (meter.NextProbe() is { } ticks)
+        {
+            Send(new() { Probe = new() { Ticks = ticks } });
+        }
     }
 
     /// <summary>Has the stream replaced as soon as the next one can have a higher version.</summary>
@@ -114,7 +154,7 @@ internal sealed class LinkStream : IDisposable
         try
         {
             await transactions.WaitAsync(_end.Token).ConfigureAwait(false);
-            _post(new MirrorInput.StreamLost(_number, "the stream is replaced, because this region's cluster now supports transactions"));
+            post(new MirrorInput.StreamLost(number, "the stream is replaced, because this region's cluster now supports transactions"));
         }
         catch (Exception) when (_end.IsCancellationRequested)
         {
@@ -122,67 +162,51 @@ internal sealed class LinkStream : IDisposable
         }
     }
 
-    private async Task WriteAsync(IClientStreamWriter<FromDestination> stream)
+    private async Task EndWithAsync(Task connection)
     {
         try
         {
-            await foreach (var message in _outgoing.Reader.ReadAllAsync(_end.Token).ConfigureAwait(false))
-            {
-                await stream.WriteAsync(message, _end.Token).ConfigureAwait(false);
-            }
+            await connection.ConfigureAwait(false);
+            _incoming.Writer.TryComplete();
         }
-        catch (Exception e) when (e is OperationCanceledException or RpcException or IOException or InvalidOperationException)
+        catch (Exception e)
         {
-            // The reader of the stream finds out too, and says so.
-            await _end.CancelAsync().ConfigureAwait(false);
+            _incoming.Writer.TryComplete(e);
         }
     }
 
-    private async Task ReadAsync(IAsyncStreamReader<SourceMessage> stream)
+    private async Task WriteAsync(IClientStreamWriter<FromDestination> stream)
     {
-        using var assembly = new PushAssembly();
+        await foreach (var message in _outgoing.Reader.ReadAllAsync(_end.Token).ConfigureAwait(false))
+        {
+            await stream.WriteAsync(message, _end.Token).ConfigureAwait(false);
+        }
+    }
+
+    private async Task ReadMainAsync(IAsyncStreamReader<SourceMessage> stream)
+    {
         while (await stream.MoveNext(_end.Token).ConfigureAwait(false))
         {
-            var message = stream.Current;
-            if (message.Batches is { } batches)
-            {
-                if (assembly.Take(batches, message.Records) is { } payload)
-                {
-                    _post(new MirrorInput.BatchesPushed(
-                        _number, batches.Handle, (int)batches.Partition, batches.Session, batches.FromOffset, batches.CommittedEnd, batches.LogStart, batches.ClockMs, payload));
-                }
-            }
-            else if (Read(message.Other!) is { } input)
-            {
-                _post(input);
-            }
+            Arrive(stream.Current, isOfLane: false);
         }
     }
 
-    private MirrorInput? Read(FromSource message)
+    private async Task ReadLaneAsync(FromLane first)
     {
-        switch (message.BodyCase)
+        using var call = channels.Lane((int)first.Lane).AsyncDuplexStreamingCall(Carry, null, new(cancellationToken: _end.Token));
+        await call.RequestStream.WriteAsync(first, _end.Token).ConfigureAwait(false);
+        while (await call.ResponseStream.MoveNext(_end.Token).ConfigureAwait(false))
         {
-            case FromSource.BodyOneofCase.Heartbeat:
-                var ends = message.Heartbeat.Ends.Select(e => new SourceEnd(e.Handle, (int)e.Partition, e.CommittedEnd, e.LogStart));
-                return new MirrorInput.HeartbeatReceived(_number, message.Heartbeat.ClockMs, [.. ends]);
-            case FromSource.BodyOneofCase.Topic:
-                var topic = message.Topic;
-                if (topic.TopicId.Length != 16)
-                {
-                    throw new InvalidDataException("a topic id has 16 bytes");
-                }
+            Arrive(call.ResponseStream.Current, isOfLane: true);
+            await call.RequestStream.WriteAsync(new(), _end.Token).ConfigureAwait(false);
+        }
+    }
 
-                return new MirrorInput.TopicDescribed(
-                    _number, topic.Handle, new Guid(topic.TopicId.Span, bigEndian: true), (int)Math.Min(topic.PartitionCount, int.MaxValue),
-                    HomeDefaults.With(topic.Configs.ToImmutableSortedDictionary(StringComparer.Ordinal), topic.Defaults));
-            case FromSource.BodyOneofCase.Error:
-                var error = message.Error;
-                return new MirrorInput.SourceRefused(
-                    _number, error.Handle, error.Partition, (ErrorCode)(short)error.Code, error.Text, TimeSpan.FromMilliseconds(Math.Min(error.StalledMs, int.MaxValue)));
-            default:
-                // A later version's message, which it may send only where leaving it out does no harm.
-                return null;
+    private void Arrive(SourceMessage message, bool isOfLane)
+    {
+        if (!_incoming.Writer.TryWrite((message, isOfLane)))
+        {
+            message.Records?.Dispose();
         }
     }
 }

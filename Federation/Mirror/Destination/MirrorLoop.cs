@@ -1,14 +1,10 @@
 using Federation.Core.Homes;
 using Federation.Core.Links;
 using Federation.Core.Mirroring;
-using Grpc.Core;
-using Grpc.Net.Client;
 using Hosting;
-using Kernel;
 using Kernel.Ids;
 using Kernel.Machines;
 using Microsoft.Extensions.Logging;
-using Protocol.Channels;
 using Protocol.Contracts.Link;
 using Protocol.Transport.Clusters;
 
@@ -20,10 +16,6 @@ namespace Federation.Mirror.Destination;
 /// </summary>
 internal sealed class MirrorLoop : IAsyncDisposable
 {
-    // What a field or two more than the records may add to a message.
-    private const int MessageOverheadBytes = 1024;
-    private const int StreamWindowBytes = 8 * 1024 * 1024;
-
     private readonly MirrorOptions _options;
     private readonly LinkRoute _route;
     private readonly MirrorMachine _machine;
@@ -31,10 +23,10 @@ internal sealed class MirrorLoop : IAsyncDisposable
     private readonly MirrorDestination _copies;
     private readonly TransactionSupport _transactions;
     private readonly Action<MirrorLoop> _failed;
+    private readonly LinkMeter _meter;
     private readonly Lock _streamGate = new();
     private bool _isDisposed;
-    private GrpcChannel? _channel;
-    private Uri? _channelUri;
+    private LinkChannels? _channels;
     private LinkStream? _stream;
     private int _streamNumber;
     private (LinkLayout Layout, MirrorInput.ImageChanged Input)? _followed;
@@ -44,7 +36,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
     {
         var source = route.Source.Region;
         (_options, _route) = (options, route);
-        _failed = failed;
+        (_failed, _meter) = (failed, new(options.Clock));
         _machine = new(options.Region, source, options.Settings, new Prng((ulong)Random.Shared.NextInt64()));
         _loop = new(_machine, options.Clock, new MirrorInput.DeadlineReached(), Perform, Drop, Fail);
         _loop.Stepped += stepped;
@@ -65,6 +57,8 @@ internal sealed class MirrorLoop : IAsyncDisposable
 
     public long Reconnects => _loop.Read(() => _machine.Reconnects);
 
+    public LinkFigures Figures => _meter.Figures;
+
     public IReadOnlyList<PartitionMirrorStatus> Status() => _loop.Read(() => _machine.Status(_options.Clock.Now));
 
     /// <summary>Whether all of the topic's partitions follow, and if it cannot without a person, why.</summary>
@@ -84,7 +78,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         int stream;
         lock (_streamGate)
         {
-            (used, stream) = (_channelUri, _streamNumber);
+            (used, stream) = (_channels?.Address, _streamNumber);
         }
 
         // The former process may still send heartbeats, although it has lost its role because it cannot reach its cluster.
@@ -102,7 +96,7 @@ internal sealed class MirrorLoop : IAsyncDisposable
         {
             _isDisposed = true;
             _stream?.Dispose();
-            _channel?.Dispose();
+            _channels?.Dispose();
         }
 
         await _transactions.DisposeAsync().ConfigureAwait(false);
@@ -177,18 +171,20 @@ internal sealed class MirrorLoop : IAsyncDisposable
             return;
         }
 
-        if (_channel is null || _channelUri != uri)
+        if (_channels?.Address != uri)
         {
-            _channel?.Dispose();
-            _channelUri = uri;
-            _channel = ServiceChannel.Open(
-                uri,
-                _options.SecureConnections,
-                handler => (handler.ConnectTimeout, handler.InitialHttp2StreamWindowSize) = (_options.Settings.ConnectLimit, StreamWindowBytes),
-                Limits.MaxLinkMessageBytes + MessageOverheadBytes);
+            _channels?.Dispose();
+            _channels = new(_options, uri);
         }
 
-        _stream = LinkStream.Start(number, _channel.CreateCallInvoker(), uri, _route, _options.Clock.WallMs, _transactions, _loop.Post);
+        var (from, to) = (_route.Source, _route.Destination);
+        var hello = new Hello
+        {
+            SourceRegion = from.Region.Name, SourceCluster = from.Cluster, ClockMs = _options.Clock.WallMs,
+            DestinationRegion = to.Region.Name, DestinationCluster = to.Cluster, DestinationProcess = to.Process,
+            Lanes = LinkChannels.Lanes, Compresses = _options.Settings.Compresses,
+        };
+        (_stream = new(number, _channels!, _meter, _loop.Post)).Start(hello, _transactions);
     }
 
     private Uri? SourceAddress() =>

@@ -17,6 +17,7 @@ internal sealed class MirrorLoops(MirrorOptions options) : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly TopicTally<(TenantId, RegionId)> _sources = new(topic => topic.Home != options.Region && topic.Mirrors.Contains(options.Region) ? [(topic.Tenant, topic.Home)] : []);
     private readonly Dictionary<RegionId, (long Bytes, long Reconnects)> _ended = [];
+    private readonly Dictionary<RegionId, LinkFigures> _endedFigures = [];
     private readonly CancellationTokenSource _end = new();
     private ImmutableList<Waiter> _waiters = [];
     private volatile State _state = new(FederationImage.Empty, LinkLayout.Empty, IsActive: false, []);
@@ -35,6 +36,21 @@ internal sealed class MirrorLoops(MirrorOptions options) : IAsyncDisposable
             foreach (var loop in _state.Loops.Values.OfType<MirrorLoop>())
             {
                 Count(all, loop);
+            }
+
+            return all;
+        }
+    }
+
+    /// <summary>What this process has received, by source region.</summary>
+    public Dictionary<RegionId, LinkFigures> Figures()
+    {
+        lock (_gate)
+        {
+            var all = new Dictionary<RegionId, LinkFigures>(_endedFigures);
+            foreach (var loop in _state.Loops.Values.OfType<MirrorLoop>())
+            {
+                all[loop.Source] = all.GetValueOrDefault(loop.Source).Plus(loop.Figures);
             }
 
             return all;
@@ -113,7 +129,12 @@ internal sealed class MirrorLoops(MirrorOptions options) : IAsyncDisposable
         var ended = _state.Loops.Where(loop => loop.Value != next.Loops.GetValueOrDefault(loop.Key)).Select(static loop => loop.Value).OfType<MirrorLoop>().ToList();
         lock (_gate)
         {
-            ended.ForEach(loop => Count(_ended, loop));
+            foreach (var loop in ended)
+            {
+                Count(_ended, loop);
+                _endedFigures[loop.Source] = _endedFigures.GetValueOrDefault(loop.Source).Plus(loop.Figures with { RoundTripMs = null });
+            }
+
             _state = next;
         }
 

@@ -17,7 +17,9 @@ internal sealed class SourceMessage
     {
         Other = other;
         Batches = batches;
-        Records = records;
+        WireBytes = records?.Memory.Length ?? 0;
+        using var packed = batches?.PlainBytes > 0 ? records : null;
+        Records = packed is null ? records : RentedMemory.Decompress(packed.Memory.Span, batches!.PlainBytes);
     }
 
     /// <summary>Anything but batches.</summary>
@@ -28,6 +30,9 @@ internal sealed class SourceMessage
 
     /// <summary>The bytes of the batches; whoever takes the message owns them. Null: none.</summary>
     public RentedMemory? Records { get; }
+
+    /// <summary>Their length on the link, where they may have been compressed.</summary>
+    public int WireBytes { get; }
 
     /// <summary>Reads one message. Unknown fields are skipped. Throws <see cref="InvalidProtocolBufferException"/> or <see cref="InvalidDataException"/>.</summary>
     public static SourceMessage Read(ReadOnlySequence<byte> bytes)
@@ -124,6 +129,15 @@ internal sealed class SourceMessage
                     break;
                 case Batches.ContinuesFieldNumber:
                     batches.Continues = value != 0;
+                    break;
+                case Batches.PlainBytesFieldNumber:
+                    batches.PlainBytes = (uint)value;
+                    break;
+                case Batches.PositionFieldNumber:
+                    batches.Position = (long)value;
+                    break;
+                case Batches.AfterFieldNumber:
+                    batches.After = (long)value;
                     break;
             }
         }

@@ -1,3 +1,4 @@
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Protocol.Contracts.Link;
@@ -39,6 +40,20 @@ internal static class MirrorMessages
 
         return message;
     }
+
+    public static ProcessMirrors.Types.Figures Write(LinkFigures figures)
+    {
+        var message = new ProcessMirrors.Types.Figures { RecordBytes = figures.RecordBytes, WireBytes = figures.WireBytes };
+        if (figures.RoundTripMs is { } roundTrip)
+        {
+            message.RoundTripMs = roundTrip;
+        }
+
+        return message;
+    }
+
+    public static LinkFigures Read(ProcessMirrors.Types.Figures message) =>
+        new(message.RecordBytes, message.WireBytes, message.HasRoundTripMs ? message.RoundTripMs : null);
 
     /// <summary>A state that this version does not know counts as connecting.</summary>
     public static IEnumerable<PartitionMirrorStatus> Read(ProcessMirrors message, RegionId region) => message.Topics.SelectMany(topic => topic.Partitions.Select(p =>

@@ -27,6 +27,7 @@ internal sealed class ProcessService(MirrorOptions options, RegionLinks region, 
         Check(request.Process);
         var reply = MirrorMessages.Write(loops.Status());
         reply.Bytes.Add(loops.Mirrored().ToDictionary(static source => source.Key.Name, static source => source.Value.Bytes));
+        reply.Figures.Add(loops.Figures().ToDictionary(static link => link.Key.Name, static link => MirrorMessages.Write(link.Value)));
         return Task.FromResult(reply);
     }
 

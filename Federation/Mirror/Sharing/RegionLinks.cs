@@ -23,6 +23,7 @@ internal sealed partial class RegionLinks(MirrorOptions options, MirrorLoops loo
     private readonly Lock _mirrorsGate = new();
     private readonly RegionMirrors _mirrors = new(options.Region, options.Process);
     private readonly Dictionary<(string Process, string Source), long> _bytesOfOthers = [];
+    private readonly Dictionary<(string Process, string Source), LinkFigures> _figuresOfOthers = [];
     private readonly CancellationTokenSource _stop = new();
     private LinkLayout _layout = LinkLayout.Empty;
     private Task _running = Task.CompletedTask;
@@ -55,6 +56,24 @@ internal sealed partial class RegionLinks(MirrorOptions options, MirrorLoops loo
             foreach (var ((_, source), bytes) in _bytesOfOthers.Where(static pair => RegionId.IsLegal(pair.Key.Source)))
             {
                 all[new(source)] = all.GetValueOrDefault(new(source)) + bytes;
+            }
+        }
+
+        return all;
+    }
+
+    /// <inheritdoc cref="MirrorNode.RegionFigures"/>
+    public Dictionary<RegionId, LinkFigures> Figures()
+    {
+        var (all, sharers) = (loops.Figures(), LinkRules.SharersOf(options.View.Image, options.Region.Name));
+        lock (_mirrorsGate)
+        {
+            foreach (var ((process, source), figures) in _figuresOfOthers)
+            {
+                if (RegionId.IsLegal(source) && sharers.Contains(process))
+                {
+                    all[new(source)] = all.GetValueOrDefault(new(source)).Plus(figures);
+                }
             }
         }
 
@@ -188,6 +207,11 @@ internal sealed partial class RegionLinks(MirrorOptions options, MirrorLoops loo
             foreach (var (source, bytes) in answer.Bytes)
             {
                 _bytesOfOthers[(other.Name, source)] = bytes;
+            }
+
+            foreach (var (source, figures) in answer.Figures)
+            {
+                _figuresOfOthers[(other.Name, source)] = MirrorMessages.Read(figures);
             }
         }
     }

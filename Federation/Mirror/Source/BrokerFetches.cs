@@ -10,7 +10,7 @@ using Protocol.Wire.Records;
 namespace Federation.Mirror.Source;
 
 /// <summary>
-/// Fetches of one stream from one broker: one connection, one incremental session (KIP-227), at most one fetch under way: another one
+/// Fetches of one stream from one broker: one connection, one incremental session (KIP-227) or none, at most one fetch under way: another one
 /// abandons it, with its connection. The answers' memory is lent to
 /// the payloads and given back when the last of them is.
 /// </summary>
@@ -24,6 +24,7 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
     // The first by topic id: a topic made again under the name is never taken for the old one.
     private const short MinVersion = 13;
 
+    private const int NoSession = -1;
     private const sbyte ReadUncommitted = 0;
     private const sbyte ReadCommitted = 1;
 
@@ -42,7 +43,8 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
         FetchRequest request;
         lock (_gate)
         {
-            if (_isUnderWay)
+            // A connection for backlogs is idle most of the time. The long poll notices if the broker went and came.
+            if (_isUnderWay || (fetch.IsBacklog && _connection.HasEnded))
             {
                 Renew();
             }
@@ -91,7 +93,7 @@ internal sealed class BrokerFetches(ClusterAddress cluster, DnsEndPoint broker, 
             MaxBytes = fetch.MaxBytes,
             IsolationLevel = hasTransactions ? ReadUncommitted : ReadCommitted,
             SessionId = _sessionId,
-            SessionEpoch = _sessionEpoch,
+            SessionEpoch = fetch.IsBacklog ? NoSession : _sessionEpoch,
         };
         foreach (var topic in fetch.Set.GroupBy(p => p.TopicId))
         {

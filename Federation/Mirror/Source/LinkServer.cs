@@ -18,6 +18,9 @@ namespace Federation.Mirror.Source;
 /// <summary>The listener of the mirror link: Kestrel with only the gRPC services, over HTTP/2. Disposing it ends their streams.</summary>
 internal sealed class LinkServer : IAsyncDisposable
 {
+    // As much as Linux's default buffers let one connection carry in a round trip.
+    private const int StreamWindowBytes = 4 * 1024 * 1024;
+
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(5);
 
     private readonly WebApplication _app;
@@ -71,6 +74,7 @@ internal sealed class LinkServer : IAsyncDisposable
 
             // A gateway has one stream for each client that writes to this region, and they share a connection. By default, unread bytes of all streams together are limited
             // to 1 MiB: two clients whose brokers do not read could stop all others, and over a distance of 100 ms, all clients together could write only 10 MB/s.
+            o.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
             o.Limits.Http2.InitialConnectionWindowSize = o.Limits.Http2.MaxStreamsPerConnection * o.Limits.Http2.InitialStreamWindowSize;
             o.Limits.Http2.KeepAlivePingDelay = PingDelay;
             o.Limits.Http2.KeepAlivePingTimeout = PingDelay;

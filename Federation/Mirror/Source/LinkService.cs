@@ -3,6 +3,7 @@ using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Federation.Core.Regions;
 using Federation.Mirror.Sharing;
+using Google.Protobuf;
 using Grpc.Core;
 using Hosting;
 using Kernel.Ids;
@@ -81,8 +82,8 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
         var cancel = context.CancellationToken;
         try
         {
-            var (route, cluster, version) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            await using var loop = new SourceLoop(options with { Cluster = cluster }, route, hasTransactions: version > VersionWithoutTransactions)
+            var (route, cluster, agreed) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
+            await using var loop = new SourceLoop(options with { Cluster = cluster }, route, agreed)
             {
                 Lags = _lags.GetOrAdd(route.Destination.Region, static _ => DurationHistogram.OfLatencies()),
             };
@@ -102,6 +103,18 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             // The destination went away, or this side stops: the ordinary ends of a stream.
             throw new RpcException(new Status(StatusCode.Unavailable, "the stream was ended"));
         }
+    }
+
+    public override async Task Carry(
+        IAsyncStreamReader<FromLane> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context)
+    {
+        if (!await requestStream.MoveNext(context.CancellationToken).ConfigureAwait(false)
+            || Loops.FirstOrDefault(loop => loop.StreamId == requestStream.Current.StreamId) is not { } loop)
+        {
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, "this process does not have the lane's stream"));
+        }
+
+        await loop.RunLaneAsync(requestStream, responseStream, context.CancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Tells all streams that the image has been swapped.</summary>
@@ -139,7 +152,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
     private bool HasLeft(LinkEnd receiver) =>
         receiver.Process.Length > 0 && LinkRules.SharersOf(options.View.Image, receiver.Region.Name) is { IsEmpty: false } sharers && !sharers.Contains(receiver.Process);
 
-    private async Task<(LinkRoute Route, ClusterAddress Cluster, uint Version)> GreetAsync(
+    private async Task<(LinkRoute Route, ClusterAddress Cluster, Hello Agreed)> GreetAsync(
         IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         if (!await incoming.MoveNext(cancel).ConfigureAwait(false) || incoming.Current.BodyCase != FromDestination.BodyOneofCase.Hello)
@@ -165,9 +178,11 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
         var answer = new Hello
         {
             Version = Math.Min(Version, hello.Version), SourceRegion = options.Region.Name, DestinationRegion = hello.DestinationRegion, ClockMs = options.Clock.WallMs,
+            Lanes = Math.Min(hello.Lanes, Kernel.Limits.MaxLinkLanes), Compresses = hello.Compresses && options.Settings.Compresses,
+            StreamId = ByteString.CopyFrom(Guid.NewGuid().ToByteArray()),
         };
         await outgoing.WriteAsync(new() { Hello = answer }, cancel).ConfigureAwait(false);
-        return (route, cluster, answer.Version);
+        return (route, cluster, answer);
     }
 
     // A destination that comes anew has lost its old stream, whether or not this side has noticed.

@@ -1,3 +1,4 @@
+using Federation.Core.Mirroring;
 using Protocol.Wire.Records;
 
 namespace Federation.Mirror.Source;
@@ -6,12 +7,13 @@ namespace Federation.Mirror.Source;
 internal static class PushSplit
 {
     /// <summary>What one message carries at most, well below <see cref="Kernel.Limits.MaxLinkMessageBytes"/>: a long message holds up the ones behind it.</summary>
-    public const int MaxPieceBytes = 1024 * 1024;
+    public const int MaxPieceBytes = LinkFlow.MaxMainBytes;
 
     /// <summary>One message's part.</summary>
     /// <param name="Continues">The next piece goes on within the batch.</param>
     /// <param name="NextOffset">Offset after the piece's last batch; unchanged from the piece before where no batch ends.</param>
-    public readonly record struct Piece(ReadOnlyMemory<byte> Bytes, bool Continues, long NextOffset);
+    /// <param name="IsCompressed">Producers have compressed most of it.</param>
+    public readonly record struct Piece(ReadOnlyMemory<byte> Bytes, bool Continues, long NextOffset, bool IsCompressed);
 
     /// <summary>The pieces, in order.</summary>
     /// <param name="fromOffset">What the <see cref="Piece.NextOffset"/> before the first batch is.</param>
@@ -20,23 +22,24 @@ internal static class PushSplit
         var next = fromOffset;
         while (!batches.IsEmpty)
         {
-            var (length, nextOffset) = WholeBatches(batches.Span, next);
+            var (length, nextOffset, compressedBytes) = WholeBatches(batches.Span, next);
             if (length > 0)
             {
                 next = nextOffset;
-                yield return new(batches[..length], Continues: false, next);
+                yield return new(batches[..length], Continues: false, next, IsCompressed: compressedBytes > length / 2);
                 batches = batches[length..];
                 continue;
             }
 
             var whole = RecordBatch.WholeLengthBytes(batches.Span);
+            var isCompressed = IsCompressed(new(batches.Span));
             nextOffset = new RecordBatchHeader(batches.Span).NextOffset;
             for (var done = 0; done < whole;)
             {
                 var piece = Math.Min(MaxPieceBytes, whole - done);
                 var isLast = done + piece == whole;
                 next = isLast ? nextOffset : next;
-                yield return new(batches.Slice(done, piece), !isLast, next);
+                yield return new(batches.Slice(done, piece), !isLast, next, isCompressed);
                 done += piece;
             }
 
@@ -44,22 +47,18 @@ internal static class PushSplit
         }
     }
 
-    private static (int Length, long NextOffset) WholeBatches(ReadOnlySpan<byte> batches, long next)
+    private static (int Length, long NextOffset, int CompressedBytes) WholeBatches(ReadOnlySpan<byte> batches, long next)
     {
-        if (batches.Length <= MaxPieceBytes)
-        {
-            var all = Core.Mirroring.BatchRange.Read(batches);
-            return (batches.Length, all.NextOffset);
-        }
-
-        var length = 0;
+        var (length, compressedBytes) = (0, 0);
         var reader = new RecordBatchReader(batches);
         while (reader.MoveNext() && reader.NextPositionBytes <= MaxPieceBytes)
         {
-            length = reader.NextPositionBytes;
-            next = reader.Header.NextOffset;
+            (length, next) = (reader.NextPositionBytes, reader.Header.NextOffset);
+            compressedBytes += IsCompressed(reader.Header) ? reader.Current.Length : 0;
         }
 
-        return (length, next);
+        return (length, next, compressedBytes);
     }
+
+    private static bool IsCompressed(RecordBatchHeader header) => header.Compression != CompressionType.None;
 }

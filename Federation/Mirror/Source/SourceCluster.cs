@@ -23,7 +23,7 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
     private readonly Lock _gate = new();
     private readonly ClusterClient _queries = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, AsksAllBrokers = true }.Open();
     private readonly ClusterClient _notes = new ClusterConnector(cluster, clientId) { Limit = ClusterConnection.QueryLimit, HasFixedVersions = true }.Open();
-    private readonly Dictionary<int, BrokerFetches> _fetches = [];
+    private readonly Dictionary<(int Broker, bool IsBacklog), BrokerFetches> _fetches = [];
 
     /// <summary>Asks what the cluster knows of topics. Never throws; the input says what went wrong.</summary>
     public async Task<SourceInput> ResolveAsync(SourceEffect.ResolveTopics ask)
@@ -44,21 +44,22 @@ internal sealed class SourceCluster(ClusterAddress cluster, string clientId, Tim
     public Task<SourceInput> FetchAsync(SourceEffect.Fetch fetch)
     {
         BrokerFetches? fetches = null;
+        var key = (fetch.Broker, fetch.IsBacklog);
         lock (_gate)
         {
             if (_queries.AddressOf(fetch.Broker) is { } address)
             {
-                if (_fetches.TryGetValue(fetch.Broker, out fetches) && !fetches.Address.Equals(address))
+                if (_fetches.TryGetValue(key, out fetches) && !fetches.Address.Equals(address))
                 {
                     _ = fetches.DisposeAsync().AsTask();
-                    _fetches.Remove(fetch.Broker);
+                    _fetches.Remove(key);
                     return Task.FromResult<SourceInput>(
                         new SourceInput.FetchFailed(fetch.Broker, fetch.Attempt, IsSessionLost: false, "it has another address now"));
                 }
 
                 if (fetches is null)
                 {
-                    _fetches[fetch.Broker] = fetches = new(cluster, address, clientId, maxWait, maxPartitionBytes, hasTransactions);
+                    _fetches[key] = fetches = new(cluster, address, clientId, maxWait, maxPartitionBytes, hasTransactions);
                 }
             }
         }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Threading.Channels;
 using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Google.Protobuf;
@@ -16,7 +15,7 @@ namespace Federation.Mirror.Source;
 
 /// <summary>
 /// The source side of one stream: owns its <see cref="SourceMachine"/> and its connections to the source's cluster, and lives as long as the stream.
-/// One task reads what the destination says, one writes; fetches push from wherever their answer arrives.
+/// One task reads what the destination says, one for each connection writes; fetches push from wherever their answer arrives.
 /// </summary>
 internal sealed class SourceLoop : IAsyncDisposable
 {
@@ -24,23 +23,27 @@ internal sealed class SourceLoop : IAsyncDisposable
     private readonly SourceMachine _machine;
     private readonly ReactorLoop<SourceInput, SourceEffect> _loop;
     private readonly SourceCluster _cluster;
-    private readonly Channel<Outgoing> _outgoing = Channel.CreateUnbounded<Outgoing>(new() { SingleReader = true });
+    private readonly SourceConnections _connections;
     private readonly CancellationTokenSource _end = new();
 
-    /// <param name="hasTransactions">See <see cref="BrokerFetches"/>.</param>
     /// <param name="options">With the cluster at the route's start.</param>
-    public SourceLoop(MirrorOptions options, LinkRoute route, bool hasTransactions)
+    /// <param name="agreed">The source's greeting.</param>
+    public SourceLoop(MirrorOptions options, LinkRoute route, Hello agreed)
     {
-        var destination = route.Destination.Region;
-        _options = options;
+        var (destination, hasTransactions) = (route.Destination.Region, agreed.Version > LinkService.VersionWithoutTransactions);
+        (_options, _connections) = (options, new(options, agreed));
         _cluster = new(
             options.Cluster, $"federation-link-{destination}", options.Settings.FetchMaxWait, options.Settings.MaxPartitionFetchBytes, hasTransactions);
-        _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image) { Route = route };
+        _machine = new(options.Region, destination, options.Settings, new Prng((ulong)Random.Shared.NextInt64()), options.View.Image)
+        {
+            Route = route,
+            HasLanes = agreed.Lanes > 0,
+        };
         _loop = new(_machine, options.Clock, new SourceInput.DeadlineReached(), Perform, Drop, Fail);
     }
 
-    // The payload is released once its message has been written or dropped.
-    private readonly record struct Outgoing(FromSource Message, BatchPayload? Payload);
+    /// <inheritdoc cref="SourceConnections.StreamId"/>
+    public ByteString StreamId => _connections.StreamId;
 
     /// <summary>Who follows.</summary>
     public RegionId Destination => Route.Destination.Region;
@@ -78,13 +81,17 @@ internal sealed class SourceLoop : IAsyncDisposable
     public async Task RunAsync(IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancel, _end.Token);
-        var writing = WriteAsync(outgoing, linked.Token);
+        var writing = EndWithAsync(_connections.RunMainAsync(outgoing, linked.Token));
         _loop.Post(new SourceInput.ImageChanged(_options.View.Image));
         try
         {
             while (await incoming.MoveNext(linked.Token).ConfigureAwait(false))
             {
-                if (Read(incoming.Current) is { } input)
+                if (incoming.Current.Probe is { } probe)
+                {
+                    _connections.Send(new() { Probe = probe });
+                }
+                else if (Read(incoming.Current) is { } input)
                 {
                     Measure(input);
                     _loop.Post(input);
@@ -98,59 +105,27 @@ internal sealed class SourceLoop : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the stream; nothing when it has ended by itself.</summary>
-    public async Task StopAsync()
+    /// <summary>Serves a lane, whose first message has been read. The stream ends with it, because messages on it may be lost.</summary>
+    public async Task RunLaneAsync(IAsyncStreamReader<FromLane> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
-        try
-        {
-            await _end.CancelAsync().ConfigureAwait(false);
-        }
-        catch (ObjectDisposedException)
-        {
-            // Whoever looked it up was overtaken by its end.
-        }
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancel, _end.Token);
+        await EndWithAsync(_connections.RunLaneAsync(incoming, outgoing, linked.Token)).ConfigureAwait(false);
     }
+
+    /// <summary>Ends the stream; nothing when it has ended by itself.</summary>
+    public Task StopAsync() => _end.CancelAsync();
 
     public async ValueTask DisposeAsync()
     {
         _loop.Dispose();
-        _outgoing.Writer.TryComplete();
-        while (_outgoing.Reader.TryRead(out var left))
-        {
-            left.Payload?.Dispose();
-        }
-
+        _connections.Dispose();
         await _cluster.DisposeAsync().ConfigureAwait(false);
-        _end.Dispose();
     }
 
-    private async Task WriteAsync(IServerStreamWriter<FromSource> stream, CancellationToken cancel)
+    private async Task EndWithAsync(Task connection)
     {
-        // What is already in line goes out with what is behind it: one write to the socket for many small pushes.
-        var gathered = new WriteOptions(WriteFlags.BufferHint);
-        try
-        {
-            while (await _outgoing.Reader.WaitToReadAsync(cancel).ConfigureAwait(false))
-            {
-                while (_outgoing.Reader.TryRead(out var next))
-                {
-                    try
-                    {
-                        stream.WriteOptions = _outgoing.Reader.TryPeek(out _) ? gathered : WriteOptions.Default;
-                        await stream.WriteAsync(next.Message, cancel).ConfigureAwait(false);
-                    }
-                    finally
-                    {
-                        next.Payload?.Dispose();
-                    }
-                }
-            }
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException or InvalidOperationException or RpcException)
-        {
-            // The stream is gone. Its reader notices too and ends the loop; what is left in line is released by the owner.
-            await _end.CancelAsync().ConfigureAwait(false);
-        }
+        await connection.ConfigureAwait(false);
+        await StopAsync().ConfigureAwait(false);
     }
 
     private static SourceInput? Read(FromDestination message) => message.BodyCase switch
@@ -162,6 +137,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         FromDestination.BodyOneofCase.Pause => new SourceInput.PauseAsked(message.Pause.Handle, [.. message.Pause.Partitions.Select(p => (int)p)]),
         FromDestination.BodyOneofCase.Credits => new SourceInput.CreditsGranted((long)Math.Min(message.Credits.Bytes, int.MaxValue)),
         FromDestination.BodyOneofCase.Ack => new SourceInput.EndsAcked([.. message.Ack.Ends.Select(e => new AckedEnd(e.Handle, (int)e.Partition, e.Offset))]),
+        FromDestination.BodyOneofCase.Receipt => new SourceInput.LanesReceived(message.Receipt.Position),
         _ => null,
     };
 
@@ -181,7 +157,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         switch (effect)
         {
             case SourceEffect.SendBatches push:
-                Push(push);
+                _connections.Push(push);
                 break;
             case SourceEffect.Fetch fetch:
                 _ = PostAsync(_cluster.FetchAsync(fetch));
@@ -226,39 +202,7 @@ internal sealed class SourceLoop : IAsyncDisposable
         }
     }
 
-    private void Push(SourceEffect.SendBatches push)
-    {
-        var from = push.FromOffset;
-        var rest = push.Payload.Bytes.Length;
-        foreach (var piece in PushSplit.Cut(push.Payload.Bytes, push.FromOffset))
-        {
-            rest -= piece.Bytes.Length;
-            var batches = new Batches
-            {
-                Handle = push.Handle,
-                Partition = (uint)push.Partition,
-                Session = push.Session,
-                FromOffset = from,
-                CommittedEnd = push.CommittedEnd,
-                LogStart = push.LogStart,
-                ClockMs = _options.Clock.WallMs,
-                Continues = piece.Continues,
-
-                // Copied when the message is written, before the payload is released.
-                Records = UnsafeByteOperations.UnsafeWrap(piece.Bytes),
-            };
-            Send(new() { Batches = batches }, rest == 0 ? push.Payload : null);
-            from = piece.NextOffset;
-        }
-    }
-
-    private void Send(FromSource message, BatchPayload? payload = null)
-    {
-        if (!_outgoing.Writer.TryWrite(new(message, payload)))
-        {
-            payload?.Dispose();
-        }
-    }
+    private void Send(FromSource message) => _connections.Send(message);
 
     private async Task PostAsync(Task<SourceInput> answer) => _loop.Post(await answer.ConfigureAwait(false));
 

@@ -1,6 +1,7 @@
 using Federation.Core.Links;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Logging;
 using Protocol.Contracts.Tunnel;
 using Protocol.Transport.Clusters;
 
@@ -8,7 +9,7 @@ namespace Federation.Mirror.Source;
 
 /// <summary>
 /// Connects gateways of other regions to the brokers of this region's clusters. They name a cluster, and a broker by its id, so they can reach nothing else.
-/// It passes bytes on unchanged: the gateways translate the names of an imported cluster.
+/// It passes bytes on unchanged, after decompression: the gateways translate the names of an imported cluster.
 /// </summary>
 internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.BrokerTunnelBase, IAsyncDisposable
 {
@@ -41,7 +42,8 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         }
 
         using var broker = connected;
-        await context.WriteResponseHeadersAsync([]).ConfigureAwait(false);
+        await context.WriteResponseHeadersAsync(options.Settings.Compresses ? new() { { LinkCompression.Header, "zstd" } } : [])
+            .ConfigureAwait(false);
         var sending = SendAsync(broker, requestStream, cancel);
         try
         {
@@ -85,14 +87,19 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         }
     }
 
-    private static async Task SendAsync(Stream broker, IAsyncStreamReader<TunnelBytes> from, CancellationToken cancel)
+    private async Task SendAsync(Stream broker, IAsyncStreamReader<TunnelBytes> from, CancellationToken cancel)
     {
         try
         {
             while (await from.MoveNext(cancel).ConfigureAwait(false))
             {
-                await broker.WriteAsync(from.Current.Data.Memory, cancel).ConfigureAwait(false);
+                using var plain = from.Current.PlainBytes > 0 ? RentedMemory.Decompress(from.Current.Data.Span, from.Current.PlainBytes) : null;
+                await broker.WriteAsync(plain?.Memory ?? from.Current.Data.Memory, cancel).ConfigureAwait(false);
             }
+        }
+        catch (InvalidDataException e)
+        {
+            options.Logger.LogWarning("a connection for forwarded writes is closed: {Reason}", e.Message);
         }
         finally
         {

@@ -40,7 +40,9 @@ internal sealed class GatewayPart : IRegionPart
 
     /// <param name="quotas">The region's quota service; null for no quotas.</param>
     /// <param name="maxIdle">Idle timeout of client connections; null for Kafka's default.</param>
-    public static async Task<GatewayPart> StartAsync(RegionContext context, GatewayRole role, QuotaPart? quotas, TimeSpan? maxIdle, CancellationToken cancel)
+    public static async Task<GatewayPart> StartAsync(
+        RegionContext context, GatewayRole role, QuotaPart? quotas, TimeSpan? maxIdle, Action<string, long>? countLinkBytes,
+        CancellationToken cancel)
     {
         var region = context.Region;
         var ledger = context.Ledger;
@@ -73,6 +75,7 @@ internal sealed class GatewayPart : IRegionPart
             LinkOf = context.Federation.IsAcrossMachines ? home => context.AddressesOf(home)?.Link : null,
             RegistryOf = other => RegistryOf(context, other),
             SecureConnections = context.Federation.SecureConnections,
+            CountLinkBytes = countLinkBytes,
             MaxConnectionRate = role.MaxConnectionRate,
             Quotas = leases,
             Logger = context.Logger("gateway"),

@@ -14,7 +14,8 @@ internal sealed class LinkPart : IRegionPart
     private LinkPart(MirrorNode mirror) => _mirror = mirror;
 
     /// <param name="reachesCluster">Whether this process can use the region's cluster.</param>
-    public static async Task<LinkPart> StartAsync(RegionContext context, LinkRole role, Func<bool> reachesCluster, CancellationToken cancel) => new(
+    public static async Task<LinkPart> StartAsync(
+        RegionContext context, LinkRole role, Func<bool> reachesCluster, Action<string, long>? countLinkBytes, CancellationToken cancel) => new(
         await MirrorNode.StartAsync(
             new MirrorOptions
             {
@@ -33,6 +34,8 @@ internal sealed class LinkPart : IRegionPart
                 CanWork = reachesCluster,
                 Logger = context.Logger("link"),
                 Clock = context.Clock,
+                Settings = new() { Compresses = role.Compresses },
+                CountLinkBytes = countLinkBytes,
             },
             cancel).ConfigureAwait(false));
 
@@ -44,6 +47,9 @@ internal sealed class LinkPart : IRegionPart
 
     /// <summary>The bytes that were stored in these mirrors since the start, by source region.</summary>
     public IReadOnlyDictionary<RegionId, long> MirroredBytes() => _mirror.RegionBytes();
+
+    /// <inheritdoc cref="MirrorNode.RegionFigures"/>
+    public IReadOnlyDictionary<RegionId, Core.Links.LinkFigures> Figures() => _mirror.RegionFigures();
 
     /// <summary>Returns when the region has opened its mirror of the topic.</summary>
     public Task WaitUntilMirroredAsync(string clusterName, CancellationToken cancel) => _mirror.WaitUntilMirroredAsync(clusterName, cancel);

@@ -4,7 +4,7 @@ using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>Collects the traffic of this process's gateways, and keeps the usage of tenants. It starts before the gateways, so that it stops after them.</summary>
+/// <summary>Collects the traffic of this process's gateways, and keeps the usage of tenants. It starts before the gateways and the link, so that it stops after them.</summary>
 /// <param name="take">Returns what the gateways have counted since the last call.</param>
 internal sealed class UsagePart(RegionContext context, UsageFolder folder, Func<TrafficReport> take) : IRegionPart
 {
@@ -17,6 +17,9 @@ internal sealed class UsagePart(RegionContext context, UsageFolder folder, Func<
             ? context.Federation.Regions().Select(static region => region.Region).Where(region => region != context.Region || !context.IsActive)
             : [],
     });
+
+    /// <inheritdoc cref="UsageKeeper.CountLinkBytes"/>
+    public Action<string, long> CountLinkBytes => _keeper.CountLinkBytes;
 
     public ValueTask DisposeAsync() => _keeper.DisposeAsync();
 }

@@ -72,14 +72,15 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(quotas);
             }
 
-            if (context.Federation.Usage is { } usage && (options.Gateways.Count > 0 || options.Control is not null))
+            if (context.Federation.Usage is { } usage && (options.Gateways.Count > 0 || (options.Control, options.Link) != default))
             {
                 host.Add(new UsagePart(context, usage, () => TrafficReport.Join([.. host.Parts.OfType<GatewayPart>().Select(static gateway => gateway.Node.TakeTraffic())])));
             }
 
+            var countLinkBytes = host.Find<UsagePart>()?.CountLinkBytes;
             foreach (var role in options.Gateways)
             {
-                host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, cancel).ConfigureAwait(false));
+                host.Add(await GatewayPart.StartAsync(context, role, quotas, maxIdle, countLinkBytes, cancel).ConfigureAwait(false));
             }
 
             if (context.Federation.Node is { } node)
@@ -89,7 +90,7 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
 
             if (options.Link is { } link)
             {
-                host.Add(await LinkPart.StartAsync(context, link, host.ReachesCluster, cancel).ConfigureAwait(false));
+                host.Add(await LinkPart.StartAsync(context, link, host.ReachesCluster, countLinkBytes, cancel).ConfigureAwait(false));
             }
 
             if (options is { Link: not null, Control: not null })
@@ -175,6 +176,9 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => Find<LinkPart>()?.Mirrors() ?? [];
 
     public IReadOnlyDictionary<RegionId, long> MirroredBytes() => Find<LinkPart>()?.MirroredBytes() ?? ReadOnlyDictionary<RegionId, long>.Empty;
+
+    public IReadOnlyDictionary<RegionId, Core.Links.LinkFigures> Figures() =>
+        Find<LinkPart>()?.Figures() ?? ReadOnlyDictionary<RegionId, Core.Links.LinkFigures>.Empty;
 
     public Task RefreshMirrorsAsync() => Find<LinkPart>()?.RefreshAsync() ?? Task.CompletedTask;
 

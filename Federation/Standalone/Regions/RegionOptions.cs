@@ -192,7 +192,11 @@ public sealed record GatewayRole
 }
 
 /// <summary>The link: serves the region's topics to other regions, and keeps this region's mirrors up to date.</summary>
-public sealed record LinkRole(ListenerOptions Listener);
+public sealed record LinkRole(ListenerOptions Listener)
+{
+    /// <summary>Whether it sends and accepts compressed records.</summary>
+    public bool Compresses { get; init; } = true;
+}
 
 /// <summary>The region's control API, and the reconcilers that apply the ledger to the region's cluster.</summary>
 /// <param name="Peers">The listener for control nodes and other processes on other machines; null if there are none.</param>

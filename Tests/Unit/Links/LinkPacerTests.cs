@@ -75,21 +75,22 @@ public sealed class LinkPacerTests
                 pacer.Change(rates[stream]);
             }
 
-            while (pacer.NextTurn() is not null)
-            {
-                // The partition is read below.
-            }
-
-            _backlog.Keys.Where(one => one.Index % _pacers.Length == stream && one.WatchFrom is null && _backlog[one] > 0).ToList()
-                .ForEach(partition => Read(pacer, partition));
+            var turns = Enumerable.Range(0, int.MaxValue).Select(_ => pacer.NextTurn(int.MaxValue)).TakeWhile(static turn => turn is not null);
+            turns.ToList().ForEach(turn => Read(pacer, turn!.Value.Partition, turn.Value.Bytes));
+            _backlog.Keys.Except(pacer.Partitions).Where(one => one.Index % _pacers.Length == stream && _backlog[one] > 0).ToList()
+                .ForEach(partition => Read(pacer, partition, int.MaxValue));
         }
     }
 
     /// <summary>A fetch returns at least one batch.</summary>
-    private void Read(LinkPacer pacer, SourcePartition partition)
+    private void Read(LinkPacer pacer, SourcePartition partition, int maxBytes)
     {
-        var batches = Math.Clamp(partition.MaxBytes == 0 ? int.MaxValue : partition.MaxBytes / BatchBytes, 1, _backlog[partition]);
+        var batches = Math.Clamp(maxBytes / BatchBytes, 1, _backlog[partition]);
         _backlog[partition] -= pacer.Admit(partition, batches * BatchBytes) ? batches : 0;
-        pacer.Plan(partition, _backlog[partition] * BatchBytes, BatchBytes, end: 0);
+        pacer.Remove(partition);
+        if (_backlog[partition] > 0)
+        {
+            pacer.Queue(partition, _backlog[partition] * BatchBytes, BatchBytes);
+        }
     }
 }

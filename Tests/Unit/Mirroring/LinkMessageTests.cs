@@ -1,10 +1,12 @@
 using System.Buffers;
 using CsCheck;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Federation.Mirror;
 using Federation.Mirror.Destination;
 using Federation.Mirror.Source;
 using Google.Protobuf;
+using Kernel;
 using Kernel.Machines;
 using Protocol.Contracts.Link;
 
@@ -21,11 +23,13 @@ public class LinkMessageTests
         from start in Gen.Long
         from clock in Gen.Long
         from continues in Gen.Bool
+        from position in Gen.Long
+        from after in Gen.Long
         from records in Gen.Byte.Array[0, 300]
         select new Batches
         {
             Handle = handle, Partition = partition, Session = session, FromOffset = offset, CommittedEnd = end, LogStart = start, ClockMs = clock, Continues = continues,
-            Records = ByteString.CopyFrom(records),
+            Records = ByteString.CopyFrom(records), Position = position, After = after,
         };
 
     [Fact]
@@ -69,6 +73,53 @@ public class LinkMessageTests
         {
         }
     });
+
+    [Theory]
+    [InlineData(4_999, "does not have the 4999 bytes")]
+    [InlineData(5_001, "does not have the 5001 bytes")]
+    [InlineData(Limits.MaxLinkMessageBytes + 1, "the limit is")]
+    public void A_compressed_message_must_have_the_size_that_it_states(int plainBytes, string error)
+    {
+        var message = Compressed(new byte[5_000]);
+        Assert.Equal(new byte[5_000], SourceMessage.Read(new(message.ToByteArray())).Records!.Memory.ToArray());
+        message.Batches.PlainBytes = (uint)plainBytes;
+        var refusal = Assert.Throws<InvalidDataException>(() => SourceMessage.Read(new(message.ToByteArray())));
+        Assert.Contains(error, refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Damaged_compressed_records_are_refused_or_have_their_size() => Gen.Select(Gen.Byte.Array[50], Gen.Int[0, 400], Gen.Byte).Sample(
+        (record, at, value) =>
+        {
+            var message = Compressed([.. Enumerable.Repeat(record, 100).SelectMany(static bytes => bytes)]);
+            var packed = message.Batches.Records.ToByteArray();
+            packed[at % packed.Length] = value;
+            message.Batches.Records = ByteString.CopyFrom(packed);
+            var failure = Record.Exception(() => Assert.Equal(5_000, SourceMessage.Read(new(message.ToByteArray())).Records!.Memory.Length));
+            Assert.True(failure is null or InvalidDataException, $"{failure}");
+        });
+
+    [Fact]
+    public void After_a_message_that_does_not_shrink_some_are_not_tried()
+    {
+        var (compression, random, packed) = (new LinkCompression(), new byte[5_000], new byte[5_000]);
+        new Random(1).NextBytes(random);
+        Assert.Null(compression.Compress(random, packed));
+        Assert.Equal(15, Enumerable.Range(0, 100).Count(_ => compression.Compress(new byte[5_000], packed) is null));
+    }
+
+    [Fact]
+    public void Lanes_that_do_not_fit_together_are_refused()
+    {
+        var order = new LaneOrder<string>();
+        order.AddLane("first", bytes: 10, position: 0, after: 0);
+        Assert.Equal(("first", true), order.Take());
+        Assert.Throws<InvalidDataException>(() => order.AddLane("again", bytes: 10, position: 0, after: 0));
+        Assert.Throws<InvalidDataException>(() => order.AddLane("empty", bytes: 0, position: 10, after: 0));
+        order.AddLane("after a gap", Limits.MaxLinkHeldBytes, position: 11, after: 0);
+        Assert.Null(order.Take());
+        Assert.Throws<InvalidDataException>(() => order.AddMain("too much", bytes: 1, after: 11));
+    }
 
     [Fact]
     public void What_is_cut_for_the_link_is_put_together_again() => Gen.Int[1, 2_500_000].Array[1, 3].Sample(
@@ -179,6 +230,13 @@ public class LinkMessageTests
         var wait = Backoff.After(failures, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(5), new Prng(seed));
         Assert.InRange(wait, TimeSpan.FromMilliseconds(25), TimeSpan.FromSeconds(5));
     });
+
+    private static FromSource Compressed(byte[] plain)
+    {
+        var packed = new byte[plain.Length];
+        var length = new LinkCompression().Compress(plain, packed)!.Value;
+        return new() { Batches = new() { Records = ByteString.CopyFrom(packed, 0, length), PlainBytes = (uint)plain.Length } };
+    }
 
     private static ReadOnlySequence<byte> InPieces(byte[] bytes, int pieceBytes)
     {

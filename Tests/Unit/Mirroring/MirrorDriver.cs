@@ -105,7 +105,7 @@ internal sealed class MirrorDriver
     }
 
     public MirrorDriver Describe(int partitions = 1, Guid? id = null) =>
-        Step(new MirrorInput.TopicDescribed(Stream, Handle, id ?? TopicId, partitions, ImmutableSortedDictionary<string, string>.Empty));
+        Step(new MirrorInput.TopicDescribed(Stream, Handle, id ?? TopicId, partitions, Configs));
 
     public MirrorDriver Opened(long copyEnd = 0, long copyStart = 0, int partitions = 1, ErrorCode error = ErrorCode.None) =>
         Step(new MirrorInput.CopyOpened(

@@ -55,6 +55,9 @@ internal sealed class TestRegion : IAsyncDisposable
     /// <summary>The tenant whose names have no prefix on the cluster, for mirror nodes that start later.</summary>
     public TenantId? ImportedTenant { get; set; }
 
+    /// <summary>What its link has sent to other regions, by tenant.</summary>
+    public ConcurrentDictionary<string, long> LinkBytes { get; } = new();
+
     public BrokerNode Broker { get; private set; } = null!;
     public MirrorNode Mirror { get; private set; } = null!;
 
@@ -134,6 +137,7 @@ internal sealed class TestRegion : IAsyncDisposable
             LinkOf = region => _links.GetValueOrDefault(region.Name),
             View = _view,
             Logger = NullLogger.Instance,
+            CountLinkBytes = (tenant, bytes) => LinkBytes.AddOrUpdate(tenant, bytes, (_, before) => before + bytes),
 
             // A source that is behind its copy is given a test's whole time to get on: machines stall.
             Settings = new MirrorSettings

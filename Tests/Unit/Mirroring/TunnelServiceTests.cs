@@ -30,7 +30,7 @@ public class TunnelServiceTests
         Assert.False(await call.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(Patience));
     }
 
-    /// <summary>The connections of all clients of a gateway share one connection to the link.</summary>
+    /// <summary>Several clients of a gateway share one connection to the link.</summary>
     [Fact]
     public async Task Clients_whose_broker_does_not_read_delay_no_others()
     {
@@ -53,6 +53,46 @@ public class TunnelServiceTests
         var reading = ReadAsync(otherBroker);
         await WriteAsync(other).WaitAsync(Patience);
         await reading.WaitAsync(Patience);
+    }
+
+    [Fact]
+    public async Task A_clients_requests_are_compressed_and_counted_for_its_tenant()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, Ports.Free());
+        listener.Start();
+        await using var eu = await StartAsync(((IPEndPoint)listener.LocalEndpoint).Port);
+        var counted = new System.Collections.Concurrent.ConcurrentQueue<(string Tenant, long Bytes)>();
+        var options = new Federation.Gateway.GatewayOptions
+        {
+            Region = new("us"), Bind = null, Secret = new byte[32], LinkOf = _ => new($"http://{eu.LinkEndPoint}"),
+            CountLinkBytes = (tenant, bytes) => counted.Enqueue((tenant, bytes)),
+        };
+        using var link = new Federation.Gateway.Upstream.HomeLink(new("eu"), options);
+        await using var client = await link.ConnectAsync(broker: null, "acme", names: null, isOfTenant: true, CancellationToken.None);
+        using var broker = await listener.AcceptSocketAsync().WaitAsync(Patience);
+        var text = new string('x', 30_000);
+        var request = new Protocol.Wire.Messages.MetadataRequest { Topics = [new() { Name = text }] };
+        _ = client.CallAsync<Protocol.Wire.Messages.MetadataRequest, Protocol.Wire.Messages.MetadataResponse>(request, 12).AsTask();
+
+        var received = new byte[text.Length];
+        await new NetworkStream(broker).ReadExactlyAsync(received).AsTask().WaitAsync(Patience);
+        Assert.True(received.AsSpan(100).IndexOfAnyExcept((byte)'x') < 0);
+        await Wait.UntilAsync(() => !counted.IsEmpty);
+        Assert.All(counted, static one => Assert.Equal("acme", one.Tenant));
+        Assert.InRange(counted.Sum(static one => one.Bytes), 1, text.Length / 10);
+    }
+
+    [Fact]
+    public async Task A_damaged_compressed_message_ends_its_connection_before_the_broker_gets_anything()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, Ports.Free());
+        listener.Start();
+        await using var eu = await StartAsync(((IPEndPoint)listener.LocalEndpoint).Port);
+        using var channel = GrpcChannel.ForAddress($"http://127.0.0.1:{eu.LinkEndPoint.Port}");
+        using var call = new BrokerTunnel.BrokerTunnelClient(channel).Open();
+        using var broker = await ConnectAsync(call, listener);
+        await call.RequestStream.WriteAsync(new() { Data = ByteString.CopyFrom(1, 2, 3), PlainBytes = 100 });
+        Assert.Equal(0, await broker.ReceiveAsync(new byte[1]).WaitAsync(Patience));
     }
 
     /// <summary>A broker may accept connections without answering. Only the gateway notices that.</summary>

@@ -177,7 +177,8 @@ internal sealed class Faults(World world, Round round, Fed fed)
             world.Machines.RemoveAll(machines.Contains);
             await World.EventuallyAsync("N6", async () =>
             {
-                await fed.RunAsync($"cluster remove {cluster.Name} --accept-loss", cluster.Region);
+                var asked = world.Plan.Regions.Prepend(cluster.Region).First(world.Ledger.Regions.ContainsKey);
+                await fed.RunAsync($"cluster remove {cluster.Name} --accept-loss", asked);
                 return world.Ledger.FindCluster(cluster.Name) is null ? null : $"the lost cluster {cluster.Name} cannot be removed";
             });
             return;

@@ -135,9 +135,11 @@ internal sealed class Round(World world)
                 world.History.Cuts.UnionWith(topic.IsInBundle ? [] : now.Cuts.Select(static cut => (cut.Region.Name, cut.At(0))));
 
                 // Apache Kafka does not store where the home is. So a restored ledger gives it back to an earlier region at once.
-                if (now.FencingEpoch < before.FencingEpoch && now.Home != before.Home && !before.KafkaReplicas.IsEmpty)
+                // If the backup has caught a move, that is the region to which it went.
+                var restoredHome = now.Home == before.Home ? now.Move?.To ?? now.Home : now.Home;
+                if (now.FencingEpoch < before.FencingEpoch && restoredHome != before.Home && !before.KafkaReplicas.IsEmpty)
                 {
-                    AddFailover(topic, before, now);
+                    AddFailover(topic, before, now with { Home = restoredHome });
                 }
 
                 foreach (var failover in _failovers.Where(one => one.Topic == topic && now.Move is null && now.CutOf(one.From) is null))

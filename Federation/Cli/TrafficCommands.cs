@@ -76,7 +76,8 @@ internal static class TrafficCommands
         {
             if (parsed.GetValue(links))
             {
-                return Array.Find<Option>([month, total, regions, csv], other => parsed.GetResult(other) is { Implicit: false }) is { } given
+                Option[] others = [month, total, regions, csv];
+                return Array.Find(others, other => parsed.GetResult(other) is { Implicit: false }) is { } given
                     ? throw new CliException($"--links shows the present, and cannot be combined with {given.Name}", ExitCode.Usage)
                     : await ShowLinksAsync(client, parsed, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
             }
@@ -130,8 +131,8 @@ internal static class TrafficCommands
             overview, json, CommandTree.FormatOf(parsed), ["FROM", "TO", "STATE", "ROUND-TRIP", "RATE/S", "SAVING"],
             overview.Links.Select(static string[] (link) =>
             [
-                link.Source, link.Region, link.State, Cell(link.RoundTripMs, "0.#'ms'"), link.BytesPerSecond is { } rate ? Bytes(rate) : "?",
-                Cell(link.Saving, "0%"),
+                link.Source, link.Region, link.State, Cell(link.RoundTripMs, "0.#'ms'"),
+                link.BytesPerSecond is { } rate ? Bytes(rate) : "?", Cell(link.Saving, "0%"),
             ]),
             parsed.InvocationConfiguration.Output);
         Output.SayIfEmpty(parsed, overview.Links, "No link was found. A link appears when a topic has a mirror in another region.");

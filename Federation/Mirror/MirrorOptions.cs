@@ -67,7 +67,9 @@ public sealed record MirrorOptions
     /// <summary>Windows, intervals and back-offs.</summary>
     public MirrorSettings Settings { get; init; } = new();
 
-    /// <summary>Gets a tenant and the bytes of its records that were sent to another region, after compression. Null: not counted.</summary>
+    /// <summary>
+    /// Gets a tenant and the bytes of its records that were sent to another region, after compression. Null: not counted.
+    /// </summary>
     public Action<string, long>? CountLinkBytes { get; init; }
 
     /// <summary>Changes what the destination stores about a mirror; null leaves it as it is.</summary>

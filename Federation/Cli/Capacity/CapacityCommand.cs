@@ -35,6 +35,8 @@ internal static class CapacityCommand
             "what clients write and read through one gateway"),
         new("--link-speed", BytesPerSecond, (1e6, 1e12), static i => i.LinkBytesPerSecond, static (i, v) => i with { LinkBytesPerSecond = v },
             "what one link process sends and receives"),
+        new("--round-trip", Seconds, (0.001, 1), static i => i.RoundTripSeconds, static (i, v) => i with { RoundTripSeconds = v },
+            "the time to another region and back"),
         new("--broker-replicas", Count, (1, 1e6), static i => i.MaxBrokerReplicas, static (i, v) => i with { MaxBrokerReplicas = v }, "the most replicas on one broker"),
         new("--cluster-brokers", Count, (1, 10_000), static i => i.MaxClusterBrokers, static (i, v) => i with { MaxClusterBrokers = v }, "the most brokers in one cluster"),
         new("--cluster-partitions", Count, (1, 1e7), static i => i.MaxClusterPartitions, static (i, v) => i with { MaxClusterPartitions = v }, "the most partitions in one cluster"),

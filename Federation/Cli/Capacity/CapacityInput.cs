@@ -52,6 +52,9 @@ internal sealed record CapacityInput
     /// <summary>Sent and received bytes together.</summary>
     public double LinkBytesPerSecond { get; init; } = 500e6;
 
+    /// <summary>Between two regions.</summary>
+    public double RoundTripSeconds { get; init; } = 0.1;
+
     public double MaxBrokerReplicas { get; init; } = 10_000;
 
     public double MaxClusterBrokers { get; init; } = 100;

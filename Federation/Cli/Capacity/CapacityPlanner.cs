@@ -108,7 +108,7 @@ internal sealed class CapacityPlanner
             BrokersPerCluster = (long)perCluster.Value,
             Brokers = (long)brokers.Value,
             Gateways = Processes("gateways", "a gateway carries", written + read, _input.GatewayBytesPerSecond),
-            LinkProcesses = mirrors.Value > 0 ? Processes("link processes", "a link process carries", mirrored + mirrored, _input.LinkBytesPerSecond) : 0,
+            LinkProcesses = mirrors.Value > 0 ? LinkProcesses(mirrored, mirrors) : 0,
             Partitions = (long)partitions.Value,
             DiskBytes = disks.Value,
             ObjectStoreBytes = objects.Value,
@@ -150,11 +150,22 @@ internal sealed class CapacityPlanner
         return (clusters, perCluster, Machines("brokers", Count(clusters.Value, "cluster") * perCluster));
     }
 
+    /// <summary>Each process has a stream to each process of another region, so their number squared is that of the streams.</summary>
+    private long LinkProcesses(Amount mirrored, Amount mirrors)
+    {
+        // Measured with iperf3: the eight connections of a stream carry this in one round trip, with Linux's default buffers.
+        const double BytesPerRoundTrip = 20e6;
+        var rate = Of(BytesPerRoundTrip, Bytes) / Seconds(_input.RoundTripSeconds) * _usable;
+        var streams = Step("streams to each mirror's region", (mirrored / mirrors / Step("a stream carries", rate, BytesPerSecond)).Up());
+        var byDistance = Step("link processes by distance", new Amount(Math.Sqrt(streams.Value), $"square root of {streams.Text}").Up());
+        return Processes("link processes", "a link process carries", mirrored + mirrored, _input.LinkBytesPerSecond, byDistance.Value);
+    }
+
     /// <summary>At least two, so that one can restart, and equally many in each zone.</summary>
-    private long Processes(string name, string eachCarries, Amount traffic, double bytesPerSecond)
+    private long Processes(string name, string eachCarries, Amount traffic, double bytesPerSecond, double atLeast = 0)
     {
         var each = Step(eachCarries, AfterZoneLoss(Of(bytesPerSecond, BytesPerSecond) * _usable), BytesPerSecond);
-        return (long)Machines(name, Max(traffic / each, Of(2)).Up(_input.Zones)).Value;
+        return (long)Machines(name, Max(traffic / each, Of(Math.Max(2, atLeast))).Up(_input.Zones)).Value;
     }
 
     /// <summary>What a machine may carry normally, so that it can carry its share of a lost zone.</summary>

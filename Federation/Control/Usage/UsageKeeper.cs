@@ -97,8 +97,8 @@ public sealed class UsageKeeper : IAsyncDisposable
         var report = _options.Take() with { DurationMs = (long)(now.Monotonic - _takenAt).TotalMilliseconds };
         var tenants = report.Partitions.AggregateBy(static counted => counted.Topic.Tenant, default(Traffic), static (sum, counted) => sum + counted.Traffic);
         _takenAt = now.Monotonic;
-        var used = tenants.Select(static one => (one.Key, new TenantUsage(one.Value.BytesIn, one.Value.RecordsIn, one.Value.BytesOut, 0, 0)))
-            .ToList();
+        var used = tenants.Select(static one =>
+            (one.Key, new TenantUsage(one.Value.BytesIn, one.Value.RecordsIn, one.Value.BytesOut, 0, 0))).ToList();
         lock (_linkBytes)
         {
             used.AddRange(_linkBytes.Select(static sent => (sent.Key, TenantUsage.None with { LinkBytes = sent.Value })));

@@ -28,7 +28,8 @@ internal sealed class UsageReports(ControlOptions options)
         var rows = days.SelectMany(day => RowsOf(folder.SumOf(day), isTotal ? name : day.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture)))
             .AggregateBy(static row => row.Key, TenantUsage.None, static (sum, row) => sum.Then(row.Value))
             .Select(static row => new UsageRow(
-                row.Key.Period, row.Key.Tenant, row.Key.Region, row.Value.BytesIn, row.Value.RecordsIn, row.Value.BytesOut, row.Value.StoredBytes, row.Value.RemoteBytes)
+                row.Key.Period, row.Key.Tenant, row.Key.Region, row.Value.BytesIn, row.Value.RecordsIn, row.Value.BytesOut,
+                row.Value.StoredBytes, row.Value.RemoteBytes)
             {
                 LinkBytes = row.Value.LinkBytes,
             })

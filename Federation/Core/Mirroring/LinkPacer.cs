@@ -131,7 +131,8 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
             _waiting.Add(tenant);
         }
 
-        _turns.Add(partition, new() { Place = tenant.Queue.AddLast(partition), Bytes = backlogBytes, BatchBytes = batchBytes, Since = _now });
+        _turns.Add(
+            partition, new() { Place = tenant.Queue.AddLast(partition), Bytes = backlogBytes, BatchBytes = batchBytes, Since = _now });
     }
 
     /// <summary>Gives the next turn, which is one read of a partition; null if no turn is due.</summary>

@@ -34,7 +34,8 @@ public abstract record MirrorInput
     /// <param name="FromOffset">Nothing is committed between this and the first batch.</param>
     /// <param name="SourceMs">The source's clock.</param>
     public sealed record BatchesPushed(
-        int Stream, uint Handle, int Partition, uint Session, long FromOffset, long CommittedEnd, long LogStart, long SourceMs, BatchPayload Payload) : MirrorInput
+        int Stream, uint Handle, int Partition, uint Session, long FromOffset, long CommittedEnd, long LogStart, long SourceMs,
+        BatchPayload Payload) : MirrorInput
     {
         /// <summary>Later messages may have overtaken it, so its news about the source may be out of date.</summary>
         internal bool IsLate { get; init; }

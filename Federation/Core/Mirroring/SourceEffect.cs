@@ -20,7 +20,8 @@ public abstract record SourceEffect
     /// <param name="IsNewSession">The session begins with this fetch, and <paramref name="Set"/> is all of it.</param>
     /// <param name="Set">Partitions that join, or whose offset moved.</param>
     /// <param name="Forget">Partitions that leave.</param>
-    public sealed record Fetch(int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes) : SourceEffect
+    public sealed record Fetch(
+        int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes) : SourceEffect
     {
         /// <summary>It reads backlogs: beside the long poll, on another connection, and without a session.</summary>
         internal bool IsBacklog { get; init; }

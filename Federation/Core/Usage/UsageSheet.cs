@@ -17,7 +17,8 @@ public sealed record TenantUsage(long BytesIn, long RecordsIn, long BytesOut, lo
 
     /// <summary>Together with the usage of another region.</summary>
     public TenantUsage Plus(TenantUsage other) =>
-        new(BytesIn + other.BytesIn, RecordsIn + other.RecordsIn, BytesOut + other.BytesOut, StoredBytes + other.StoredBytes, RemoteBytes + other.RemoteBytes)
+        new(BytesIn + other.BytesIn, RecordsIn + other.RecordsIn, BytesOut + other.BytesOut, StoredBytes + other.StoredBytes,
+            RemoteBytes + other.RemoteBytes)
         {
             LinkBytes = LinkBytes + other.LinkBytes,
         };
@@ -44,7 +45,8 @@ public sealed record UsageSheet(SheetId Id, long Version, IReadOnlyDictionary<st
 {
     /// <summary>Whether a counter can have written it.</summary>
     public bool IsLegal() => Id.IsLegal() && Version > 0 && Tenants is not null && Tenants.All(static tenant =>
-        TenantId.IsLegal(tenant.Key) && tenant.Value is { BytesIn: >= 0, RecordsIn: >= 0, BytesOut: >= 0, StoredBytes: >= 0, RemoteBytes: >= 0, LinkBytes: >= 0 });
+        TenantId.IsLegal(tenant.Key)
+            && tenant.Value is { BytesIn: >= 0, RecordsIn: >= 0, BytesOut: >= 0, StoredBytes: >= 0, RemoteBytes: >= 0, LinkBytes: >= 0 });
 
     /// <summary>The usage in the sheets of one day.</summary>
     public static IReadOnlyDictionary<(string Tenant, string Region), TenantUsage> Sum(IEnumerable<UsageSheet> sheets) => sheets

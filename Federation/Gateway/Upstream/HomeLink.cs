@@ -135,7 +135,8 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
     }
 
     private async Task RelayAsync(
-        Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, int channel, LinkCompression? compression, Action<int>? sent)
+        Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, int channel, LinkCompression? compression,
+        Action<int>? sent)
     {
         using (call)
         using (socket)

@@ -71,7 +71,9 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
     /// </summary>
     public bool TakesChanges => Versions?.ApiKeys.Exists(static version => version.ApiKey == (short)ApiKey.DescribeQuorum) == true;
 
-    /// <summary>Opens a connection for a client, in its tenant's name. Null: the broker cannot be reached now, and nothing was sent.</summary>
+    /// <summary>
+    /// Opens a connection for a client, in its tenant's name. Null: the broker cannot be reached now, and nothing was sent.
+    /// </summary>
     public async Task<FrameClient?> ConnectAsync(string clientId, CancellationToken cancel)
     {
         bool wasDown;

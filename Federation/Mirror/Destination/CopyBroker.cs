@@ -62,7 +62,9 @@ internal sealed class CopyBroker(
         post(answer);
     }
 
-    /// <summary>Appends to a copy and gives the payloads back; the answer arrives as an input. A partition has one append at a time.</summary>
+    /// <summary>
+    /// Appends to a copy and gives the payloads back; the answer arrives as an input. A partition has one append at a time.
+    /// </summary>
     public async Task AppendAsync(MirrorEffect.Append append)
     {
         using var joined = append.Target is { IsRebuilt: true } ? null : Join(append.Payloads);

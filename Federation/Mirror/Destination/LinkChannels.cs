@@ -45,7 +45,8 @@ internal sealed class LinkChannels(MirrorOptions options, Uri address) : IDispos
             _channels[index] ??= ServiceChannel.Open(
                 address,
                 options.SecureConnections,
-                handler => (handler.ConnectTimeout, handler.InitialHttp2StreamWindowSize) = (options.Settings.ConnectLimit, StreamWindowBytes),
+                handler => (handler.ConnectTimeout, handler.InitialHttp2StreamWindowSize) =
+                    (options.Settings.ConnectLimit, StreamWindowBytes),
                 Limits.MaxLinkMessageBytes + MessageOverheadBytes);
             return _channels[index]!.CreateCallInvoker();
         }

@@ -10,9 +10,8 @@ using Protocol.Wire.Records;
 namespace Federation.Mirror.Source;
 
 /// <summary>
-/// Fetches of one stream from one broker: one connection, one incremental session (KIP-227) or none, at most one fetch under way: another one
-/// abandons it, with its connection. The answers' memory is lent to
-/// the payloads and given back when the last of them is.
+/// Fetches of one stream from one broker: one connection, one incremental session (KIP-227) or none, at most one fetch under way: another
+/// one abandons it, with its connection. The answers' memory is lent to the payloads and given back when the last of them is.
 /// </summary>
 /// <param name="hasTransactions">
 /// Whether the mirror's brokers keep track of transactions. Then they get everything up to the high watermark. Older ones would show the records of open and aborted

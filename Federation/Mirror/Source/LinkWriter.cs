@@ -91,7 +91,8 @@ internal sealed class LinkWriter(MirrorOptions options) : IDisposable
         var packed = new RentedMemory(batches.Records.Length);
         if (compression.Compress(batches.Records.Span, packed.Memory.Span) is { } length)
         {
-            (batches.PlainBytes, batches.Records) = ((uint)batches.Records.Length, UnsafeByteOperations.UnsafeWrap(packed.Memory[..length]));
+            (batches.PlainBytes, batches.Records) =
+                ((uint)batches.Records.Length, UnsafeByteOperations.UnsafeWrap(packed.Memory[..length]));
         }
 
         return packed;

@@ -66,7 +66,8 @@ internal sealed class SourceConnections(MirrorOptions options, Hello agreed) : I
     public Task RunMainAsync(IServerStreamWriter<FromSource> outgoing, CancellationToken cancel) => _main.RunAsync(outgoing, cancel);
 
     /// <summary>Serves a lane until it fails or is cancelled. Its first message has been read.</summary>
-    public async Task RunLaneAsync(IAsyncStreamReader<FromLane> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
+    public async Task RunLaneAsync(
+        IAsyncStreamReader<FromLane> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         var lane = Take(incoming.Current.Lane);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel);

@@ -106,7 +106,8 @@ internal sealed class SourceLoop : IAsyncDisposable
     }
 
     /// <summary>Serves a lane, whose first message has been read. The stream ends with it, because messages on it may be lost.</summary>
-    public async Task RunLaneAsync(IAsyncStreamReader<FromLane> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
+    public async Task RunLaneAsync(
+        IAsyncStreamReader<FromLane> incoming, IServerStreamWriter<FromSource> outgoing, CancellationToken cancel)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancel, _end.Token);
         await EndWithAsync(_connections.RunLaneAsync(incoming, outgoing, linked.Token)).ConfigureAwait(false);

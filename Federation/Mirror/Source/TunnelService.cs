@@ -93,8 +93,9 @@ internal sealed class TunnelService(MirrorOptions options) : BrokerTunnel.Broker
         {
             while (await from.MoveNext(cancel).ConfigureAwait(false))
             {
-                using var plain = from.Current.PlainBytes > 0 ? RentedMemory.Decompress(from.Current.Data.Span, from.Current.PlainBytes) : null;
-                await broker.WriteAsync(plain?.Memory ?? from.Current.Data.Memory, cancel).ConfigureAwait(false);
+                var message = from.Current;
+                using var plain = message.PlainBytes > 0 ? RentedMemory.Decompress(message.Data.Span, message.PlainBytes) : null;
+                await broker.WriteAsync(plain?.Memory ?? message.Data.Memory, cancel).ConfigureAwait(false);
             }
         }
         catch (InvalidDataException e)

@@ -72,7 +72,8 @@ internal sealed class GatewayPart : IRegionPart
             IsFederated = name => ledger.Image.Topics.TryGetValue(name, out var topic) && (topic.Home == region || topic.Mirrors.Contains(region)),
             HomeOfCopy = name => ledger.Image.Topics.TryGetValue(name, out var topic) && topic.Mirrors.Contains(region) ? topic.Home : null,
             ClusterOf = home => AddressOfCluster(context, home) is { } address ? [new(address.IdnHost, address.Port)] : [],
-            LinkOf = context.Federation.IsAcrossMachines ? home => context.AddressesOf(home)?.Link : null,
+            LinkOf = context.Federation.IsAcrossMachines || context.Options.Link?.Distance > TimeSpan.Zero
+                ? home => context.AddressesOf(home)?.Link : null,
             RegistryOf = other => RegistryOf(context, other),
             SecureConnections = context.Federation.SecureConnections,
             CountLinkBytes = countLinkBytes,

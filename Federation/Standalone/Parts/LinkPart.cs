@@ -15,7 +15,8 @@ internal sealed class LinkPart : IRegionPart
 
     /// <param name="reachesCluster">Whether this process can use the region's cluster.</param>
     public static async Task<LinkPart> StartAsync(
-        RegionContext context, LinkRole role, Func<bool> reachesCluster, Action<string, long>? countLinkBytes, CancellationToken cancel) => new(
+        RegionContext context, LinkRole role, Func<bool> reachesCluster, Action<string, long>? countLinkBytes,
+        CancellationToken cancel) => new(
         await MirrorNode.StartAsync(
             new MirrorOptions
             {
@@ -25,7 +26,8 @@ internal sealed class LinkPart : IRegionPart
                 ClusterOf = name => context.Clusters.Find(name)?.Address,
                 Secret = context.Federation.Secret,
                 LinkOf = region => context.AddressesOf(region)?.Link,
-                SecureListener = context.Federation.Tls is { } server ? server.Listen : null,
+                SecureListener = context.Federation.Tls is { } server ? server.Listen
+                    : role.Distance > TimeSpan.Zero ? new Up.Distance(role.Distance, context.Clock).Delay : null,
                 SecureConnections = context.Federation.SecureConnections,
                 View = context.Ledger,
                 IsActive = () => context.IsActive,

@@ -4,7 +4,10 @@ using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
 
-/// <summary>Collects the traffic of this process's gateways, and keeps the usage of tenants. It starts before the gateways and the link, so that it stops after them.</summary>
+/// <summary>
+/// Collects the traffic of this process's gateways, and keeps the usage of tenants. It starts before the gateways and the link, so that it
+/// stops after them.
+/// </summary>
 /// <param name="take">Returns what the gateways have counted since the last call.</param>
 internal sealed class UsagePart(RegionContext context, UsageFolder folder, Func<TrafficReport> take) : IRegionPart
 {

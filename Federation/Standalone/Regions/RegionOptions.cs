@@ -196,6 +196,9 @@ public sealed record LinkRole(ListenerOptions Listener)
 {
     /// <summary>Whether it sends and accepts compressed records.</summary>
     public bool Compresses { get; init; } = true;
+
+    /// <summary>A round trip that is added to its connections, to try out a distance on one machine. It has no effect with TLS.</summary>
+    public TimeSpan Distance { get; init; }
 }
 
 /// <summary>The region's control API, and the reconcilers that apply the ledger to the region's cluster.</summary>

@@ -50,6 +50,11 @@ internal static class UpCommand
         DefaultValueFactory = _ => "batch",
     }.OneOf("batch", "os");
 
+    private static readonly Option<string> RoundTrip = new("--distance")
+    {
+        Description = "A round trip between the regions, as 100ms. It delays mirrors and forwarded writes, but not commands",
+    };
+
     private static readonly Option<string[]> Set = new("--set") { Description = "A broker property with Kafka's name, as name=value. Repeatable" };
 
     private static readonly Option<string?> Tenants = new("--tenants")
@@ -67,7 +72,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Runs several regions in one process. Each has brokers, a gateway for Kafka clients, a schema registry and an HTTP address")
         {
-            Regions, Brokers, Clusters, Data, PortOffset, Flush, Set, Tenants, Origin, Verbose,
+            Regions, Brokers, Clusters, Data, PortOffset, Flush, RoundTrip, Set, Tenants, Origin, Verbose,
         };
         up.SetAction((parsed, cancel) => RunAsync(parsed, cancel));
 
@@ -152,6 +157,12 @@ internal static class UpCommand
             return null;
         }
 
+        if (!Kernel.Durations.TryParse(parsed.GetValue(RoundTrip) ?? "0", out var distanceMs, out _) || distanceMs > Distance.MaxMs)
+        {
+            wrong = $"--distance takes a round trip from 0 to {Kernel.Durations.Text(Distance.MaxMs)}, with a unit, as 100ms";
+            return null;
+        }
+
         var properties = new Dictionary<string, string>();
         foreach (var pair in parsed.GetValue(Set) ?? [])
         {
@@ -185,6 +196,7 @@ internal static class UpCommand
             Clusters = clusters,
             DataFolder = Path.GetFullPath(parsed.GetValue(Data)!),
             PortOffset = offset,
+            Distance = TimeSpan.FromMilliseconds(distanceMs),
             Flush = parsed.GetValue(Flush) == "os" ? FlushMode.Os : FlushMode.Batch,
             Properties = properties,
             Origins = [.. origins.Select(static origin => HttpRole.ParseOrigin(origin)!)],

@@ -24,6 +24,9 @@ public sealed record UpOptions
     /// <summary>When a record counts as written.</summary>
     public FlushMode Flush { get; init; } = FlushMode.Batch;
 
+    /// <summary>The round trip that mirrors and forwarded writes take between regions.</summary>
+    public TimeSpan Distance { get; init; }
+
     /// <summary>File with the schema registry's tenants, credentials and rights; null: the development tenant, open to all.</summary>
     public string? TenantsFile { get; init; }
 

@@ -47,7 +47,7 @@ internal static class UpRegions
                 .. Enumerable.Range(2, options.Clusters - 1).SelectMany(cluster => Further(options, $"{region}-{cluster}", ports.BrokerOf(cluster))),
             ],
             Gateways = [new GatewayRole { Listeners = [ListenerOptions.Loopback("clients", ports.Kafka), signIn] }],
-            Link = new(ListenerOptions.Loopback("link", ports.Link)),
+            Link = new(ListenerOptions.Loopback("link", ports.Link)) { Distance = options.Distance },
             Control = new(ListenerOptions.Loopback("control", ports.Control)),
             Registry = new(ListenerOptions.Loopback("registry", ports.Registry), Path.Combine(folder, "registry")),
             Http = new(ListenerOptions.Loopback("http", ports.Http)) { Grpc = ListenerOptions.Loopback("grpc", ports.Grpc), Origins = options.Origins },

@@ -36,7 +36,8 @@ public sealed record RegionTraffic(string Region, TrafficRate Rate, long? Stored
 /// <param name="BytesPerSecond">Absent in an answer for chosen tenants, who share the link with others.</param>
 /// <param name="LagMs">That of the worst partition; absent while it is unknown.</param>
 /// <param name="Samples">The last hour, the oldest first. Only with `?samples=true`, and not in an answer for chosen tenants.</param>
-public sealed record LinkTraffic(string Source, string Region, string State, int Partitions, double? BytesPerSecond, long? LagMs, long LagRecords, LinkSample[]? Samples)
+public sealed record LinkTraffic(
+    string Source, string Region, string State, int Partitions, double? BytesPerSecond, long? LagMs, long LagRecords, LinkSample[]? Samples)
 {
     /// <summary>Absent while it is unknown.</summary>
     public double? RoundTripMs { get; init; }

@@ -16,8 +16,8 @@ public sealed record UsageReport(string Month, UsageRow[] Rows, UnknownRegion[] 
         {
             csv.Append(
                 CultureInfo.InvariantCulture,
-                $"{Cell(row.Period)},{Cell(row.Tenant)},{Cell(row.Region ?? "")},{row.BytesIn},{row.RecordsIn},{row.BytesOut},{row.StoredBytes},{row.RemoteBytes}");
-            csv.Append(CultureInfo.InvariantCulture, $",{row.LinkBytes}\r\n");
+                $"{Cell(row.Period)},{Cell(row.Tenant)},{Cell(row.Region ?? "")},{row.BytesIn},{row.RecordsIn},{row.BytesOut},");
+            csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes},{row.LinkBytes}\r\n");
         }
 
         return csv.ToString();
@@ -36,7 +36,8 @@ public sealed record UsageReport(string Month, UsageRow[] Rows, UnknownRegion[] 
 /// <param name="Region">Only with `?regions=true`. Otherwise the row is the sum of all regions.</param>
 /// <param name="StoredBytes">The highest value of the period: the tenant's partitions and mirrors on the brokers' disks, without their replicas.</param>
 /// <param name="RemoteBytes">The same for tiered storage.</param>
-public sealed record UsageRow(string Period, string Tenant, string? Region, long BytesIn, long RecordsIn, long BytesOut, long StoredBytes, long RemoteBytes)
+public sealed record UsageRow(
+    string Period, string Tenant, string? Region, long BytesIn, long RecordsIn, long BytesOut, long StoredBytes, long RemoteBytes)
 {
     /// <summary>The bytes that were sent to other regions for the tenant's mirrors and forwarded requests, after compression.</summary>
     public long LinkBytes { get; init; }

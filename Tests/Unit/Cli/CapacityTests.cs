@@ -42,6 +42,13 @@ public sealed class CapacityTests
             line => Assert.Contains(line, run.Output, StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(0.01, 3)]
+    [InlineData(0.3, 6)]
+    public void Fast_link_processes_still_need_enough_streams_for_the_distance(double roundTrip, int processes) => Assert.Equal(
+        processes,
+        CapacityPlanner.Plan(new() { Rate = 2e6, Regions = 2, LinkBytesPerSecond = 5e9, RoundTripSeconds = roundTrip }).LinkProcesses);
+
     [Fact]
     public void The_share_of_a_cluster_is_calculated_in_records()
     {

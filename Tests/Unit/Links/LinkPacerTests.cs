@@ -75,7 +75,8 @@ public sealed class LinkPacerTests
                 pacer.Change(rates[stream]);
             }
 
-            var turns = Enumerable.Range(0, int.MaxValue).Select(_ => pacer.NextTurn(int.MaxValue)).TakeWhile(static turn => turn is not null);
+            var turns =
+                Enumerable.Range(0, int.MaxValue).Select(_ => pacer.NextTurn(int.MaxValue)).TakeWhile(static turn => turn is not null);
             turns.ToList().ForEach(turn => Read(pacer, turn!.Value.Partition, turn.Value.Bytes));
             _backlog.Keys.Except(pacer.Partitions).Where(one => one.Index % _pacers.Length == stream && _backlog[one] > 0).ToList()
                 .ForEach(partition => Read(pacer, partition, int.MaxValue));

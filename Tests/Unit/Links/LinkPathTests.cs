@@ -73,7 +73,11 @@ public sealed class LinkPathTests
     public void A_broker_that_does_not_return_its_old_records_stops_neither_its_new_ones_nor_other_backlogs()
     {
         ModelTopic[] topics =
-            [new("a.cold", Batch, 30, 1_000 * Megabyte) { IsStuck = true }, new("a.new", 500), new("b.t", Batch, 1, 40 * Megabyte) { Broker = 2 }];
+        [
+            new("a.cold", Batch, 30, 1_000 * Megabyte) { IsStuck = true },
+            new("a.new", 500),
+            new("b.t", Batch, 1, 40 * Megabyte) { Broker = 2 },
+        ];
         var path = new ModelPath(20, topics);
         path.Run(1_000);
         Assert.InRange(WorstLagMs(path, topics[1], 3_500), ModelPath.OneWayMs, 4 * ModelPath.OneWayMs);
@@ -97,7 +101,8 @@ public sealed class LinkPathTests
             var random = new Prng(seed);
             ModelTopic[] topics =
             [
-                .. Enumerable.Range(0, 4).Select(n => new ModelTopic($"t{n % 2}.t{n}", 100 << random.Next(13), 1 + n, random.Next(10) * Megabyte)
+                .. Enumerable.Range(0, 4).Select(n => new ModelTopic(
+                    $"t{n % 2}.t{n}", BatchBytes: 100 << random.Next(13), Partitions: 1 + n, random.Next(10) * Megabyte)
                 {
                     Broker = 1 + random.Next(2),
                 }),
@@ -119,7 +124,8 @@ public sealed class LinkPathTests
             path.Run(1_000);
             Assert.Equal(topics.SelectMany(static topic => topic.Ends), topics.SelectMany(static topic => topic.Mirrored));
             Assert.Equal(topics.Sum(static topic => topic.Partitions), path.Resumes);
-            Assert.All(path.Status, static status => Assert.Equal((MirrorState.Following, status.CopyLogEnd), (status.State, status.SourceLogEnd)));
+            Assert.All(path.Status, static status =>
+                Assert.Equal((MirrorState.Following, status.CopyLogEnd), (status.State, status.SourceLogEnd)));
         }
     }
 

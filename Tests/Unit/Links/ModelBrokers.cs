@@ -80,7 +80,8 @@ internal sealed class ModelBrokers(IReadOnlyList<ModelTopic> topics)
         foreach (var one in session.Partitions.ToList())
         {
             var (at, size) = (one.At, one.Topic.BatchBytes);
-            var limit = Math.Min(left, at.MaxBytes > 0 ? Math.Min(at.MaxBytes, Settings.MaxPartitionFetchBytes) : Settings.MaxPartitionFetchBytes);
+            var limit =
+                Math.Min(left, at.MaxBytes > 0 ? Math.Min(at.MaxBytes, Settings.MaxPartitionFetchBytes) : Settings.MaxPartitionFetchBytes);
             var batches = (int)Math.Min(one.End - at.Offset, Math.Max(limit / size, left == fetch.MaxBytes ? 1 : 0));
             var range = new BatchRange(at.Offset, at.Offset + batches, batches * size, -1, 0, 0, IsMalformed: false);
             if (batches > 0 || one.End != one.ToldEnd)

@@ -129,7 +129,8 @@ internal sealed class ModelPath
                 break;
             case SourceEffect.SendBatches push:
                 var pushed = new MirrorInput.BatchesPushed(
-                    1, push.Handle, push.Partition, push.Session, push.FromOffset, push.CommittedEnd, push.LogStart, Now.WallMs, push.Payload);
+                    1, push.Handle, push.Partition, push.Session, push.FromOffset, push.CommittedEnd, push.LogStart, Now.WallMs,
+                    push.Payload);
                 Send(pushed, push.Payload.Bytes.Length, push.LanePosition, push.AfterLanes);
                 break;
         }
@@ -185,7 +186,8 @@ internal sealed class ModelPath
                 Answer(new SourceInput.EndsAcked(ack.Ends));
                 break;
             case MirrorEffect.OpenCopy open:
-                ImmutableArray<CopyEnd> ends = [.. _brokers[open.TopicId].Mirrored.Select(static (end, index) => new CopyEnd(index, 0, end))];
+                ImmutableArray<CopyEnd> ends =
+                    [.. _brokers[open.TopicId].Mirrored.Select(static (end, index) => new CopyEnd(index, 0, end))];
                 At(NowMs + 1, () => Tell(new MirrorInput.CopyOpened(open.Topic, open.Attempt, ErrorCode.None, null, ends)));
                 break;
             case MirrorEffect.Append append when IsAppending:
@@ -203,6 +205,7 @@ internal sealed class ModelPath
             mirrored[append.Partition] = payload.Range.NextOffset;
         }
 
-        Tell(new MirrorInput.AppendDone(append.Topic, append.Partition, append.Attempt, ErrorCode.None, null, 0, mirrored[append.Partition]));
+        Tell(new MirrorInput.AppendDone(
+            append.Topic, append.Partition, append.Attempt, ErrorCode.None, null, 0, mirrored[append.Partition]));
     }
 }

@@ -31,7 +31,8 @@ public sealed class LinkLanesTests : IAsyncLifetime
         _links["eu"] = (_proxy = new(_links["eu"].Port)).Address;
         await _eu.CreateTopicAsync(Topic, partitions: 1);
         _id = await _eu.TopicIdAsync(Topic);
-        var topic = new FederatedTopic(new TenantId("demo"), "history", 1, _eu.Id, [_us.Id], 1, ImmutableSortedDictionary<string, string>.Empty);
+        var topic =
+            new FederatedTopic(new TenantId("demo"), "history", 1, _eu.Id, [_us.Id], 1, ImmutableSortedDictionary<string, string>.Empty);
         _view.Swap(image => image.WithTopic(topic));
         await Wait.UntilAsync(() => Figures.RoundTripMs is not null);
     }

@@ -88,14 +88,16 @@ public class LinkMessageTests
     }
 
     [Fact]
-    public void Damaged_compressed_records_are_refused_or_have_their_size() => Gen.Select(Gen.Byte.Array[50], Gen.Int[0, 400], Gen.Byte).Sample(
+    public void Damaged_compressed_records_are_refused_or_have_their_size() =>
+        Gen.Select(Gen.Byte.Array[50], Gen.Int[0, 400], Gen.Byte).Sample(
         (record, at, value) =>
         {
             var message = Compressed([.. Enumerable.Repeat(record, 100).SelectMany(static bytes => bytes)]);
             var packed = message.Batches.Records.ToByteArray();
             packed[at % packed.Length] = value;
             message.Batches.Records = ByteString.CopyFrom(packed);
-            var failure = Record.Exception(() => Assert.Equal(5_000, SourceMessage.Read(new(message.ToByteArray())).Records!.Memory.Length));
+            var failure =
+                Record.Exception(() => Assert.Equal(5_000, SourceMessage.Read(new(message.ToByteArray())).Records!.Memory.Length));
             Assert.True(failure is null or InvalidDataException, $"{failure}");
         });
 

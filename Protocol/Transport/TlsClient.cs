@@ -63,7 +63,7 @@ public sealed partial class TlsClient
     public SslClientAuthenticationOptions CreateOptions(string host)
     {
         var (own, authorities) = (_own?.Newest, _authorities.Newest);
-        return new()
+        var options = new SslClientAuthenticationOptions
         {
             TargetHost = host,
             EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
@@ -73,9 +73,9 @@ public sealed partial class TlsClient
 
             // In a resumed session, the server does not have the intermediate certificates.
             AllowTlsResume = own is null,
-            CertificateChainPolicy = authorities.CreatePolicy(),
-            RemoteCertificateValidationCallback = authorities.CheckServer,
         };
+        authorities.ApplyTo(options);
+        return options;
     }
 
     /// <summary>Encrypts a connection to a server. The result owns the stream. Throws <see cref="IOException"/> with the reason if the server is not trusted.</summary>

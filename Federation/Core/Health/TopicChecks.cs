@@ -62,12 +62,25 @@ public static class TopicChecks
     private static Finding MoveStuck(FederationImage image, FederatedTopic topic, FederatedBundle? bundle, TopicMove move, long nowMs) => FindingKind.MoveStuck.About(
         FindingSubject.Topic(topic.ClusterName),
         $"the move of {topic.ClusterName} from {move.From} to {move.To} began {(nowMs - move.StartedMs) / 1000} s ago, and producers wait for its end",
-        move.IsRestore && topic.IsStartUnknown && !topic.Replicas().IsEmpty
-            ? $"Start {string.Join(" and ", topic.Replicas().Prepend(move.To))} with all their brokers: "
-                + $"{move.To} has lost records, and first copies back those that the others have."
-        : move.Phase == MovePhase.Promoting
-            ? $"Start {ClusterFindings.PlaceOf(image, move.To, topic.Tenant)} with all its brokers. If it is lost, `fed failover plan --region {move.To}` shows what a failover would do."
-            : $"See in `fed moves` what the move waits for. After `fed {(bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}")} --cancel`, {move.From} accepts writes again.");
+        HowToEnd(image, topic, bundle, move));
+
+    private static string HowToEnd(FederationImage image, FederatedTopic topic, FederatedBundle? bundle, TopicMove move)
+    {
+        if (move.IsRestore && topic.IsStartUnknown && !topic.Replicas().IsEmpty)
+        {
+            return $"Start {string.Join(" and ", topic.Replicas().Prepend(move.To))} with all their brokers: "
+                + $"{move.To} has lost records, and first copies back those that the others have.";
+        }
+
+        if (move.Phase == MovePhase.Promoting)
+        {
+            return $"Start {ClusterFindings.PlaceOf(image, move.To, topic.Tenant)} with all its brokers. "
+                + $"If it is lost, `fed failover plan --region {move.To}` shows what a failover would do.";
+        }
+
+        var command = bundle is null ? $"topic move {Arguments(topic)}" : $"bundle move {bundle.Arguments}";
+        return $"See in `fed moves` what the move waits for. After `fed {command} --cancel`, {move.From} accepts writes again.";
+    }
 
     private static Finding ForkWaiting(FederatedTopic topic, FederatedBundle? bundle, TopicFork fork) => FindingKind.ForkWaiting.About(
         FindingSubject.Topic(topic.ClusterName),

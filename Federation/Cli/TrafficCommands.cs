@@ -71,12 +71,14 @@ internal static class TrafficCommands
         var regions = new Option<bool>("--regions") { Description = "One row for each region, instead of their sum" };
         var csv = new Option<bool>("--csv") { Description = "Print CSV with exact numbers, for spreadsheets" };
         var links = new Option<bool>("--links") { Description = "Show each link's present round trip, rate and saving instead" };
+        var linkBytes = new Option<bool>("--link-bytes") { Description = "Add the bytes between regions, which a terminal always shows" };
         const string Purpose = "What each tenant has written, read, stored and sent between regions on each day of a month";
-        return new Command("usage", Purpose) { month, tenant, total, regions, csv, links }.Does(async (client, parsed, format, cancel) =>
+        var command = new Command("usage", Purpose) { month, tenant, total, regions, csv, linkBytes, links };
+        return command.Does(async (client, parsed, format, cancel) =>
         {
             if (parsed.GetValue(links))
             {
-                Option[] others = [month, total, regions, csv];
+                Option[] others = [month, total, regions, csv, linkBytes];
                 return Array.Find(others, other => parsed.GetResult(other) is { Implicit: false }) is { } given
                     ? throw new CliException($"--links shows the present, and cannot be combined with {given.Name}", ExitCode.Usage)
                     : await ShowLinksAsync(client, parsed, parsed.GetValue(tenant), cancel).ConfigureAwait(false);
@@ -91,17 +93,20 @@ internal static class TrafficCommands
             var (report, _) = await client.GetAsync(ControlClient.OfTenant(path, parsed.GetValue(tenant)), TrafficJson.Default.UsageReport, cancel).ConfigureAwait(false);
             if (parsed.GetValue(csv))
             {
-                Output.PrintUtf8(report.ToCsv(), parsed.InvocationConfiguration.Output);
+                Output.PrintUtf8(report.ToCsv(parsed.GetValue(linkBytes)), parsed.InvocationConfiguration.Output);
             }
             else
             {
+                // Scripts find the columns that they expect.
+                string[] Link(string cell) => parsed.GetValue(linkBytes) || !Console.IsOutputRedirected ? [cell] : [];
+                var period = parsed.GetValue(total) ? "MONTH" : "DAY";
                 Output.Print(
                     report, TrafficJson.Default.UsageReport, format,
-                    ["TENANT", parsed.GetValue(total) ? "MONTH" : "DAY", "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE", "LINK"],
-                    report.Rows.Select(static string[] (row) =>
+                    ["TENANT", period, "REGION", "IN", "RECORDS", "OUT", "STORED", "REMOTE", .. Link("LINK")],
+                    report.Rows.Select(string[] (row) =>
                     [
                         row.Tenant, row.Period, row.Region ?? "all", Bytes(row.BytesIn), $"{row.RecordsIn}", Bytes(row.BytesOut),
-                        Bytes(row.StoredBytes), Bytes(row.RemoteBytes), Bytes(row.LinkBytes),
+                        Bytes(row.StoredBytes), Bytes(row.RemoteBytes), .. Link(Bytes(row.LinkBytes)),
                     ]),
                     parsed.InvocationConfiguration.Output, keepsTenant: true);
             }

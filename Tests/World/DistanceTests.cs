@@ -38,6 +38,7 @@ public sealed class DistanceTests
 
         await Wait.UntilAsync(IsCountedAsync, () => string.Join<UsageRow>('\n', usage));
         Assert.All(usage, static row => Assert.InRange(row.LinkBytes, 1, Records * 100));
+        Assert.Matches(@"link_bytes\s+\S+,[1-9]\d*\s*$", await federation.FedAsync("usage", "--total", "--csv", "--link-bytes"));
 
         var links = (await http.GetFromJsonAsync("/v1/traffic", TrafficJson.Default.TrafficOverview))!.Links;
         var link = Assert.Single(links, static link => link.Source == "eu");

@@ -9,15 +9,19 @@ namespace Protocol.Contracts.Control;
 public sealed record UsageReport(string Month, UsageRow[] Rows, UnknownRegion[] Unknown)
 {
     /// <summary>The rows as CSV (RFC 4180) with a header. No cell is a formula for a spreadsheet.</summary>
-    public string ToCsv()
+    public string ToCsv() => ToCsv(withLinkBytes: false);
+
+    /// <summary>The same, optionally with one more column. Programs that read the file may expect a fixed number of them.</summary>
+    public string ToCsv(bool withLinkBytes)
     {
-        var csv = new StringBuilder("period,tenant,region,bytes_in,records_in,bytes_out,stored_bytes,remote_bytes,link_bytes\r\n");
+        var csv = new StringBuilder("period,tenant,region,bytes_in,records_in,bytes_out,stored_bytes,remote_bytes");
+        csv.Append(withLinkBytes ? ",link_bytes\r\n" : "\r\n");
         foreach (var row in Rows)
         {
             csv.Append(
                 CultureInfo.InvariantCulture,
                 $"{Cell(row.Period)},{Cell(row.Tenant)},{Cell(row.Region ?? "")},{row.BytesIn},{row.RecordsIn},{row.BytesOut},");
-            csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes},{row.LinkBytes}\r\n");
+            csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes}{(withLinkBytes ? $",{row.LinkBytes}" : "")}\r\n");
         }
 
         return csv.ToString();

@@ -147,7 +147,7 @@ public sealed class UsageTests : IDisposable
     [InlineData("-1", "\"'-1\"")]
     [InlineData("a,\"b\";=c", "\"a,\"\"b\"\";=c\"")]
     public void No_cell_of_the_csv_is_a_formula(string tenant, string cell) => Assert.Equal(
-        $"period,tenant,region,bytes_in,records_in,bytes_out,stored_bytes,remote_bytes,link_bytes\r\n2026-12-01,{cell},,1,2,3,4,5,0\r\n",
+        $"period,tenant,region,bytes_in,records_in,bytes_out,stored_bytes,remote_bytes\r\n2026-12-01,{cell},,1,2,3,4,5\r\n",
         new UsageReport("2026-12", [new("2026-12-01", tenant, null, 1, 2, 3, 4, 5)], []).ToCsv());
 
     private static UsageCounter Counter(string region = "eu") => new(new(region), Guid.NewGuid());

@@ -68,7 +68,17 @@ public sealed partial class TopicReconciler : IAsyncDisposable
         var image = _ledger.Image;
         string? unreachable = null;
         var isDone = true;
-        _due.UnionWith(image.TopicsChangedSince(_seen).Select(static change => change.Name));
+        foreach (var name in image.TopicsChangedSince(_seen).Select(static change => change.Name))
+        {
+            _due.Add(name);
+
+            // A restored ledger can have another topic under this name than the one that was found.
+            if (_seen.Topics.GetValueOrDefault(name)?.HomeId is { } found && image.Topics.GetValueOrDefault(name)?.HomeId != found)
+            {
+                _homes.TryRemove(name, out _);
+            }
+        }
+
         _due.RemoveWhere(name => !image.Topics.TryGetValue(name, out var t) || t.Home != _region || (t.HomeId is not null && HomeOf(t).IsThere));
         _seen = image;
         foreach (var topic in _due.Select(name => image.Topics[name]))

@@ -21,7 +21,8 @@ public abstract record SourceEffect
     /// <param name="Set">Partitions that join, or whose offset moved.</param>
     /// <param name="Forget">Partitions that leave.</param>
     public sealed record Fetch(
-        int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes) : SourceEffect
+        int Broker, int Attempt, bool IsNewSession, ImmutableArray<FetchAt> Set, ImmutableArray<ForgetOf> Forget, int MaxBytes)
+        : SourceEffect
     {
         /// <summary>It reads backlogs: beside the long poll, on another connection, and without a session.</summary>
         internal bool IsBacklog { get; init; }

@@ -21,7 +21,8 @@ public sealed record UsageReport(string Month, UsageRow[] Rows, UnknownRegion[] 
             csv.Append(
                 CultureInfo.InvariantCulture,
                 $"{Cell(row.Period)},{Cell(row.Tenant)},{Cell(row.Region ?? "")},{row.BytesIn},{row.RecordsIn},{row.BytesOut},");
-            csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes}{(withLinkBytes ? $",{row.LinkBytes}" : "")}\r\n");
+            csv.Append(CultureInfo.InvariantCulture, $"{row.StoredBytes},{row.RemoteBytes}");
+            csv.Append(withLinkBytes ? $",{row.LinkBytes}\r\n" : "\r\n");
         }
 
         return csv.ToString();

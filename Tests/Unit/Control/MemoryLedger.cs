@@ -43,6 +43,17 @@ internal sealed class MemoryLedger(Clock clock) : IControlLedger
         return reply;
     }
 
+    /// <summary>Goes back to a backup.</summary>
+    public void Restore(FederationImage backup)
+    {
+        lock (_gate)
+        {
+            _ledger.Return(_image = backup);
+        }
+
+        Changed?.Invoke();
+    }
+
     public ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
     {
         cancel.ThrowIfCancellationRequested();

@@ -192,6 +192,22 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
         Assert.Equal(OtherId, _present?.Id);
     }
 
+    [Fact]
+    public async Task A_running_region_notices_that_a_restored_ledger_has_an_earlier_topic_with_the_name()
+    {
+        Create("t");
+        _store.Execute(new FederationCommand.NoteHome("demo", "t", FirstId));
+        var (backup, later) = (_store.Image, Topic with { HomeId = OtherId });
+        _present = new(OtherId, 1);
+        var ledger = new MemoryLedger(Clock.System, backup.WithTopic(later));
+        await using var reconciler = new TopicReconciler(new("eu"), ledger, _admin, NullLogger.Instance);
+        await Wait.UntilAsync(() => reconciler.HomeOf(later).IsThere);
+
+        ledger.Restore(backup);
+        await Wait.UntilAsync(() => reconciler.HomeOf(Topic).Reason is not null);
+        Assert.Contains($"id {OtherId}, not {FirstId}", reconciler.HomeOf(Topic).Reason, StringComparison.Ordinal);
+    }
+
     /// <summary>Whoever followed such advice would delete the schemas that the copies still have.</summary>
     [Theory]
     [InlineData(false)]

@@ -22,12 +22,15 @@ internal sealed class LinkFlow(bool hasLanes)
     /// <summary>The most that one push on the main path has, and that one topic may have sent there recently.</summary>
     public const int MaxMainBytes = 256 * 1024;
 
+    /// <summary>How long a push counts as recent.</summary>
+    public const double RecentSeconds = 0.25;
+
     private const int MinMainBytes = 16 * 1024;
     private const int MainBytesOfAllTopics = 8 * MaxMainBytes;
     private const int MinTurnBytes = 64 * 1024;
 
     private readonly LinkWindow _window = new();
-    private readonly RecentBytes _main = new();
+    private readonly RecentBytes _main = new(RecentSeconds);
     private long _mostCredits;
 
     /// <summary>The bytes that the destination still has memory for. The last push may have made it negative.</summary>
@@ -80,17 +83,4 @@ internal sealed class LinkFlow(bool hasLanes)
         partition.LanesEnd = _window.Sent;
         return _window.Sent - bytes;
     }
-}
-
-/// <summary>About the bytes of the last quarter of a second.</summary>
-internal sealed class RecentBytes
-{
-    private const double Seconds = 0.25;
-
-    private double _bytes;
-    private Instant _at;
-
-    public double At(Instant now) => _bytes == 0 ? 0 : _bytes * Math.Exp(-(now - _at).TotalSeconds / Seconds);
-
-    public void Add(int bytes, Instant now) => (_bytes, _at) = (At(now) + bytes, now);
 }

@@ -78,7 +78,8 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
 
     /// <summary>The bytes per second that each tenant needs; infinite for one whose records wait.</summary>
     public Dictionary<string, double> Demands(Instant now) => !HasLimit ? [] : _tenants.Values
-        .Select(tenant => (tenant.Name, Demand: tenant.Queue.Count > 0 || now - tenant.WaitedAt < WaitMemory ? double.PositiveInfinity : Headroom * tenant.TrafficAt(now)))
+        .Select(tenant => (tenant.Name, Demand: tenant.Queue.Count > 0 || now - tenant.WaitedAt < WaitMemory
+            ? double.PositiveInfinity : Headroom * tenant.Traffic.At(now)))
         .Where(static tenant => tenant.Demand >= 1).ToDictionary(static tenant => tenant.Name, static tenant => tenant.Demand, StringComparer.Ordinal);
 
     /// <summary>Whether batches may be pushed now. If so, they are paid for.</summary>
@@ -113,7 +114,8 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
             return false;
         }
 
-        (tenant.Own, tenant.Traffic, tenant.SentAt) = (Math.Max(-share, own - bytes), tenant.TrafficAt(_now) + bytes, _now);
+        (tenant.Own, tenant.SentAt) = (Math.Max(-share, own - bytes), _now);
+        tenant.Traffic.Add(bytes, _now);
         return true;
     }
 
@@ -212,15 +214,13 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
         /// <summary>The bytes that it had left of its share after the last push; at most those of one second.</summary>
         public double Own { get; set; } = double.PositiveInfinity;
 
-        /// <summary>Its bytes per second after the last push, as a moving average over about a second.</summary>
-        public double Traffic { get; set; }
+        /// <summary>Its bytes per second.</summary>
+        public RecentBytes Traffic { get; } = new(seconds: 1);
 
         public Instant SentAt { get; set; }
 
         /// <summary>When it last got a turn for which it had to wait.</summary>
         public Instant? WaitedAt { get; set; }
-
-        public double TrafficAt(Instant now) => Traffic * Math.Exp(-(now - SentAt).TotalSeconds);
     }
 
     private sealed class Turn

@@ -21,8 +21,14 @@ public sealed partial class SourceMachine
         foreach (var broker in _brokers.Values)
         {
             var reads = broker.Backlog;
-            due = Earliest(due, reads.IsDue ? Latest(reads.RetryAt, broker.RetryAt) : null);
-            due = Earliest(due, reads.SlowAt > _now ? reads.SlowAt : reads.SlowAt is null ? null : LateAt(reads));
+            if (reads.IsDue)
+            {
+                due = Earliest(due, Latest(reads.RetryAt, broker.RetryAt));
+            }
+            else if (reads.SlowAt is { } slowAt)
+            {
+                due = Earliest(due, slowAt > _now ? slowAt : reads.StartedAt + FetchLimitAfter(reads.Failures));
+            }
         }
 
         return due;
@@ -125,8 +131,6 @@ public sealed partial class SourceMachine
             AskToResume(partition, outbox);
         }
     }
-
-    private Instant LateAt(BacklogReads reads) => reads.StartedAt + FetchLimitAfter(reads.Failures);
 
     /// <param name="end">The end of its log.</param>
     private void Watch(SourceBroker broker, SourcePartition partition, long end)

@@ -32,7 +32,7 @@ internal sealed class SourceTopic(uint handle, string name, long fencingEpoch)
     public List<SourcePartition> Partitions { get; } = [];
 
     /// <summary>What was pushed of it.</summary>
-    public RecentBytes Traffic { get; } = new();
+    public RecentBytes Traffic { get; } = new(LinkFlow.RecentSeconds);
 }
 
 /// <summary>One partition of it. Its position is where the next push begins.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Protocol.Transport.Clusters;
@@ -56,7 +57,7 @@ internal sealed class RebuiltAppends
         using var reply = await leader.CallAsync<FetchRequest, FetchResponse>(request, maxVersion: FetchVersion).ConfigureAwait(false);
         if (reply.Message.Responses is [{ Partitions: [{ ErrorCode: 0, Records.LengthBytes: 0 } empty] }]
             && append.CompleteFrom <= empty.HighWatermark && !ForkSearch.IsCompacted(append.Target!)
-            && string.Equals(append.Target!.Configs.GetValueOrDefault("remote.storage.enable"), "true", StringComparison.OrdinalIgnoreCase))
+            && TieredTopics.IsOn(append.Target!.Configs))
         {
             // The broker continues the download, so a later attempt gets the batch.
             throw new IOException("the mirror's last batch has not arrived from tiered storage yet");

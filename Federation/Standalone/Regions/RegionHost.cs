@@ -72,7 +72,8 @@ public sealed class RegionHost : IRegionLink, IAsyncDisposable
                 host.Add(quotas);
             }
 
-            if (context.Federation.Usage is { } usage && (options.Gateways.Count > 0 || (options.Control, options.Link) != default))
+            var hasUsage = options.Gateways.Count > 0 || options.Control is not null || options.Link is not null;
+            if (context.Federation.Usage is { } usage && hasUsage)
             {
                 host.Add(new UsagePart(context, usage, () => TrafficReport.Join([.. host.Parts.OfType<GatewayPart>().Select(static gateway => gateway.Node.TakeTraffic())])));
             }

@@ -5,6 +5,7 @@ using Federation.Control.Regions;
 using Federation.Control.Restoring;
 using Federation.Core.ApacheKafka;
 using Federation.Core.ClusterCalls;
+using Federation.Core.LogCopies;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Hosting;
@@ -44,6 +45,9 @@ public sealed class KafkaHomeCluster : IHomeCluster
 
     /// <summary>Sends the procedures' requests.</summary>
     internal IKafkaBrokers Brokers { get; init; }
+
+    /// <summary>Reads other regions' logs over their links; null if this process has no link.</summary>
+    internal Func<LinkRead, CancellationToken, Task<byte[]?>>? Link { get; init; }
 
     public Task<ClusterKind> KindAsync(CancellationToken cancel) => _kind.AskAsync(cancel);
 
@@ -114,16 +118,17 @@ public sealed class KafkaHomeCluster : IHomeCluster
     public Task<AppendAnswer> AppendAsync(RegionCall.AppendRecords append, CancellationToken cancel) =>
         RunAsync<AppendAnswer>((machine, result) => ReplicaChanges.Append(machine, append, result), cancel);
 
-    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) =>
-        _connector.UseAsync(calls => new BundleCluster(calls, _secret, cancel).CarryOutAsync(bundleCall));
+    public Task<object?> CarryOutAsync(RegionCall bundleCall, CancellationToken cancel) => bundleCall is LinkRead
+        ? SendAsync(bundleCall, cancel)
+        : _connector.UseAsync(calls => new BundleCluster(calls, _secret, cancel).CarryOutAsync(bundleCall));
 
     public Task<string?> KeepAsync(FederatedTopic topic, TopicFork fork, CancellationToken cancel) =>
-        RunAsync<string?>((machine, result) => new ForkCopy(machine, topic, fork).Run(result), cancel);
+        RunAsync<string?>((machine, result) => ReplicaChanges.KeepFork(machine, topic, fork, result), cancel);
 
     public Task<ReconciledRange> ReconcileAsync(
         FederatedTopic topic, TopicFork fork, OffsetRange range, IRegionPeer keeper, CancellationToken cancel) =>
         ClusterProcedures.RunAsync<ReconciledRange>(
-            (machine, result) => new ForkMerge(machine, topic, range) { SkipsTransactions = fork.IsBeyondCut }.Run(result),
+            (machine, result) => new ForkMerge(machine, topic, fork, range).Run(result),
             async (call, end) => call is ForkMerge.ReadFork read
                 ? await keeper.ReadForkAsync(fork.ClusterNameOf(topic.Tenant), range.Partition, read.Offset, end).ConfigureAwait(false)
                 : await SendAsync(call, end).ConfigureAwait(false),
@@ -144,6 +149,9 @@ public sealed class KafkaHomeCluster : IHomeCluster
     internal Task<T> RunAsync<T>(ClusterProcedure<T> procedure, CancellationToken cancel) =>
         ClusterProcedures.RunAsync(procedure, SendAsync, _clock, cancel);
 
-    private async Task<object?> SendAsync(RegionCall call, CancellationToken cancel) =>
-        await Brokers.SendAsync((KafkaCall)call, cancel).ConfigureAwait(false);
+    private async Task<object?> SendAsync(RegionCall call, CancellationToken cancel) => call switch
+    {
+        LinkRead read => Link is null ? null : await Link(read, cancel).ConfigureAwait(false),
+        _ => await Brokers.SendAsync((KafkaCall)call, cancel).ConfigureAwait(false),
+    };
 }

@@ -223,10 +223,8 @@ public sealed class LocalRegion : IRegionPeer, IAsyncDisposable
     private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)
     {
         // A region compares its log with the home's one batch at a time.
-        var replica = _ledger.Image.Topics.GetValueOrDefault(fork);
-        var isHome = replica?.Home == Region;
-        if (!isHome && replica?.Replicas().Contains(Region) != true
-            && !_ledger.Image.Topics.Values.Any(topic => topic.Forks.Any(known => known.Region == Region && known.ClusterNameOf(topic.Tenant) == fork)))
+        var isHome = _ledger.Image.Topics.GetValueOrDefault(fork)?.Home == Region;
+        if (Core.LogCopies.ReadableLogs.OwnerOfLog(_ledger.Image, Region, fork) is null)
         {
             throw new IOException($"{Region} has neither a fork {fork}, nor a federated topic {fork}");
         }

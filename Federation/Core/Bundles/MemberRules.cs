@@ -145,13 +145,16 @@ internal sealed class MemberRules(FederationImage image, Func<FederationCommand,
             return Refuse(FederationError.Conflict, early);
         }
 
+        var isOfRestoringHome = failover.AtRisk is null && topic.Move is { IsRestore: true };
         return ForAll(
             bundle,
             topic,
             member => failover with
             {
                 Name = member.Name,
-                AtRisk = member.Name == topic.Name ? failover.AtRisk : failover.MembersAtRisk?.GetValueOrDefault(member.Name) ?? new([], SilentMs: -1),
+                AtRisk = member.Name == topic.Name || isOfRestoringHome
+                    ? failover.AtRisk
+                    : failover.MembersAtRisk?.GetValueOrDefault(member.Name) ?? new([], SilentMs: -1),
                 Lease = member.IsLeased ? image.Leases.GetValueOrDefault(image.PlacementOf(member.Home, member.Tenant.Name)) : null,
             },
             $"`fed failover --region {failover.From}`");

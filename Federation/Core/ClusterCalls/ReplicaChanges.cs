@@ -1,4 +1,5 @@
 using Federation.Core.ApacheKafka;
+using Federation.Core.LogCopies;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
@@ -40,16 +41,47 @@ internal static class ReplicaChanges
     /// <summary>See <see cref="RegionCall.AppendRecords"/>.</summary>
     public static IEnumerable<RegionCall> Append(RegionMachine machine, RegionCall.AppendRecords append, Action<AppendAnswer> result)
     {
-        var batches = new MirrorAppendRequest.PartitionBatches
+        var (topic, partition, records, logStart, completeFrom) = append;
+        var target = new TopicLogs(machine, topic.ClusterName).Target(topic.HomeId!.Value, topic.FencingEpoch, partition);
+        return target(records, logStart, completeFrom, result);
+    }
+
+    /// <summary>See <see cref="RegionCall.KeepFork"/>. It continues where an interrupted attempt ended.</summary>
+    public static IEnumerable<RegionCall> KeepFork(RegionMachine machine, FederatedTopic topic, TopicFork fork, Action<string?> result)
+    {
+        var (replica, kept) = (new TopicLogs(machine, topic.ClusterName), new TopicLogs(machine, fork.ClusterNameOf(topic.Tenant)));
+        var open = new MirrorOpenRequest
         {
-            Index = append.Partition,
-            SourceLogStartOffset = append.LogStart,
-            CompleteFrom = append.CompleteFrom,
-            Records = new(append.Records.ToArray()),
+            Name = kept.Name,
+            TopicId = fork.IdOf(topic),
+            PartitionCount = Math.Max(topic.Partitions, fork.Ranges.Max(static range => range.Partition) + 1),
+            SourceRegion = fork.Region.Name,
+
+            // Nothing else writes to a fork, so its epoch never changes.
+            FencingEpoch = 1,
+            Configs =
+            [
+                new() { Name = "cleanup.policy", Value = "delete" },
+                new() { Name = "retention.ms", Value = "-1" },
+                new() { Name = "retention.bytes", Value = "-1" },
+            ],
         };
-        return new TopicLogs(machine, append.Topic.ClusterName).Append(
-            new() { TopicId = append.Topic.HomeId!.Value, FencingEpoch = append.Topic.FencingEpoch, Partitions = [batches] },
-            answer => result(new((ErrorCode)answer.ErrorCode, answer.ErrorMessage, answer.LogEndOffset)));
+        string? refusal = null;
+        yield return RegionCall.All.One(Open(open, why => refusal = why));
+        foreach (var (partition, from, to) in fork.Ranges.TakeWhile(_ => refusal is null))
+        {
+            // An empty append returns the log end offset.
+            var (target, end) = (kept.Target(open.TopicId, open.FencingEpoch, partition), 0L);
+            yield return RegionCall.All.One(
+                target(default, 0, -1, answer => (end, refusal) = (answer.LogEnd, RefusalOf((short)answer.Error, answer.Message))));
+            var source = replica.Reader(partition, Math.Max(from, end), to);
+            var copy = new LogCopy(source, target, end) { ForkStart = from };
+            yield return RegionCall.All.One(refusal is null ? copy.Run() : []);
+            refusal ??= copy.Refusal?.Message;
+            refusal ??= source.IsComplete ? null : $"partition {partition} has no records from offset {source.Next} on";
+        }
+
+        result(refusal);
     }
 
     /// <summary>Deletes the topic with an id from a cluster of either kind. It is no refusal if the cluster lacks the topic.</summary>

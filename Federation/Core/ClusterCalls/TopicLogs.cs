@@ -1,5 +1,6 @@
 using System.Net;
 using Federation.Core.ApacheKafka;
+using Federation.Core.LogCopies;
 using Federation.Core.RegionControl;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
@@ -43,6 +44,21 @@ internal sealed class TopicLogs(RegionMachine machine, string name)
             yield return All.One(ReadOffset(partition, LogPlace.Start, start => result(([], Math.Max(start, offset)))));
         }
     }
+
+    /// <summary>A reader of a partition's offsets.</summary>
+    public LogReader Reader(int partition, long from, long to) =>
+        new(new(machine.Region, name, partition, from, to), (offset, result) => Read(partition, offset, result));
+
+    /// <summary>A partition on Federation's brokers as the target of a <see cref="LogCopy"/>.</summary>
+    public OffsetAppend Target(Guid topicId, long fencingEpoch, int partition) => (batches, logStart, completeFrom, result) => Append(
+        new()
+        {
+            TopicId = topicId,
+            FencingEpoch = fencingEpoch,
+            Partitions =
+                [new() { Index = partition, SourceLogStartOffset = logStart, CompleteFrom = completeFrom, Records = new(batches) }],
+        },
+        answer => result(new((ErrorCode)answer.ErrorCode, answer.ErrorMessage, answer.LogEndOffset)));
 
     /// <summary>
     /// The aborted transactions that began before an offset, and whose markers are at or after it: the first offset for each producer id.

@@ -69,7 +69,8 @@ public static class TopicChecks
         if (move.IsRestore && topic.IsStartUnknown && !topic.Replicas().IsEmpty)
         {
             return $"Start {string.Join(" and ", topic.Replicas().Prepend(move.To))} with all their brokers: "
-                + $"{move.To} has lost records, and first copies back those that the others have.";
+                + $"{move.To} has lost records, and first copies back those that the others have. "
+                + "If they all run, wait, or raise the link's limit if `fed mirror limit` shows one.";
         }
 
         if (move.Phase == MovePhase.Promoting)

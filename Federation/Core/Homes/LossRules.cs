@@ -89,6 +89,15 @@ public static class LossRules
         return topic.Move is { IsRestore: true } restore ? With(kept, [new(new(topic.Home, null), topic.FencingEpoch, restore.FencedEnds) { HasReturned = true }]) : kept;
     }
 
+    /// <summary>Whether facts are about the lost disk of a home whose restore the present failover has interrupted.</summary>
+    internal static bool IsOfInterruptedRestore(FederatedTopic topic, LossFacts facts) =>
+        facts is { HasReturned: true, Home.AtRisk: null, Start.IsEmpty: true } && facts.Home.Region == topic.Move?.From
+        && !topic.Move.IsRestore && facts.FencingEpoch > (topic.LastMove?.FencingEpoch ?? 0);
+
+    /// <summary>The earlier reports when a move ends. The records of a lost disk are missing from where the next home starts.</summary>
+    internal static ImmutableArray<LossFacts> AfterMove(FederatedTopic topic, ImmutableArray<long> start) =>
+        [.. topic.EarlierLosses.Select(facts => IsOfInterruptedRestore(topic, facts) ? facts with { Start = start } : facts)];
+
     /// <summary>The earlier reports after a region has returned.</summary>
     /// <param name="forks">The topic's forks. A region that was interrupted by another failover has its records in several; one without a replica has none.</param>
     internal static ImmutableArray<LossFacts> AfterReturn(FederatedTopic topic, RegionId region, IReadOnlyList<TopicFork> forks) => With([], topic.EarlierLosses.Select(facts =>

@@ -117,6 +117,7 @@ internal static class MoveRules
         {
             Move = null,
             HomeStart = StartOf(topic, ended),
+            EarlierLosses = LossRules.AfterMove(topic, StartOf(topic, ended)),
             LastMove = new(topic.Move!.From, topic.Move.To, topic.Move.IsFailover, ended.TookMs, topic.Move.AtRisk)
             {
                 Cause = topic.Move.Cause,

@@ -24,6 +24,9 @@ public readonly record struct LinkEnd(RegionId Region, string Cluster, string Pr
 /// </summary>
 public sealed record LinkRoute(LinkEnd Source, LinkEnd Destination)
 {
+    /// <summary>The stream fills no mirrors. The destination reads ranges of replicas and forks on it.</summary>
+    internal bool ReadsRanges { get; init; }
+
     /// <summary>Whether a tenant lives on the clusters at both ends.</summary>
     public bool Serves(FederationImage image, TenantId tenant) =>
         image.PlacementOf(Source.Region, tenant.Name) == Source.Cluster && image.PlacementOf(Destination.Region, tenant.Name) == Destination.Cluster;

@@ -83,7 +83,8 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
         .Where(static tenant => tenant.Demand >= 1).ToDictionary(static tenant => tenant.Name, static tenant => tenant.Demand, StringComparer.Ordinal);
 
     /// <summary>Whether batches may be pushed now. If so, they are paid for.</summary>
-    public bool Admit(SourcePartition partition, int bytes)
+    /// <param name="isCurrent">They are the partition's last ones.</param>
+    public bool Admit(SourcePartition partition, int bytes, bool isCurrent = false)
     {
         if (!HasLimit)
         {
@@ -107,6 +108,14 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
         {
             _turns.Remove(partition);
             _direct -= bytes;
+        }
+        else if (isCurrent && MayOvertake(tenant, bytes))
+        {
+            // The tenant's backlogs pay for it, with later turns.
+            _turns.Remove(partition);
+            _direct -= bytes;
+            tenant.Overtaking.Add(bytes, _now);
+            Postpone(tenant, bytes);
         }
         else
         {
@@ -185,10 +194,20 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
         }
     }
 
+    /// <summary>Current records may overtake their tenant's backlogs with half of its share. They leave others half of a burst.</summary>
+    private bool MayOvertake(Tenant tenant, int bytes) =>
+        Math.Min((ShareOf(tenant) / 2) - tenant.Overtaking.At(_now), _direct - (_rate.BurstBytes / 2)) is > 0 and var free
+        && bytes <= Math.Max(SmallBytes, free);
+
     private void Charge(Tenant tenant, double bytes)
     {
-        var isWaiting = _waiting.Remove(tenant);
         _inTurns -= bytes;
+        Postpone(tenant, bytes);
+    }
+
+    private void Postpone(Tenant tenant, double bytes)
+    {
+        var isWaiting = _waiting.Remove(tenant);
         tenant.Tag += bytes / ShareOf(tenant);
         if (isWaiting)
         {
@@ -216,6 +235,9 @@ internal sealed class LinkPacer(LinkRate? rate, Instant start)
 
         /// <summary>Its bytes per second.</summary>
         public RecentBytes Traffic { get; } = new(seconds: 1);
+
+        /// <summary>Those of them that have overtaken its backlogs.</summary>
+        public RecentBytes Overtaking { get; } = new(seconds: 1);
 
         public Instant SentAt { get; set; }
 

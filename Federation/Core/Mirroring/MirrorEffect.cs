@@ -57,6 +57,9 @@ public abstract record MirrorEffect
         public bool CoversLastOffset { get; init; }
     }
 
+    /// <summary>Complete a range's <see cref="MirrorInput.ReadAsked"/>.</summary>
+    internal sealed record AnswerRead(LogCopies.LogRange Range, byte[]? Batches) : MirrorEffect;
+
     /// <summary>The payload is not wanted.</summary>
     public sealed record Release(BatchPayload Payload) : MirrorEffect;
 

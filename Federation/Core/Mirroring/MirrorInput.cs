@@ -18,6 +18,9 @@ public abstract record MirrorInput
         public Func<FederatedTopic, Links.PartitionShare>? Shares { get; init; }
     }
 
+    /// <summary>Only for a <see cref="LogCopies.ReadAheadMachine"/>. A range has one read at a time.</summary>
+    internal sealed record ReadAsked(LogCopies.LinkRead Read) : MirrorInput;
+
     /// <summary>The time of <see cref="MirrorMachine.Deadline"/> has come.</summary>
     public sealed record DeadlineReached : MirrorInput;
 

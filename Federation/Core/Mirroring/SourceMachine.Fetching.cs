@@ -221,7 +221,8 @@ public sealed partial class SourceMachine
 
         partition.BytesPerOffset = (double)range.WholeBytes / (readTo - range.BaseOffset);
         partition.BatchBytes = RecordBatch.WholeLengthBytes(payload.Bytes.Span);
-        if (PathOf(partition, range.WholeBytes, readTo) is not { } path || !_pacer.Admit(partition, range.WholeBytes))
+        if (PathOf(partition, range.WholeBytes, readTo) is not { } path
+            || !_pacer.Admit(partition, range.WholeBytes, isCurrent: !HasBacklog(partition, readTo)))
         {
             // The batches are read again in the partition's turn.
             Release(payload, outbox);

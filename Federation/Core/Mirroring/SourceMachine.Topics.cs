@@ -1,3 +1,4 @@
+using Federation.Core.LogCopies;
 using Federation.Core.Homes;
 using Kernel.Machines;
 using Protocol.Wire;
@@ -34,6 +35,13 @@ public sealed partial class SourceMachine
     // Why the destination may not follow the topic, by what this region knows of the federation.
     private (ErrorCode Error, string Text)? Objection(SourceTopic topic)
     {
+        if (Route.ReadsRanges)
+        {
+            return _image.OwnerOfLog(region, topic.Name) is { } owner && owner.IsIn(destination) && Route.Serves(_image, owner.Tenant)
+                ? null
+                : (ErrorCode.TopicAuthorizationFailed, $"{Cluster} has no replica or fork {topic.Name} for {destination}");
+        }
+
         if (!_image.Topics.TryGetValue(topic.Name, out var known))
         {
             return (ErrorCode.UnknownTopicOrPartition, $"region {region} knows no topic {topic.Name}");
@@ -70,7 +78,7 @@ public sealed partial class SourceMachine
             {
                 Refuse(topic, objection.Error, objection.Text, outbox);
             }
-            else if (!ReferenceEquals(old.Topics.GetValueOrDefault(topic.Name), image.Topics[topic.Name]))
+            else if (!ReferenceEquals(old.Topics.GetValueOrDefault(topic.Name), image.Topics.GetValueOrDefault(topic.Name)))
             {
                 // Partitions or settings may have changed.
                 _unresolved.Add(topic.Name);

@@ -51,6 +51,11 @@ internal sealed class FailoverReadiness(MirrorReports reports)
             return $"no cluster with a mirror of {topic.Name} answers, so none is known to have its records";
         }
 
+        if (RestoreHandOver.UnfilledRegion(topic) is { } unfilled && answering.Remove(unfilled) && answering.Count == 0)
+        {
+            return $"{unfilled} has lost the records of {topic.Name}, and no other mirror has them";
+        }
+
         var missing = 0L;
         var partitions = answering.SelectMany(region => reports.Of(topic, region)).GroupBy(static mirror => mirror.Partition);
         foreach (var mirrors in partitions)

@@ -1,10 +1,8 @@
-using System.Buffers;
+using Federation.Core.LogCopies;
 using Federation.Core.Homes;
-using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Kernel.Machines;
 using Protocol.Wire;
-using Protocol.Wire.Records;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -27,9 +25,14 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     private const int PartitionsAtOnce = 8;
     private const int MaxLoggedEnds = 100;
 
+    private readonly RestoreHandOver _handOver = new(machine, topic);
+
     // When the first attempt began, or records last arrived.
     private Instant _since = machine.Now;
     private bool _hasTriedBucket;
+
+    // The mirror with the most records, among those that could become the home.
+    private RegionId? _fullest;
 
     /// <summary>Whether the replica may have other end offsets now.</summary>
     public bool HasChangedLog { get; private set; }
@@ -70,6 +73,10 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 
         var sources = asked.Where(ask => ask is { Failure: null, Result: [_] } && topic.Bug != PlantedBug.MirrorsNotGathered)
             .Select(static ask => (Region: ask.Region!.Value, Replica: ask.Result![0])).ToList();
+        _fullest = sources.Where(source => topic.Mirrors.Contains(source.Region) && !HasCut(source.Region) && source.Replica.IsComplete)
+            .Where(source => !topic.IsOnKafka(source.Region))
+            .OrderByDescending(static source => source.Replica.Ends.Sum())
+            .Select(static source => (RegionId?)source.Region).FirstOrDefault();
         if (move.IsRestore && !_hasTriedBucket && TieredTopics.MayHaveRemoteRecords(topic))
         {
             // Mirrors have the same records. So with one of them, producers do not wait long for a store that fails.
@@ -121,19 +128,6 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
         }
     }
 
-    /// <summary>The first batches, as far as they end at an offset or before it, and the offset after them; -1 if there are none.</summary>
-    private static (ReadOnlyMemory<byte> Records, long Next) UpTo(byte[] records, long end)
-    {
-        var (length, next) = (0, -1L);
-        var walk = new RecordBatchReader(records);
-        while (walk.MoveNext() && walk.Header.NextOffset <= end)
-        {
-            (length, next) = (walk.NextPositionBytes, walk.Header.NextOffset);
-        }
-
-        return (records.AsMemory(0, length), next);
-    }
-
     private bool HasCut(RegionId region) => topic.CutOf(region) is not null;
 
     /// <summary>Copies from the longest replica first. The others matter only if that one has diverged, or stops answering.</summary>
@@ -159,95 +153,55 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 
     private IEnumerable<RegionCall> Copy(int partition, RegionId region, long end, Progress log)
     {
+        var target = new ReplicaAppends(topic, partition, end);
+
         // Begin with the last batch that this region has, so that its cluster compares it.
-        var (next, logStart, epoch) = (Math.Max(0, log.End - 1), 0L, 0);
-        while (log.End < end)
+        var source = new LogReader(new(region, topic.ClusterName, partition, Math.Max(0, log.End - 1), end), Read) { IsRemote = true };
+        var copy = new LogCopy(source, Append, log.End);
+        log.WaitsForSource = IsWaiting;
+        yield return All.One(copy.Run());
+        log.End = copy.End;
+
+        // After CORRUPT_MESSAGE, the replicas have diverged. The other one becomes a fork.
+        if (copy.Refusal is { Error: not ErrorCode.CorruptMessage } || (source.IsComplete && copy.End < source.DeletedTo))
         {
-            var (records, after) = (ReadOnlyMemory<byte>.Empty, end);
-            if (next < end)
+            var why = copy.Refusal?.Message ?? "its log does not continue after the deleted ones";
+            yield return new Fail($"the cluster of {topic.Home} refuses the records of {region}: {why}");
+        }
+
+        IEnumerable<RegionCall> Read(long offset, Action<(byte[] Records, long From)> result)
+        {
+            var read = new ReadRecords(region, topic, partition, offset) { MayFail = !log.WaitsForSource };
+            yield return read;
+            if (read.Failure is { } failure)
             {
-                var read = new ReadRecords(region, topic, partition, next) { MayFail = !IsWaiting };
-                yield return read;
-                if (read.Failure is { } failure)
-                {
-                    foreach (var call in WaitForStore(region, failure))
-                    {
-                        yield return call;
-                    }
-
-                    yield break;
-                }
-
-                if (read.Result.From > next)
-                {
-                    // Retention has deleted these records. If it has deleted all, an empty append makes the log continue at their end.
-                    next = logStart = Math.Min(read.Result.From, end);
-                    continue;
-                }
-
-                // After an election, the high watermark may be below acknowledged records for some time.
-                if (read.Result.Records.Length == 0 && IsWaiting)
-                {
-                    yield return new Fail($"{region} has not committed its records of partition {partition} from offset {next} on yet");
-                }
-
-                (records, after) = UpTo(read.Result.Records, end);
-                if (after <= next)
-                {
-                    yield break;
-                }
-
-                if (topic.IsRebuilt && !topic.IsOnKafka(machine.Region))
-                {
-                    var own = new ReadRecords(machine.Region, topic, partition, next);
-                    yield return All.Calls(next < log.End ? [own] : []);
-                    var fitted = new ArrayBufferWriter<byte>();
-                    var last = next < log.End ? RebuiltBatches.Split([own.Result.Records]).FirstOrDefault() : default;
-                    if (!RebuiltBatches.TryFit(RebuiltBatches.Split([records]), last.Span, log.End, ForkSearch.IsCompacted(topic), firstEpoch: 0, ref epoch, fitted))
-                    {
-                        yield break;
-                    }
-
-                    records = fitted.WrittenMemory;
-                }
-                else if (!topic.IsRebuilt && next < log.End && new RecordBatchHeader(records.Span).BaseOffset >= log.End)
-                {
-                    // Compaction has removed the batch to compare. The replicas have diverged if the leader epoch would go back.
-                    var own = new ReadRecords(machine.Region, topic, partition, next);
-                    yield return own;
-                    if (own.Result.Records is { Length: > 0 } last && new RecordBatchHeader(last).PartitionLeaderEpoch > new RecordBatchHeader(records.Span).PartitionLeaderEpoch)
-                    {
-                        yield break;
-                    }
-                }
-            }
-
-            var append = new AppendRecords(topic, partition, records, logStart > log.End ? logStart : 0, log.End);
-            yield return append;
-            if (append.Result.Error == ErrorCode.CorruptMessage)
-            {
-                // The replicas have diverged. The other one becomes a fork.
+                yield return All.One(WaitForStore(region, failure));
                 yield break;
             }
 
-            if (append.Result.Error != ErrorCode.None || append.Result.LogEnd < after)
+            // After an election, the high watermark may be below acknowledged records for some time.
+            if (read.Result.Records.Length == 0 && read.Result.From <= offset && log.WaitsForSource)
             {
-                yield return new Fail($"the cluster of {topic.Home} refuses the records of {region}: {append.Result.Message ?? append.Result.Error.ToString()}");
+                yield return new Fail($"{region} has not committed its records of partition {partition} from offset {offset} on yet");
             }
 
-            _since = append.Result.LogEnd > log.End ? machine.Now : _since;
-            (log.End, next) = (append.Result.LogEnd, after);
+            result(read.Result);
         }
 
-        // The first batch may begin with deleted records. A broker raises its log start only over records that it has committed.
-        if (logStart > 0)
+        IEnumerable<RegionCall> Append(ReadOnlyMemory<byte> batches, long logStart, long before, Action<AppendAnswer> result)
         {
-            var trim = new AppendRecords(topic, partition, default, logStart, log.End);
-            yield return trim;
-            if (trim.Result.Error != ErrorCode.None)
+            yield return All.One(_fullest is { } mirror ? _handOver.Run(mirror) : []);
+            if (machine.Image.Topics.GetValueOrDefault(topic.ClusterName) is { } now && now.Home != topic.Home)
             {
-                yield return new Fail($"the cluster of {topic.Home} refuses the log start of {region}: {trim.Result.Error}");
+                yield return new Fail($"{now.Home} is the home now, and {topic.Home} gets the remaining records as a mirror");
             }
+
+            yield return All.One(target.Append(batches, logStart, before, answer =>
+            {
+                _since = answer.LogEnd > before ? machine.Now : _since;
+                result(answer);
+            }));
+            log.WaitsForSource = IsWaiting;
         }
     }
 
@@ -269,5 +223,8 @@ internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
     {
         /// <summary>The end offset of this region's replica.</summary>
         public long End { get; set; }
+
+        /// <summary>Whether the attempt fails if the next read does. Waiting for the link does not change that.</summary>
+        public bool WaitsForSource { get; set; }
     }
 }

@@ -20,13 +20,13 @@ public readonly record struct RegionInput(FederationImage Image, int? LeadingEpo
 public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<RegionInput, RegionCall>
 {
     private readonly Queue<Job> _ready = new();
-    private readonly Queue<Job> _queued = new();
-    private readonly Queue<Job> _queuedSmall = new();
+    private readonly CallQueue _large = new();
+    private readonly CallQueue _small = new();
+    private readonly CallQueue _linkReads = new();
     private readonly Dictionary<RegionCall, Job> _calling = new(ReferenceEqualityComparer.Instance);
     private readonly PriorityQueue<(Job Job, RegionCall Pause), (Instant At, long Order)> _timers = new();
     private readonly List<(Job Job, RegionCall.Pause Pause)> _watching = [];
     private long _order;
-    private int _smallCalls;
     private int _running;
 
     public RegionId Region => region;
@@ -75,7 +75,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
         (Image, LeadingEpoch, Now, WallMs) = (input.Image, input.LeadingEpoch, now.Monotonic, now.WallMs);
         if (input.Call is { } call && _calling.Remove(call, out var caller))
         {
-            _smallCalls -= IsSmall(call) ? 1 : 0;
+            QueueOf(call).Running--;
             call.Complete(input.Result);
             End(caller, input.Failure);
         }
@@ -97,15 +97,11 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
             Advance(job);
         }
 
-        while (_calling.Count - _smallCalls < maxCalls && _queued.TryDequeue(out var job))
-        {
-            Begin(job, outbox);
-        }
+        Begin(_large, maxCalls, outbox);
+        Begin(_small, MaxSmallCalls, outbox);
 
-        for (; _smallCalls < MaxSmallCalls && _queuedSmall.TryDequeue(out var job); _smallCalls++)
-        {
-            Begin(job, outbox);
-        }
+        // The link's credits limit their memory. With the others' limit, they could wait for credits that only a queued append frees.
+        Begin(_linkReads, int.MaxValue, outbox);
     }
 
     private static IEnumerable<RegionCall> Repeated(Func<IEnumerable<RegionCall>> round, TimeSpan retryAfter)
@@ -129,13 +125,21 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
         }
     }
 
-    private bool IsSmall(RegionCall call) =>
-        MaxSmallCalls > 0 && call is RegionCall.Execute or RegionCall.CountPartitions or RegionCall.ReadReplicas or RegionCall.AlterHome;
-
-    private void Begin(Job job, Outbox<RegionCall> outbox)
+    private CallQueue QueueOf(RegionCall call) => call switch
     {
-        _calling.Add(job.Call!, job);
-        outbox.Add(job.Call!);
+        RegionCall.Execute or RegionCall.CountPartitions or RegionCall.ReadReplicas or RegionCall.AlterHome
+            when MaxSmallCalls > 0 => _small,
+        LogCopies.LinkRead => _linkReads,
+        _ => _large,
+    };
+
+    private void Begin(CallQueue queue, int limit, Outbox<RegionCall> outbox)
+    {
+        for (; queue.Running < limit && queue.Waiting.TryDequeue(out var job); queue.Running++)
+        {
+            _calling.Add(job.Call!, job);
+            outbox.Add(job.Call!);
+        }
     }
 
     // Renewals of leases change the ledger too, but not its topics.
@@ -209,7 +213,7 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
                 Fill(new Group(job, new(all.Procedures), all.AtOnce));
                 break;
             default:
-                (IsSmall(job.Call) ? _queuedSmall : _queued).Enqueue(job);
+                QueueOf(job.Call).Waiting.Enqueue(job);
                 break;
         }
     }
@@ -244,6 +248,14 @@ public sealed class RegionMachine(RegionId region, int maxCalls) : IReactor<Regi
         {
             End(group.Owner, group.Failure);
         }
+    }
+
+    /// <summary>The calls that share a limit.</summary>
+    private sealed class CallQueue
+    {
+        public Queue<Job> Waiting { get; } = new();
+
+        public int Running { get; set; }
     }
 
     /// <summary>A running procedure.</summary>

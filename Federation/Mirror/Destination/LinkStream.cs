@@ -14,6 +14,7 @@ namespace Federation.Mirror.Destination;
 internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter meter, Action<MirrorInput> post) : IDisposable
 {
     private static readonly Method<FromDestination, SourceMessage> Follow = MethodOf("Follow", FromDestination.Parser);
+    private static readonly Method<FromDestination, SourceMessage> Read = MethodOf("Read", FromDestination.Parser);
     private static readonly Method<FromLane, SourceMessage> Carry = MethodOf("Carry", FromLane.Parser);
 
     private readonly CancellationTokenSource _end = new();
@@ -28,7 +29,8 @@ internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter me
     /// StreamLost.
     /// </summary>
     /// <param name="hello">Without the version.</param>
-    public void Start(Hello hello, TransactionSupport transactions) => _ = Task.Run(() => RunAsync(hello, transactions));
+    /// <param name="transactions">The cluster with the mirrors; null for a stream that reads ranges.</param>
+    public void Start(Hello hello, TransactionSupport? transactions) => _ = Task.Run(() => RunAsync(hello, transactions));
 
     /// <summary>Puts a message in line.</summary>
     public void Send(FromDestination message) => _outgoing.Writer.TryWrite(message);
@@ -57,14 +59,15 @@ internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter me
             static (SourceMessage _, SerializationContext _) => throw new NotSupportedException("the destination sends no such message"),
             static context => SourceMessage.Read(context.PayloadAsReadOnlySequence())));
 
-    private async Task RunAsync(Hello hello, TransactionSupport transactions)
+    private async Task RunAsync(Hello hello, TransactionSupport? transactions)
     {
         var reason = "the source ended the stream";
         try
         {
-            var hasTransactions = await transactions.AskAsync(_end.Token).ConfigureAwait(false);
+            var hasTransactions = transactions is null || await transactions.AskAsync(_end.Token).ConfigureAwait(false);
             hello.Version = hasTransactions ? Source.LinkService.Version : Source.LinkService.VersionWithoutTransactions;
-            using var call = channels.Main().AsyncDuplexStreamingCall(Follow, null, new CallOptions(cancellationToken: _end.Token));
+            var method = transactions is null ? Read : Follow;
+            using var call = channels.Main().AsyncDuplexStreamingCall(method, null, new CallOptions(cancellationToken: _end.Token));
             await call.RequestStream.WriteAsync(new() { Hello = hello }, _end.Token).ConfigureAwait(false);
             var isAnswered = await call.ResponseStream.MoveNext(_end.Token).ConfigureAwait(false);
             if (!isAnswered || call.ResponseStream.Current.Other?.Hello is not { } answer)
@@ -78,7 +81,7 @@ internal sealed class LinkStream(int number, LinkChannels channels, LinkMeter me
             }
 
             post(new MirrorInput.StreamOpened(number));
-            _ = hasTransactions ? Task.CompletedTask : RenewAsync(transactions);
+            _ = hasTransactions ? Task.CompletedTask : RenewAsync(transactions!);
             _ = EndWithAsync(WriteAsync(call.RequestStream));
             _ = EndWithAsync(ReadMainAsync(call.ResponseStream));
             await PassOnAsync(answer).ConfigureAwait(false);

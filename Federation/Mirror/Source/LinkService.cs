@@ -69,7 +69,8 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
     {
         var image = options.View.Image;
         var layout = LinkLayout.Empty.Follow(image);
-        return Loops.SelectMany(loop => loop.Status().GroupBy(static status => status.Topic).SelectMany(topic =>
+        var mirroring = Loops.Where(static loop => !loop.Route.ReadsRanges);
+        return mirroring.SelectMany(loop => loop.Status().GroupBy(static status => status.Topic).SelectMany(topic =>
             {
                 var share = image.Topics.TryGetValue(topic.Key, out var known) ? layout.ShareOf(loop.Route, known) : default;
                 return topic.Where(status => share.Has(status.Partition));
@@ -77,33 +78,13 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             .GroupBy(static status => (status.Region, status.Topic, status.Partition)).Select(static same => same.MaxBy(static status => status.CopyLogEnd)!);
     }
 
-    public override async Task Follow(IAsyncStreamReader<FromDestination> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context)
-    {
-        var cancel = context.CancellationToken;
-        try
-        {
-            var (route, cluster, agreed) = await GreetAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            await using var loop = new SourceLoop(options with { Cluster = cluster }, route, agreed)
-            {
-                Lags = _lags.GetOrAdd(route.Destination.Region, static _ => DurationHistogram.OfLatencies()),
-            };
-            try
-            {
-                await EnterAsync(loop).ConfigureAwait(false);
-                Limiter.Divide();
-                await loop.RunAsync(requestStream, responseStream, cancel).ConfigureAwait(false);
-            }
-            finally
-            {
-                Leave(loop);
-            }
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            // The destination went away, or this side stops: the ordinary ends of a stream.
-            throw new RpcException(new Status(StatusCode.Unavailable, "the stream was ended"));
-        }
-    }
+    public override Task Follow(
+        IAsyncStreamReader<FromDestination> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context) =>
+        ServeAsync(requestStream, responseStream, readsRanges: false, context.CancellationToken);
+
+    public override Task Read(
+        IAsyncStreamReader<FromDestination> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context) =>
+        ServeAsync(requestStream, responseStream, readsRanges: true, context.CancellationToken);
 
     public override async Task Carry(
         IAsyncStreamReader<FromLane> requestStream, IServerStreamWriter<FromSource> responseStream, ServerCallContext context)
@@ -145,6 +126,34 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
         foreach (var loop in Loops)
         {
             await loop.StopAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task ServeAsync(
+        IAsyncStreamReader<FromDestination> incoming, IServerStreamWriter<FromSource> outgoing, bool readsRanges, CancellationToken cancel)
+    {
+        try
+        {
+            var (route, cluster, agreed) = await GreetAsync(incoming, outgoing, cancel).ConfigureAwait(false);
+            await using var loop = new SourceLoop(options with { Cluster = cluster }, route with { ReadsRanges = readsRanges }, agreed)
+            {
+                Lags = _lags.GetOrAdd(route.Destination.Region, static _ => DurationHistogram.OfLatencies()),
+            };
+            try
+            {
+                await EnterAsync(loop).ConfigureAwait(false);
+                Limiter.Divide();
+                await loop.RunAsync(incoming, outgoing, cancel).ConfigureAwait(false);
+            }
+            finally
+            {
+                Leave(loop);
+            }
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            // The destination went away, or this side stops: the ordinary ends of a stream.
+            throw new RpcException(new Status(StatusCode.Unavailable, "the stream was ended"));
         }
     }
 
@@ -209,12 +218,14 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             _loops.Add(loop.Route, loop);
         }
 
-        options.Logger.LogInformation("region {Destination} follows topics of {Region}", loop.Route.Destination, loop.Route.Source);
+        options.Logger.Log(LevelOf(loop), "region {Destination} follows topics of {Region}", loop.Route.Destination, loop.Route.Source);
         if (old is not null)
         {
             await old.StopAsync().ConfigureAwait(false);
         }
     }
+
+    private static LogLevel LevelOf(SourceLoop loop) => loop.Route.ReadsRanges ? LogLevel.Debug : LogLevel.Information;
 
     private void Leave(SourceLoop loop)
     {
@@ -227,7 +238,7 @@ internal sealed class LinkService(MirrorOptions options, OtherProcesses? others)
             }
         }
 
-        options.Logger.LogInformation("region {Destination} follows {Region} no more", loop.Route.Destination, loop.Route.Source);
+        options.Logger.Log(LevelOf(loop), "region {Destination} follows {Region} no more", loop.Route.Destination, loop.Route.Source);
     }
 
     private void Remember(SourceLoop loop)

@@ -1,5 +1,6 @@
 using Federation.Control.Moves;
 using Federation.Core.Health;
+using Federation.Mirror;
 using Federation.Standalone.Regions;
 
 namespace Federation.Standalone.Parts;
@@ -8,6 +9,7 @@ namespace Federation.Standalone.Parts;
 internal sealed class HomesPart : IRegionPart
 {
     private readonly RegionContext _context;
+    private readonly LinkReads? _link;
     private readonly HomeReconciler _reconciler;
     private readonly ForkSettler _forks;
     private readonly SkippedRecordsReader _skipped;
@@ -16,7 +18,11 @@ internal sealed class HomesPart : IRegionPart
     {
         _context = context;
         var (region, ledger, clock, logger) = (context.Region, context.Ledger, context.Clock, context.Logger("homes"));
-        var cluster = new KafkaHomeCluster(context.Cluster, clock, context.Federation.Secret);
+        _link = context.Options.Link is { } role ? new(LinkPart.OptionsOf(context, role), context.ClusterName) : null;
+        var cluster = new KafkaHomeCluster(context.Cluster, clock, context.Federation.Secret)
+        {
+            Link = _link is null ? null : _link.ReadAsync,
+        };
         _reconciler = new(region, ledger, cluster, clock, logger, context.Federation.Peers.Find);
         _forks = new(region, ledger, cluster, context.Federation.Peers.Find, clock, logger);
         _skipped = new(region, ledger, cluster, clock, logger);
@@ -37,5 +43,6 @@ internal sealed class HomesPart : IRegionPart
         await _skipped.DisposeAsync().ConfigureAwait(false);
         await _forks.DisposeAsync().ConfigureAwait(false);
         await _reconciler.DisposeAsync().ConfigureAwait(false);
+        _link?.Dispose();
     }
 }

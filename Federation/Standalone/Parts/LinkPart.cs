@@ -18,28 +18,28 @@ internal sealed class LinkPart : IRegionPart
         RegionContext context, LinkRole role, Func<bool> reachesCluster, Action<string, long>? countLinkBytes,
         CancellationToken cancel) => new(
         await MirrorNode.StartAsync(
-            new MirrorOptions
-            {
-                Region = context.Region,
-                LinkBind = role.Listener.Bind,
-                Cluster = context.Cluster,
-                ClusterOf = name => context.Clusters.Find(name)?.Address,
-                Secret = context.Federation.Secret,
-                LinkOf = region => context.AddressesOf(region)?.Link,
-                SecureListener = context.Federation.Tls is { } server ? server.Listen
-                    : role.Distance > TimeSpan.Zero ? new Up.Distance(role.Distance, context.Clock).Delay : null,
-                SecureConnections = context.Federation.SecureConnections,
-                View = context.Ledger,
-                IsActive = () => context.IsActive,
-                Node = context.Federation.Node,
-                Execute = context.Ledger.ExecuteAsync,
-                CanWork = reachesCluster,
-                Logger = context.Logger("link"),
-                Clock = context.Clock,
-                Settings = new() { Compresses = role.Compresses },
-                CountLinkBytes = countLinkBytes,
-            },
+            OptionsOf(context, role) with { CanWork = reachesCluster, CountLinkBytes = countLinkBytes },
             cancel).ConfigureAwait(false));
+
+    public static MirrorOptions OptionsOf(RegionContext context, LinkRole role) => new()
+    {
+        Region = context.Region,
+        LinkBind = role.Listener.Bind,
+        Cluster = context.Cluster,
+        ClusterOf = name => context.Clusters.Find(name)?.Address,
+        Secret = context.Federation.Secret,
+        LinkOf = region => context.AddressesOf(region)?.Link,
+        SecureListener = context.Federation.Tls is { } server ? server.Listen
+            : role.Distance > TimeSpan.Zero ? new Up.Distance(role.Distance, context.Clock).Delay : null,
+        SecureConnections = context.Federation.SecureConnections,
+        View = context.Ledger,
+        IsActive = () => context.IsActive,
+        Node = context.Federation.Node,
+        Execute = context.Ledger.ExecuteAsync,
+        Logger = context.Logger("link"),
+        Clock = context.Clock,
+        Settings = new() { Compresses = role.Compresses },
+    };
 
     /// <summary>The region's mirrors of other regions' topics, in all its link processes.</summary>
     public IReadOnlyList<PartitionMirrorStatus> Mirrors() => _mirror.RegionStatus();

@@ -14,6 +14,9 @@ internal sealed class MachineDriver(RegionId region)
     /// <summary>All calls so far.</summary>
     public List<RegionCall> Calls { get; } = [];
 
+    /// <summary>The time that each append takes.</summary>
+    public TimeSpan AppendTime { get; set; }
+
     /// <summary>Lets time pass.</summary>
     /// <param name="answer">Returns a call's result, or a <see cref="RegionFailure"/>.</param>
     public void Run(OrdersLedger ledger, int seconds, Func<RegionCall, object?> answer)
@@ -23,6 +26,7 @@ internal sealed class MachineDriver(RegionId region)
         {
             calls.TryDequeue(out var call);
             _now = call is null && Machine.Deadline is { } deadline && deadline <= end && deadline > _now ? deadline : _now;
+            _now += call is RegionCall.AppendRecords ? AppendTime : TimeSpan.Zero;
             var result = call is null ? null : answer(call);
             var failure = result as RegionFailure;
             Machine.Step(new(ledger.Image, 1, call, failure is null ? result : null, failure), new(_now, 0), outbox);

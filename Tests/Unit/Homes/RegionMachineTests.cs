@@ -38,6 +38,32 @@ public sealed class RegionMachineTests
         Assert.Equal([30L, 7L], _ledger.Orders.HomeStart);
     }
 
+    [Theory]
+    [InlineData(FailoverMode.Auto, 1_000, "ap")]
+    [InlineData(FailoverMode.Auto, 10, "us")]
+    [InlineData(FailoverMode.Manual, 1_000, "us")]
+    public void A_home_that_needs_long_for_the_records_of_its_lost_disk_hands_over_if_failover_is_automatic(
+        FailoverMode mode, int appendMs, string home)
+    {
+        RestoreUs(mode, appendMs);
+        Assert.Equal(home, _ledger.Orders.Home.Name);
+        Assert.Equal(home == "us", _ends[Us][0] == 30);
+
+        // In both cases, the loss report says where the lost disk's further records would begin.
+        _ledger.Report([30, 5], home == "ap" ? [Ap, Ap, Us] : []);
+        var report = Assert.Single(LossRules.Open(_ledger.Orders), static report => report.Home!.Region == Us);
+        Assert.Equal([30L, 5L], report.Ranges.Select(static range => range.From));
+    }
+
+    [Fact]
+    public void A_region_that_has_handed_over_does_not_get_its_topic_back_by_itself_while_it_lacks_the_records()
+    {
+        RestoreUs(FailoverMode.Auto, appendMs: 1_000);
+        PartitionMirrorStatus[] link = [new("demo.orders", 0, "ap", "us", MirrorState.Connecting, -1, -1, -1, null)];
+        var readiness = new FailoverReadiness(new([(Us, link, null)]));
+        Assert.StartsWith("us has lost the records of orders", readiness.WhyNot(_ledger.Orders), StringComparison.Ordinal);
+    }
+
     /// <summary>The ledger is from a backup, and does not know that us has been the home in epoch 2.</summary>
     [Fact]
     public void A_failover_does_not_use_an_epoch_in_which_the_new_home_has_accepted_writes()
@@ -468,6 +494,16 @@ public sealed class RegionMachineTests
     {
         _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", new([], SilentMs: 70)));
         _ = new HomeTasks(_machine, compares: true);
+    }
+
+    private void RestoreUs(FailoverMode mode, int appendMs)
+    {
+        MakeUsTheHome();
+        _ledger.Image = _ledger.Image.WithTopic(_ledger.Orders with { Failover = mode });
+        _ledger.Do(RepairRules.Restore(_ledger.Orders, "us had an empty disk"));
+        (_ends[Us], _driver.AppendTime) = ([0, 0], TimeSpan.FromMilliseconds(appendMs));
+        _ = new HomeTasks(_machine, compares: true);
+        Run(seconds: 60);
     }
 
     private void MakeUsTheHome()

@@ -42,6 +42,18 @@ public sealed class LinkPathTests
     }
 
     [Fact]
+    public void Under_a_limit_current_records_overtake_the_backlog_of_their_own_tenant()
+    {
+        ModelTopic[] topics = [new("a.history", Batch, 8, 1_000 * Megabyte), new("a.payments", 500)];
+        var path = new ModelPath(100, topics);
+        path.Run(150);
+        path.Run(3_000, _ => path.Limit(Megabyte));
+        var (before, since) = (path.PushedBytes, path.NowMs);
+        Assert.InRange(WorstLagMs(path, topics[1], 5_000), ModelPath.OneWayMs, ModelPath.OneWayMs + 20);
+        Assert.InRange((path.PushedBytes - before) / (path.NowMs - since) * 1000 / Megabyte, 0.9, 1.1);
+    }
+
+    [Fact]
     public void The_queue_on_the_path_stays_short_for_minutes()
     {
         ModelTopic[] topics = [new("a.history", Batch, 2, 1_000_000 * Megabyte), new("b.payments", 500)];

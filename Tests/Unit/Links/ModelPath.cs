@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.Homes;
+using Federation.Core.Links;
 using Federation.Core.Mirroring;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -85,6 +86,10 @@ internal sealed class ModelPath
             }
         }
     }
+
+    /// <summary>Divides a bandwidth limit by the present demands, as the host does a few times a second.</summary>
+    public void Limit(long bytesPerSecond) =>
+        Tell(new SourceInput.RateChanged(LinkBandwidth.Divide(bytesPerSecond, [_source.Demands(Now)])[0]));
 
     private void At(double ms, Action action) => _events.Enqueue(action, (ms, _eventCount++));
 

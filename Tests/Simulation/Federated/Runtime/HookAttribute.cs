@@ -15,7 +15,7 @@ internal sealed class HookAttribute(string type, string method, string assembly 
     private static readonly Type[] Classes =
     [
         typeof(ClockHooks), typeof(ThreadHooks), typeof(RandomHooks), typeof(DiskHooks), typeof(NetworkHooks), typeof(SocketHooks),
-        typeof(BusyTopics), typeof(KafkaStandIn), typeof(BugHooks), typeof(RevertedFixes),
+        typeof(BusyTopics), typeof(LargeLogs), typeof(KafkaStandIn), typeof(BugHooks), typeof(RevertedFixes),
     ];
 
     public HookAttribute(Type type, string method)

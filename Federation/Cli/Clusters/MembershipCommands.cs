@@ -100,7 +100,7 @@ internal static class MembershipCommands
             var query = string.Join('&', new[] { parsed.GetValue(acceptLoss) ? "acceptLoss=true" : null, parsed.GetValue(dryRun) ? "dryRun=true" : null }.OfType<string>());
             var (change, code) = await client.DeleteAsync($"{PathOf(parsed)}?{query}".TrimEnd('?'), ClusterJson.Default.ClusterChange, cancel).ConfigureAwait(false);
             Print(parsed, change, format, parsed.GetValue(dryRun) ? $"cluster {change.Cluster.Name} can be removed; nothing was changed"
-                : $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; its brokers can be stopped");
+                : $"cluster {change.Cluster.Name} is removed from {change.Cluster.Region}; nothing on it was deleted");
             return code;
         });
     }

@@ -141,11 +141,15 @@ public sealed partial class TopicReconciler : IAsyncDisposable
             return error == ErrorCode.None ? null : $"{topic.Home} does not add partitions to the topic: {error} {message}";
         }
 
-        if (present is not null && topic.HomeId is null && await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false)
-            && await _cluster.Homes.ReadReplicasAsync([present.Id], cancel).ConfigureAwait(false) is [var replica]
-            && MissingTopicChecks.WhyNotTaken(topic, replica) is { } foreign)
+        if (present is not null && topic.HomeId is null && _ledger.Image.DeletedTopics.Any(deleted => deleted.Id == present.Id))
         {
-            return foreign;
+            return MissingTopicChecks.WhyNotTaken(topic, "a deleted topic");
+        }
+
+        if (present is not null && topic.HomeId is null && await _cluster.CanHaveMirrorsAsync(cancel).ConfigureAwait(false)
+            && await _cluster.Homes.ReadReplicasAsync([present.Id], cancel).ConfigureAwait(false) is [{ Source: not null }])
+        {
+            return MissingTopicChecks.WhyNotTaken(topic, "a mirror of another topic");
         }
 
         return present is not null
@@ -185,7 +189,10 @@ public sealed partial class TopicReconciler : IAsyncDisposable
     /// </summary>
     private async Task<string?> EnsureGoneAsync(FederatedTopic topic, CancellationToken cancel)
     {
-        var ids = topic.Ids.ToList();
+        // Earlier releases could adopt a topic that the brokers of an imported cluster need. A tenant's own one is found by its name.
+        var isOfBrokers = topic.Home == _region && _cluster.Cluster.ImportedTenant is not null
+            && Protocol.Transport.Clusters.ImportedNames.IsOfBrokers(topic.Name);
+        var ids = topic.Ids.Where(_ => !isOfBrokers).ToList();
         if (topic.Home == _region)
         {
             var (error, present) = await _cluster.FindAsync(topic.ClusterName, cancel).ConfigureAwait(false);

@@ -33,6 +33,10 @@ public static class GapSupport
     internal static ErrorCode ErrorIn(WriteTxnMarkersResponse answer) => answer.Markers.SelectMany(static marker => marker.Topics).SelectMany(static topic => topic.Partitions)
         .Select(static partition => (ErrorCode)partition.ErrorCode).FirstOrDefault(static error => error != ErrorCode.None);
 
+    internal static string WhyTooLong(int partition, long gapEnd) =>
+        $"compaction has left more than {Limits.MaxKafkaGap} offsets without a record before offset {gapEnd} of partition {partition}, "
+        + "and such a gap cannot be filled on Apache Kafka. Copy its records to a new topic, and delete this one";
+
     internal static string WhyTooHigh(int partition, long start) =>
         $"partition {partition} begins at offset {start}. A log on Apache Kafka begins at 0, and at most {Limits.MaxKafkaLogStart} offsets are filled before its first record";
 }

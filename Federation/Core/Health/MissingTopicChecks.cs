@@ -49,9 +49,9 @@ public static class MissingTopicChecks
             + (topic.Replicas().IsEmpty ? "" : $" If it is refused because a mirror has the ledger's topic, save the other one's records with a consumer in {topic.Home}, "
                 + $"and then delete it on that cluster alone. {CopiesBack(topic)}");
 
-    /// <summary>Why a new topic does not take the one that its home's cluster has under its name; null if it does.</summary>
-    internal static string? WhyNotTaken(FederatedTopic topic, ReplicaState present) => present.Source is null ? null
-        : $"{topic.Home} has a mirror of another topic with this name: an old disk may have brought a deleted one back. "
+    /// <summary>Why a new topic does not take the one that its home's cluster has under its name.</summary>
+    internal static string WhyNotTaken(FederatedTopic topic, string what) =>
+        $"{topic.Home} has {what} with this name: an old disk may have brought it back. "
             + $"Save its records with a consumer in {topic.Home}, and delete it on that cluster alone. {RepairRules.HowToAdopt(topic)}";
 
     /// <summary>Tells operators what to do about a home that lost its topic. While mirrors, also removed ones, may have the only copy of its records, this must not be a deletion.</summary>

@@ -54,7 +54,7 @@ public sealed record ImportPlan(
     private static void NoteNames(string tenant, ClusterContents contents, ImportNotes notes)
     {
         const string Reserved = "Clients of the gateways do not see these, because their names are reserved.";
-        const string Rename = "They stay on the cluster, and are neither mirrored nor moved. Give the applications other names for them.";
+        const string Rename = "They stay on the cluster, and are neither mirrored nor moved. If applications use them, rename them.";
         var most = new TenantNames(new(tenant)).MaxTopicChars;
         foreach (var topic in contents.Topics)
         {

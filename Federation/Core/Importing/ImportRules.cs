@@ -3,6 +3,7 @@ using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Quotas;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Kernel.Machines;
 
@@ -62,13 +63,29 @@ public static class ImportRules
         return created with { Records = [.. records, .. created.Records.Skip(1)] };
     }
 
-    /// <summary>Why a tenant's imported cluster cannot be released yet; null if it can. A mirror there has other settings than its home, and may lack its last records.</summary>
-    internal static string? WhyNotReleased(FederationImage image, TenantId tenant) =>
-        OriginOf(image, tenant.Name) is { Region: var region } cluster && image.PlacementOf(region, tenant.Name) == cluster.Name
-        && image.TopicsOf(tenant).FirstOrDefault(topic => topic.Mirrors.Contains(region) || (topic.Home == region && topic.IsPromoting)) is { } mirrored
-            ? $"cluster {cluster.Name} has only a mirror of topic {mirrored.Name}, which would keep a mirror's settings, and may lack the last records. "
-                + $"First move the homes of such topics there: `fed topic move {mirrored.Name} --tenant {tenant} --to {region}`"
-            : null;
+    /// <summary>Why deleting a tenant would not undo its import, although an operator may expect that; otherwise null.</summary>
+    internal static string? WhyNotReleased(FederationImage image, TenantId tenant)
+    {
+        if (OriginOf(image, tenant.Name) is not { Region: var region } cluster)
+        {
+            return null;
+        }
+
+        if (image.PlacementOf(region, tenant.Name) is var present && present != cluster.Name)
+        {
+            return image.OldCopyOn(cluster, tenant.Name) is null ? null
+                : $"tenant {tenant} has moved to cluster {present}, and {cluster.Name} lacks its records since then. To undo the import, "
+                    + $"first run `fed tenant move {tenant} --to-cluster {cluster.Name} --replace`. "
+                    + $"To delete these records, first run `fed cluster remove {cluster.Name}`, which changes nothing on that cluster";
+        }
+
+        var mirrored = image.TopicsOf(tenant)
+            .FirstOrDefault(topic => topic.Mirrors.Contains(region) || (topic.Home == region && topic.IsPromoting));
+        return mirrored is null ? null
+            : $"cluster {cluster.Name} has only a mirror of topic {mirrored.Name}, which would keep a mirror's settings, "
+                + "and may lack the last records. "
+                + $"First move the homes of such topics there: `fed topic move {mirrored.Name} --tenant {tenant} --to {region}`";
+    }
 
     /// <summary>
     /// The records that precede the deletion of an imported tenant. They place it on another cluster, so the workers of its own one never see the deletion or its topics'

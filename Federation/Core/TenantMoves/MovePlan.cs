@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
@@ -24,6 +25,11 @@ public sealed record MoveOutlook(ClusterKind SourceKind, ClusterKind TargetKind,
 public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 {
     private const int MaxNamed = 3;
+    private const int LogsAtOnce = 8;
+    private const int GapReadBytes = 16 * 1024;
+
+    // Another region waits 10 s for the plan.
+    private static readonly TimeSpan GapSearchTimeout = TimeSpan.FromSeconds(5);
 
     private readonly List<string> _notes = [];
     private string? _refusal;
@@ -43,10 +49,16 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         var transactions = new ReadTransactions(tenant) { Cluster = From };
         yield return All.Calls([source.Read(withSettings: true), target.Read(), transactions, new ReadGroups(tenant) { Cluster = From }, new ReadGroups(tenant) { Cluster = to }]);
         source.RequireLeaders();
-        _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target, toKind.Result);
+        _refusal = MoveConflicts.WhyNotMovable(machine.Image, Region, tenant, toKind.Result) ?? WhyNotCopied(source, target);
         if (_refusal is null)
         {
-            yield return new All([CheckTopics(source, target), CheckDisks(), CheckGroups(), toKind.Result == ClusterKind.ApacheKafka ? CheckGaps(source, transactions.Result.Count > 0) : []]);
+            var isToKafka = toKind.Result == ClusterKind.ApacheKafka;
+            yield return new All(
+            [
+                CheckTopics(source, target), CheckDisks(), CheckGroups(),
+                isToKafka ? CheckGaps(source, transactions.Result.Count > 0) : [],
+                isToKafka || fromKind.Result == ClusterKind.ApacheKafka ? CheckOffsets(source, isToKafka) : [],
+            ]);
         }
 
         Explain(fromKind.Result, toKind.Result, transactions.Result.Count);
@@ -84,7 +96,7 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     private static bool KeepsRecords(string setting) =>
         HomeDefaults.Standard.ContainsKey(setting) && !KafkaSettings.IsReplacedInMirrors(setting);
 
-    private string? WhyNotCopied(ClusterTopics source, ClusterTopics target, ClusterKind kind)
+    private string? WhyNotCopied(ClusterTopics source, ClusterTopics target)
     {
         var (old, topics) = (machine.Image.OldCopyOn(machine.Image.FindCluster(to)!, tenant.Name), source.Topics.Values);
         var others = target.Topics.Values.Where(topic => old?.Topics.GetValueOrDefault(topic.Name)?.SourceId != topic.Id).Select(static topic => topic.Name).ToList();
@@ -94,9 +106,34 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
             : topics.Count > TenantMoveLimits.MaxTopics ? $"a tenant that moves has at most {TenantMoveLimits.MaxTopics} topics"
             : topics.FirstOrDefault(static topic => topic.Name.Length > Limits.MaxTopicNameChars) is { } named
                 ? $"with the tenant's prefix, the name of {named.Name} is longer than {Limits.MaxTopicNameChars} characters"
-            : kind != ClusterKind.ApacheKafka ? null
-            : topics.SelectMany(static topic => topic.Logs.Select((log, i) => log.Start > Limits.MaxKafkaLogStart ? $"{topic.Name}: {GapSupport.WhyTooHigh(i, log.Start)}" : null))
-                .FirstOrDefault(static why => why is not null);
+            : null;
+    }
+
+    /// <summary>A move to Kafka must not begin, and delete an old copy, if it cannot end. A move from there warns of that.</summary>
+    private IEnumerable<RegionCall> CheckOffsets(ClusterTopics source, bool isToKafka)
+    {
+        var logs = source.Topics.Values.SelectMany(static topic => topic.Logs.Select((log, i) => (Topic: topic, Index: i, Log: log)));
+        var why = logs.Where(static one => one.Log.Start > Limits.MaxKafkaLogStart)
+            .Select(static one => $"{one.Topic.Name}: {GapSupport.WhyTooHigh(one.Index, one.Log.Start)}").FirstOrDefault();
+        var deadline = machine.Now + GapSearchTimeout;
+        var compacted = logs.Where(static one => one.Topic.IsCompacted).Select(one => Search(one.Topic.Name, one.Index, one.Log));
+        var searches = new All(compacted, LogsAtOnce) { Cluster = From, MayFail = true };
+        yield return searches;
+        _refusal ??= isToKafka ? why : null;
+        Note(why is not null && !isToKafka, $"the tenant cannot move back to Apache Kafka with {why}");
+        Note(why is null && searches.Failure is not null,
+            $"it is not checked that Apache Kafka can take all compacted topics: {searches.Failure?.Message}");
+
+        IEnumerable<RegionCall> Search(string topic, int partition, SampledLog log)
+        {
+            var logs = new TopicLogs(machine, topic);
+            IEnumerable<RegionCall> Read(long offset, Action<(byte[], long)> result) =>
+                machine.Now < deadline ? logs.Read(partition, offset, result, GapReadBytes) : [new Fail("that takes too long")];
+
+            var search = new GapSearch(Read, log.Start, log.Stable);
+            yield return All.One(why is null ? search.Run() : []);
+            why ??= search.GapEnd is { } offset ? $"{topic}: {GapSupport.WhyTooLong(partition, offset)}" : null;
+        }
     }
 
     private IEnumerable<RegionCall> CheckTopics(ClusterTopics source, ClusterTopics target)

@@ -19,6 +19,13 @@ public sealed class ImportedNames(TenantId tenant)
     /// <summary>The beginning of the tenant's qualified names.</summary>
     internal string Prefix { get; } = QualifiedName.PrefixOf(tenant);
 
+    /// <summary>Whether brokers or their tools own the topic with this name on a cluster. Kafka does not mark these as internal.</summary>
+    public static bool IsOfBrokers(ReadOnlySpan<char> name) =>
+        name is "__remote_log_metadata" or "__CruiseControlMetrics" or "_confluent-tier-state" or "_confluent-metrics"
+            or "__amazon_msk_canary" or "__amazon_msk_canary_state"
+        || name.StartsWith("__KafkaCruiseControl", StringComparison.Ordinal)
+        || name.StartsWith("strimzi.cruisecontrol.", StringComparison.Ordinal);
+
     /// <summary>A topic's name on the cluster. Throws <see cref="IOException"/> if the name is neither the tenant's nor reserved.</summary>
     public string TopicToCluster(string name) => ToCluster(name, isTopic: true);
 
@@ -47,6 +54,6 @@ public sealed class ImportedNames(TenantId tenant)
         // Brokers must refuse the names "", "." and "..". The cluster may have a topic "_schemas" of another schema registry, to which ours must not write.
         return name.IsEmpty || name.StartsWith(OwnPrefix, StringComparison.Ordinal) || (isTopic
             && (name is "." or ".." or "__consumer_offsets" or "__transaction_state" or "__share_group_state" or "__cluster_metadata" or "_schemas"
-                || name.StartsWith(CommitLog.NamePrefix, StringComparison.Ordinal)));
+                || name.StartsWith(CommitLog.NamePrefix, StringComparison.Ordinal) || IsOfBrokers(name)));
     }
 }

@@ -80,6 +80,20 @@ public sealed class TopicReconcilerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_new_topic_does_not_take_over_a_deleted_home_that_an_old_disk_has_brought_back()
+    {
+        Create("t");
+        _store.Execute(new FederationCommand.NoteHome("demo", "t", OtherId));
+        _store.Execute(new FederationCommand.DeleteTopic("demo", "t"));
+        _store.Execute(new FederationCommand.NoteRemoved("demo", "t", "eu"));
+        Create("t", partitions: 3);
+        _present = new(OtherId, 3);
+        await using var reconciler = Reconciler();
+        Assert.Contains("has a deleted topic with this name", (await HomeAsync(reconciler)).Item2, StringComparison.Ordinal);
+        Assert.Null(Topic.HomeId);
+    }
+
+    [Fact]
     public async Task A_home_gets_the_partitions_that_are_added_in_the_ledger()
     {
         Create("t", partitions: 3);

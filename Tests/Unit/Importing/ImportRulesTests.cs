@@ -4,6 +4,7 @@ using Federation.Control.Tenants.Wishes;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Tenancy.Acls;
+using Federation.Core.TenantMoves;
 using Kernel.Ids;
 using Tests.Unit.SeveralClusters;
 using Tests.Unit.Tenancy;
@@ -36,6 +37,24 @@ public sealed class ImportRulesTests
         _ledger.Do(Import);
         _ledger.Do(new CreateTopic("legacy", "orders", 1, "us", ["eu"], new Dictionary<string, string>()));
         Refused(new DeleteTenant("legacy", WithTopics: true), "`fed topic move orders --tenant legacy --to eu`");
+    }
+
+    [Fact]
+    public void Deleting_a_tenant_that_has_moved_does_not_pass_for_undoing_its_import()
+    {
+        _ledger.Do(Import);
+        _ledger.Do(new BeginTenantMove("legacy", "eu", ClusterKind.ApacheKafka, ClusterKind.Federation, new()));
+        var notes = new MoveNotes([new("legacy.orders", Guid.NewGuid(), Guid.NewGuid(), 1, IsMirror: false)], [], [], [], 0);
+        TenantMovePhase?[] phases =
+            [TenantMovePhase.Copying, TenantMovePhase.Holding, TenantMovePhase.Switching, TenantMovePhase.Rejoining, null];
+        foreach (var phase in phases)
+        {
+            _ledger.Do(new AdvanceTenantMove("legacy", Eu, Image.MoveOf(Eu, "legacy")!.Step, phase) { Notes = notes });
+        }
+
+        Refused(new DeleteTenant("legacy", WithTopics: true), "old lacks its records since then");
+        _ledger.Do(new RemoveCluster("old", AcceptsLoss: false));
+        Assert.Null(FederationLedger.Preview(Image, new DeleteTenant("legacy", WithTopics: true), default).Message);
     }
 
     [Fact]

@@ -43,6 +43,7 @@ public class ImportedNamesTests
     [InlineData("legacy.__federation_state", "legacy.__federation_state")]
     [InlineData("legacy._schemas", "legacy._schemas")]
     [InlineData("_schemas", "_schemas")]
+    [InlineData("__remote_log_metadata", "__remote_log_metadata")]
     [InlineData("..", "..")]
     public void Each_topic_has_one_name_on_each_side(string inFederation, string onCluster)
     {

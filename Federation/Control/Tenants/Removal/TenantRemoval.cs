@@ -46,7 +46,8 @@ internal static class TenantRemoval
             Acls = account.Acls.All.Count,
             Quotas = before.Quotas.Values.Count(quota => quota.Tenant == tenant),
             Regions = [.. after.Tenants.Find(tenant)!.Removed.Select(static region => new RegionRemovalResource(region.Key, region.Value.Topics, region.Value.Groups))],
-            Released = Core.Importing.ImportRules.OriginOf(before, tenant)?.Name,
+            Released = Core.Importing.ImportRules.OriginOf(before, tenant) is { } origin
+                && before.PlacementOf(origin.Region, tenant) == origin.Name ? origin.Name : null,
             Pending = Pending(after, tenant),
         });
     }

@@ -8,6 +8,7 @@ using Federation.Core.ClusterCalls;
 using Federation.Core.LogCopies;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Verification;
 using Hosting;
 using Protocol.Transport;
 using Protocol.Transport.Clusters;
@@ -20,8 +21,6 @@ namespace Federation.Control.Moves;
 /// </summary>
 public sealed class KafkaHomeCluster : IHomeCluster
 {
-    // Each partition of a returned topic waits for at least one answer of another region.
-    private const int ComparisonsAtOnce = 8;
     private readonly Clock _clock;
     private readonly ReadOnlyMemory<byte> _secret;
     private readonly ClusterConnector _connector;
@@ -64,25 +63,22 @@ public sealed class KafkaHomeCluster : IHomeCluster
         return new(answer.Error, answer.Message, answer.Ends) { Skipped = answer.Skipped };
     }
 
-    public async Task<ReplicaCut> CompareAsync(
+    public Task<ReplicaCut> CompareAsync(
         FederatedTopic topic, ReplicaCut cut, IReadOnlyList<long> ends, IRegionPeer home, CancellationToken cancel)
     {
-        var offsets = new long[ends.Count];
-        var shares = Enumerable.Range(0, ends.Count).Chunk((ends.Count / ComparisonsAtOnce) + 1);
-        await Task.WhenAll(shares.Select(CompareSomeAsync)).ConfigureAwait(false);
-        return cut with { Offsets = [.. offsets] };
+        return ClusterProcedures.RunAsync<ReplicaCut>(
+            (_, result) => ForkPoint.Find(new(topic, cut, ends), result), ProbeAsync, _clock, cancel);
 
-        async Task CompareSomeAsync(int[] partitions)
+        async Task<object?> ProbeAsync(RegionCall call, CancellationToken end)
         {
-            foreach (var partition in partitions)
+            var (region, _, partition, offset, withRecord) = (ProbeLog)call;
+            if (region != cut.Region)
             {
-                offsets[partition] = await ForkPoint.FindAsync(
-                    offset => ReadAsync(topic.ClusterName, partition, offset, maxBytes: 1, cancel),
-                    offset => home.ReadForkAsync(topic.ClusterName, partition, offset, cancel),
-                    ends[partition],
-                    cut.At(partition),
-                    ForkSearch.IsCompacted(topic)).ConfigureAwait(false);
+                return await home.ProbeAsync(topic.ClusterName, partition, offset, withRecord, end).ConfigureAwait(false);
             }
+
+            var (records, from) = await ReadAsync(topic.ClusterName, partition, offset, maxBytes: 1, end).ConfigureAwait(false);
+            return LogProbe.Of(records, from, withRecord);
         }
     }
 

@@ -8,6 +8,7 @@ using Federation.Core.Homes;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
 using Federation.Core.Tenancy.Accounts;
+using Federation.Core.Verification;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
@@ -62,7 +63,8 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         RegionCall.ReadKind => await Cluster.KindAsync(cancel).ConfigureAwait(false),
         KafkaCall kafka => await SendAsync(kafka, cancel).ConfigureAwait(false),
         _ when KafkaHomes.Serves(call) && await Cluster.KindAsync(cancel).ConfigureAwait(false) == ClusterKind.ApacheKafka => await OnKafkaAsync(call, cancel).ConfigureAwait(false),
-        RegionCall.Compare compare when !compare.Topic.HasEqualBytes(compare.Cut.Region) => await CompareRecordsAsync(compare, cancel).ConfigureAwait(false),
+        ProbeLog(var region, var topic, var partition, var offset, var withRecord) =>
+            await Peer(region).ProbeAsync(topic.ClusterName, partition, offset, withRecord, cancel).ConfigureAwait(false),
         RegionCall.AwaitGateways wait => await Peer(wait.Region).AwaitLedgerAsync(wait.Version, cancel).ConfigureAwait(false),
         RegionCall.Execute execute => MoveSpans.Follow(execute.Command, await Ledger.ExecuteAsync(execute.Command, cancel).ConfigureAwait(false), Ledger, Clock),
         RegionCall.RenewLease renew => await GrantAsync(renew.LedgerLimit, cancel).ConfigureAwait(false),
@@ -112,13 +114,6 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         }
 
         return homes.Result;
-    }
-
-    private async Task<ReplicaCut> CompareRecordsAsync(RegionCall.Compare compare, CancellationToken cancel)
-    {
-        var result = compare.Cut;
-        await RegionDriver.RunAsync(_ => RecordForkSearch.Run(compare, cut => result = cut), this, Clock, cancel).ConfigureAwait(false);
-        return result;
     }
 
     private object? Write(RegionCall.Log log)

@@ -286,6 +286,13 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
         try
         {
             var (region, cancel) = (RegionOf(request.Region), context.CancellationToken);
+            if (request.WantsProbe)
+            {
+                var probing = region.ProbeAsync(request.Fork, request.Partition, request.Offset, request.WithRecord, cancel);
+                await responseStream.WriteAsync(DigestCodec.Write(await probing.ConfigureAwait(false)), cancel).ConfigureAwait(false);
+                return;
+            }
+
             var (records, from) = await (request.WantsMore ? region.ReadRecordsAsync(request.Fork, request.Partition, request.Offset, cancel)
                 : region.ReadForkAsync(request.Fork, request.Partition, request.Offset, cancel)).ConfigureAwait(false);
             for (var at = 0; at == 0 || at < records.Length; at += MaxChunkBytes)
@@ -294,7 +301,7 @@ internal sealed partial class PeerService(PeerOptions options) : ControlPeer.Con
                 await responseStream.WriteAsync(new() { Records = UnsafeByteOperations.UnsafeWrap(part), From = from }, context.CancellationToken).ConfigureAwait(false);
             }
         }
-        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
+        catch (Exception e) when (e is IOException or InvalidDataException or System.Net.Sockets.SocketException)
         {
             throw new RpcException(new(StatusCode.Unavailable, e.Message));
         }

@@ -277,9 +277,28 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
     public Task<(byte[] Records, long From)> ReadRecordsAsync(string topic, int partition, long offset, CancellationToken cancel) =>
         ReadAsync(topic, partition, offset, wantsMore: true, cancel);
 
+    public async Task<LogProbe> ProbeAsync(string topic, int partition, long offset, bool withRecord, CancellationToken cancel)
+    {
+        var request = new ForkRequest
+        {
+            Region = region.Name, Fork = topic, Partition = partition, Offset = offset, WantsProbe = true, WithRecord = withRecord,
+        };
+        var (records, last) = await ReadAsync(request, cancel).ConfigureAwait(false);
+
+        // A region with version 0.2.0 sends the batches.
+        return last.Probe is { } probe ? DigestCodec.Read(probe, last.From) : LogProbe.Of(records, last.From, withRecord);
+    }
+
     private async Task<(byte[] Records, long From)> ReadAsync(string fork, int partition, long offset, bool wantsMore, CancellationToken cancel)
     {
         var request = new ForkRequest { Region = region.Name, Fork = fork, Partition = partition, Offset = offset, WantsMore = wantsMore };
+        var (records, last) = await ReadAsync(request, cancel).ConfigureAwait(false);
+        return (records, last.From);
+    }
+
+    private async Task<(byte[] Records, ForkBytes Last)> ReadAsync(ForkRequest request, CancellationToken cancel)
+    {
+        var last = new ForkBytes { From = request.Offset };
         using var records = new MemoryStream();
         try
         {
@@ -287,15 +306,15 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             while (await call.ResponseStream.MoveNext(cancel).ConfigureAwait(false))
             {
                 call.ResponseStream.Current.Records.WriteTo(records);
-                offset = call.ResponseStream.Current.From;
+                last = call.ResponseStream.Current;
             }
 
-            return (records.ToArray(), offset);
+            return (records.ToArray(), last);
         }
         catch (RpcException e)
         {
             cancel.ThrowIfCancellationRequested();
-            throw new IOException($"region {region} does not send the records of {fork}: {channel.Explain(e)}", e);
+            throw new IOException($"region {region} does not send the records of {request.Fork}: {channel.Explain(e)}", e);
         }
     }
 

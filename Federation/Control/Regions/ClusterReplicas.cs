@@ -28,7 +28,7 @@ internal sealed class ClusterReplicas(RegionId region, IControlLedger ledger, IH
         var kind = await cluster.KindAsync(cancel).ConfigureAwait(false);
         var abilities = ClusterAbilities.Of(kind);
         var why = abilities.WhyNoReplica(topic, isInBundle: false);
-        if (why is null && kind == ClusterKind.ApacheKafka && topic.Home != region && ForkSearch.IsCompacted(topic))
+        if (why is null && kind == ClusterKind.ApacheKafka && topic.Home != region && topic.IsCompacted())
         {
             await RegionDriver.RunAsync(_ => GapSupport.Ask(refusal => why = refusal), _effects, clock, cancel).ConfigureAwait(false);
         }

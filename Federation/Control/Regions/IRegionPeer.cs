@@ -94,6 +94,13 @@ public interface IRegionPeer
     /// <summary>Reads a range of a federated topic on the region's cluster, and returns its digest. Throws <see cref="IOException"/> when that is not possible.</summary>
     Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) => Task.FromException<LogDigest>(new IOException("it computes no digests"));
 
+    /// <summary>The digests of what <see cref="ReadForkAsync"/> returns for an offset. Only they cross the network.</summary>
+    internal async Task<LogProbe> ProbeAsync(string topic, int partition, long offset, bool withRecord, CancellationToken cancel)
+    {
+        var (records, from) = await ReadForkAsync(topic, partition, offset, cancel).ConfigureAwait(false);
+        return LogProbe.Of(records, from, withRecord);
+    }
+
     /// <summary>Tells the region the findings of another of its processes. Throws <see cref="IOException"/> when the region does not answer.</summary>
     /// <param name="node">The name of the process in the ledger.</param>
     Task NoteFindingsAsync(string node, IReadOnlyList<Finding> findings, CancellationToken cancel) => Task.CompletedTask;

@@ -22,23 +22,49 @@ internal static class DigestCodec
     public static DigestLogReply Write(LogDigest digest) => WithRecords(digest.Records, new()
     {
         Start = digest.Start, End = digest.End, Next = digest.Next, Hash = ByteString.CopyFrom(digest.Hash.Span), ReadBytes = digest.ReadBytes, IsCompacted = digest.IsCompacted,
-        Batches =
-        {
-            digest.Batches.Select(static batch => new DigestedBatch
-            {
-                BaseOffset = batch.BaseOffset, NextOffset = batch.NextOffset, Records = batch.Records, Crc = batch.Crc, IsDamaged = batch.IsDamaged, IsCleaned = batch.IsCleaned,
-            }),
-        },
+        Batches = { digest.Batches.Select(Write) },
     });
 
     public static LogDigest Read(DigestLogReply reply) => new(reply.Start, reply.End, reply.Next, reply.Hash.Memory, reply.ReadBytes)
     {
-        Batches = [.. reply.Batches.Select(static batch => new BatchDigest(batch.BaseOffset, batch.NextOffset, batch.Records, batch.Crc, batch.IsDamaged, batch.IsCleaned))],
+        Batches = [.. reply.Batches.Select(Read)],
         IsCompacted = reply.IsCompacted,
         Records = reply.HasRecords && reply.Records.Length % RecordBytes == 0
             ? [.. Enumerable.Range(0, reply.Records.Length / RecordBytes).Select(index => ReadRecord(reply.Records.Span[(index * RecordBytes)..]))]
             : null,
     };
+
+    public static ForkBytes Write(LogProbe probe) => new()
+    {
+        From = probe.From,
+        Probe = probe.Batch is not { } batch ? null : new()
+        {
+            Batch = Write(batch), LeaderEpoch = batch.Origin.LeaderEpoch, ProducerId = batch.Origin.ProducerId,
+            Sequence = batch.Origin.Sequence, IsInTransaction = probe.IsInTransaction,
+            Record = probe.Record is { } record ? Write([record]) : ByteString.Empty,
+        },
+    };
+
+    /// <summary>Throws <see cref="IOException"/> if the message is incomplete.</summary>
+    public static LogProbe Read(ProbedBatch probe, long from)
+    {
+        if (probe is not { Batch: not null, Record.Length: 0 or RecordBytes })
+        {
+            throw new IOException($"the digest of offset {from} is malformed");
+        }
+
+        var batch = Read(probe.Batch) with { Origin = (probe.LeaderEpoch, probe.ProducerId, probe.Sequence) };
+        return new(from, batch, probe.Record.IsEmpty ? null : ReadRecord(probe.Record.Span), probe.IsInTransaction);
+    }
+
+    private static DigestedBatch Write(BatchDigest batch) => new()
+    {
+        BaseOffset = batch.BaseOffset, NextOffset = batch.NextOffset, Records = batch.Records, Crc = batch.Crc,
+        IsDamaged = batch.IsDamaged, IsCleaned = batch.IsCleaned,
+    };
+
+    private static BatchDigest Read(DigestedBatch batch) =>
+        new(batch.BaseOffset, batch.NextOffset, batch.Records, batch.Crc, batch.IsDamaged, batch.IsCleaned);
 
     private static RecordDigest ReadRecord(ReadOnlySpan<byte> bytes) => new(
         BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]), BinaryPrimitives.ReadUInt32LittleEndian(bytes[16..]), bytes[20] == 1);
@@ -47,19 +73,24 @@ internal static class DigestCodec
     {
         if (records is not null)
         {
-            var bytes = new byte[records.Count * RecordBytes];
-            foreach (var (index, record) in records.Index())
-            {
-                var to = bytes.AsSpan(index * RecordBytes);
-                BinaryPrimitives.WriteInt64LittleEndian(to, record.Offset);
-                BinaryPrimitives.WriteUInt64LittleEndian(to[8..], record.Key);
-                BinaryPrimitives.WriteUInt32LittleEndian(to[16..], record.Value);
-                to[20] = (byte)(record.IsTombstone ? 1 : 0);
-            }
-
-            reply.Records = ByteString.CopyFrom(bytes);
+            reply.Records = Write(records);
         }
 
         return reply;
+    }
+
+    private static ByteString Write(IReadOnlyList<RecordDigest> records)
+    {
+        var bytes = new byte[records.Count * RecordBytes];
+        foreach (var (index, record) in records.Index())
+        {
+            var to = bytes.AsSpan(index * RecordBytes);
+            BinaryPrimitives.WriteInt64LittleEndian(to, record.Offset);
+            BinaryPrimitives.WriteUInt64LittleEndian(to[8..], record.Key);
+            BinaryPrimitives.WriteUInt32LittleEndian(to[16..], record.Value);
+            to[20] = (byte)(record.IsTombstone ? 1 : 0);
+        }
+
+        return UnsafeByteOperations.UnsafeWrap(bytes);
     }
 }

@@ -175,7 +175,7 @@ public sealed class KafkaHomes(RegionMachine machine, RegionId region, Func<Guid
         var batches = RebuiltBatches.Split([append.Records]);
         var plain = batches.TakeWhile(static batch => new RecordBatchHeader(batch.Span) is { IsTransactional: false } or { IsControl: true }).ToList();
         var log = new KafkaLog(machine, kafka, append.Partition) { Bug = topic!.KafkaBug };
-        var isCompacted = ForkSearch.IsCompacted(topic);
+        var isCompacted = topic.IsCompacted();
         yield return All.One(KafkaSettings.Promote(kafka, MirroredConfigs.Of(topic), acceptsWrites: false));
         var attempt = All.One(log.Append(new(plain, append.CompleteFrom, append.LogStart) { IsCompacted = isCompacted, IsHidden = !isCompacted })) with { MayFail = true };
         yield return attempt;

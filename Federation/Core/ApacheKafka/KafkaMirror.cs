@@ -82,7 +82,7 @@ public sealed class KafkaMirror(RegionId region) : IReactor<KafkaMirrorInput, Ka
 
         // A link of an older version sends no defaults.
         open = open with { Configs = HomeDefaults.In(MirroredConfigs.Of(target)).SetItems(HomeDefaults.Effective(open.Configs)) };
-        (topic.UsedAt, topic.IsCompacted) = (_machine.Now, ForkSearch.IsCompacted(target with { Configs = open.Configs }));
+        (topic.UsedAt, topic.IsCompacted) = (_machine.Now, (target with { Configs = open.Configs }).IsCompacted());
         yield return topic.Kafka.Find();
         if (topic.Kafka.Id != topic.Id)
         {

@@ -69,6 +69,10 @@ public sealed record FederatedTopic(
     /// <summary>Whether a region's replica has the home's batches unchanged. Otherwise only their records can be compared.</summary>
     public bool HasEqualBytes(RegionId region) => !IsRebuilt && (region == Home || !IsOnKafka(region));
 
+    /// <summary>Whether the topic's logs are compacted.</summary>
+    internal bool IsCompacted() => (Configs.GetValueOrDefault("cleanup.policy") ?? Defaults?.GetValueOrDefault("cleanup.policy") ?? "")
+        .Contains("compact", StringComparison.Ordinal);
+
     /// <summary>Whether gateways must refuse writes, because the home is changing and its brokers accept them in any case.</summary>
     public bool IsFencedByGateways() => Move is { IsCancelled: false, AwaitedTransaction: null } && IsOnKafka(Home);
 

@@ -120,7 +120,7 @@ public static class ForkRules
 
             // A registry ignores a record that is not at the offset for which it was written.
             (ForkState.Kept, false) when topic.IsSchemaLog => Refuse(FederationError.Invalid, $"the registries would ignore appended schemas. {HowToRestoreSchemas(topic, fork)}"),
-            (ForkState.Kept, false) when RegionControl.ForkSearch.IsCompacted(topic) =>
+            (ForkState.Kept, false) when topic.IsCompacted() =>
                 Refuse(FederationError.Invalid, $"topic {topic.Name} is compacted, so the fork's old values would replace newer ones. {HowToRestoreKeys(topic, fork)}"),
             (ForkState.Kept, false) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Reconciling)),
             (ForkState.Kept or ForkState.Reconciling or ForkState.Reconciled, true) => Decided(topic, new FederationRecord.ForkSettled(tenant, name, settle.Fork, ForkState.Discarding)),

@@ -66,7 +66,7 @@ internal sealed class ReplicaAppends(FederatedTopic topic, int partition, long u
     {
         var fitted = new ArrayBufferWriter<byte>(records.Length);
         var fits = RebuiltBatches.TryFit(
-            RebuiltBatches.Split([records]), last.Span, end, ForkSearch.IsCompacted(topic), firstEpoch: 0, ref _epoch, fitted);
+            RebuiltBatches.Split([records]), last.Span, end, topic.IsCompacted(), firstEpoch: 0, ref _epoch, fitted);
         records = fitted.WrittenMemory;
         return fits;
     }

@@ -229,7 +229,7 @@ public sealed partial class MirrorMachine
 
     // Rebuilt batches can be compared only at the mirror's end.
     private bool LooksBack(MirroredPartition partition) => partition is { IsTailCompared: false, Topic.Target: var topic }
-        && topic.HasEqualBytes(region) && RegionControl.ForkSearch.IsCompacted(topic);
+        && topic.HasEqualBytes(region) && topic.IsCompacted();
 
     // An append without records shows whether a mirror has lost records, or a client has written to one on Apache Kafka.
     private void CheckMirrors(Now now, Outbox<MirrorEffect> outbox)

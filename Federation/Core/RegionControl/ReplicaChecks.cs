@@ -3,9 +3,9 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Verification;
 using Kernel.Ids;
 using Kernel.Machines;
-using Protocol.Wire.Records;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -226,9 +226,9 @@ public sealed class ReplicaChecks
             var lacking = own.Ends.Index().Where(end => end.Item >= 0 && replica.Ends.ElementAtOrDefault(end.Index) > end.Item);
             foreach (var (partition, end) in lacking)
             {
-                var read = new ReadRecords(region, topic, partition, end) { MayFail = true };
-                yield return read;
-                if (read.Result.Records is { Length: > 0 } records && GapMarkers.IsOfLink(new RecordBatchHeader(records).ProducerId))
+                var probe = new ProbeLog(region, topic, partition, end) { MayFail = true };
+                yield return probe;
+                if (probe.Failure is null && probe.Result.Batch is { } batch && GapMarkers.IsOfLink(batch.Origin.ProducerId))
                 {
                     var cause = $"{topic.Home} had fewer records than its mirror in {region}";
                     _due[own.TopicId] = (topic.FencingEpoch, topic.IsHandingOver, RepairRules.Restore(topic, cause));
@@ -338,9 +338,9 @@ public sealed class ReplicaChecks
         foreach (var range in compare.Result.Beyond(ends))
         {
             // If the home has no records there, it is behind, and copies them back when it finds out. It copies none from Apache Kafka.
-            var read = new ReadRecords(topic.Home, topic, range.Partition, range.From);
-            yield return read;
-            if (read.Result.Records.Length > 0 || topic.IsOnKafka(region))
+            var probe = new ProbeLog(topic.Home, topic, range.Partition, range.From);
+            yield return probe;
+            if (probe.Result.Batch is not null || topic.IsOnKafka(region))
             {
                 diverged.Add(range);
             }

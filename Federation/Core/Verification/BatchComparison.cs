@@ -43,11 +43,10 @@ internal static class BatchComparison
         : mirror is { IsDamaged: true } ? DifferenceKind.DamagedInMirror
         : home is null ? DifferenceKind.MissingInHome
         : mirror is null ? DifferenceKind.MissingInMirror
-        : home == mirror ? null
+        : home.Value.Matches(mirror.Value, isCompacted: false) ? null
         : DifferenceKind.OtherRecords;
 
-    /// <summary>Compaction keeps the first and the last offset of a batch that it rewrites.</summary>
     private static bool MayBeCompaction(BatchDigest? home, BatchDigest? mirror) =>
         home is not { IsDamaged: true } && mirror is not { IsDamaged: true }
-        && (home is not { } a || mirror is not { } b || (a.BaseOffset == b.BaseOffset && a.NextOffset == b.NextOffset && (a.IsCleaned || b.IsCleaned)));
+        && (home is not { } a || mirror is not { } b || a.Matches(b, isCompacted: true));
 }

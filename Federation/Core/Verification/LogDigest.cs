@@ -1,3 +1,8 @@
+using System.Buffers;
+using Federation.Core.Mirroring;
+using Kernel;
+using Protocol.Wire.Records;
+
 namespace Federation.Core.Verification;
 
 /// <summary>Asks a region for the digest of the offsets [From, To) of a partition. If both are equal, it asks only where the log starts and ends.</summary>
@@ -24,19 +29,51 @@ public sealed record DigestRequest(string Topic, int Partition, long From, long 
     public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= MaxBytesLimit;
 }
 
-/// <summary>A batch without its records. The leader epoch is not part of it: each cluster may have its own.</summary>
+/// <summary>A batch without its records. Verification leaves out the leader epoch: each cluster may have its own.</summary>
 /// <param name="Crc">Computed from the bytes that were read, not taken from the header.</param>
 /// <param name="IsDamaged">The bytes do not have the checksum in the header, or are not a batch.</param>
 /// <param name="IsCleaned">Compaction has rewritten the batch.</param>
-public readonly record struct BatchDigest(long BaseOffset, long NextOffset, int Records, uint Crc, bool IsDamaged, bool IsCleaned);
+public readonly record struct BatchDigest(long BaseOffset, long NextOffset, int Records, uint Crc, bool IsDamaged, bool IsCleaned)
+{
+    /// <summary>Who wrote the batch. Only a <see cref="LogProbe"/> has it.</summary>
+    internal (int LeaderEpoch, long ProducerId, int Sequence) Origin { get; init; }
 
-/// <summary>A record of a compacted topic.</summary>
+    /// <summary>Trusts the header's checksum.</summary>
+    internal static BatchDigest Of(RecordBatchHeader header) => new(
+        header.BaseOffset, header.NextOffset, header.RecordCount, header.Crc, IsDamaged: false,
+        IsCleaned: header.HasDeleteHorizon || header.RecordCount <= header.LastOffsetDelta);
+
+    /// <summary>Whether both are the same batch. Compaction keeps the offsets and the origin of a batch that it rewrites.</summary>
+    internal bool Matches(BatchDigest other, bool isCompacted)
+    {
+        var mayBeRewritten = isCompacted && (IsCleaned || other.IsCleaned);
+        return !IsDamaged && !other.IsDamaged && (BaseOffset, NextOffset, Origin) == (other.BaseOffset, other.NextOffset, other.Origin)
+            && (Crc == other.Crc || mayBeRewritten);
+    }
+}
+
+/// <summary>A record without its bytes. Two records are the same if their digests are equal.</summary>
 /// <param name="Key">A hash of the key, or <see cref="NoKey"/>.</param>
 /// <param name="Value">A hash of the value and the timestamp.</param>
 public readonly record struct RecordDigest(long Offset, ulong Key, uint Value, bool IsTombstone)
 {
     /// <summary>The <see cref="Key"/> of a record without one.</summary>
     public const ulong NoKey = 0;
+
+    /// <param name="headers">A buffer that is overwritten; null to leave out the record's headers.</param>
+    internal static RecordDigest Of(in RecordReader record, ArrayBufferWriter<byte>? headers)
+    {
+        var key = record.Key.IsNull ? NoKey : (ulong)SipHash.Of(record.Key.Span, secret: 0) | 1;
+        var value = Crc32C.Compute(record.Value.Span) ^ unchecked((uint)record.Timestamp);
+        if (headers is not null)
+        {
+            headers.ResetWrittenCount();
+            RecordComparison.WriteHeaders(record.Headers, headers);
+            value ^= Crc32C.Compute(headers.WrittenSpan);
+        }
+
+        return new(record.Offset, key, value, record.Value.IsNull);
+    }
 }
 
 /// <summary>A region's answer to a <see cref="DigestRequest"/>. It covers the batches that a consumer with read_committed gets.</summary>

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Kernel;
 using Protocol.Wire.Records;
 
 namespace Federation.Core.Verification;
@@ -40,7 +39,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
             {
                 Next = _to;
             }
-            else if (RecordBatch.ComputeCrc(walk.Current) is var crc && crc != header.Crc)
+            else if (RecordBatch.ComputeCrc(walk.Current) != header.Crc)
             {
                 AddDamaged(Math.Max(Next, header.BaseOffset));
             }
@@ -48,8 +47,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
             {
                 if (!aborted.Contains(walk.Current))
                 {
-                    var isCleaned = header.HasDeleteHorizon || header.RecordCount <= header.LastOffsetDelta;
-                    _batches.Add(new(header.BaseOffset, header.NextOffset, header.RecordCount, crc, IsDamaged: false, isCleaned));
+                    _batches.Add(BatchDigest.Of(header));
                     AddRecords(walk.Current);
                 }
 
@@ -97,15 +95,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
         {
             if (record.Offset >= request.From)
             {
-                var key = record.Key.IsNull ? RecordDigest.NoKey : (ulong)SipHash.Of(record.Key.Span, secret: 0) | 1;
-                _headers.ResetWrittenCount();
-                if (request.WithHeaders)
-                {
-                    Mirroring.RecordComparison.WriteHeaders(record.Headers, _headers);
-                }
-
-                var value = Crc32C.Compute(record.Value.Span) ^ unchecked((uint)record.Timestamp) ^ Crc32C.Compute(_headers.WrittenSpan);
-                _records.Add(new(record.Offset, key, value, record.Value.IsNull));
+                _records.Add(RecordDigest.Of(record, request.WithHeaders ? _headers : null));
             }
         }
 

@@ -35,7 +35,7 @@ internal sealed class RebuiltAppends
         }
 
         var fitted = new ArrayBufferWriter<byte>(1 + batches.Sum(static batch => batch.Length));
-        if (!RebuiltBatches.TryFit(batches, last, end, ForkSearch.IsCompacted(topic), RebuiltBatches.FirstEpochOf(topic), ref epoch, fitted))
+        if (!RebuiltBatches.TryFit(batches, last, end, topic.IsCompacted(), RebuiltBatches.FirstEpochOf(topic), ref epoch, fitted))
         {
             throw new InvalidDataException($"the mirror has another record at offset {end - 1}");
         }
@@ -56,7 +56,7 @@ internal sealed class RebuiltAppends
         };
         using var reply = await leader.CallAsync<FetchRequest, FetchResponse>(request, maxVersion: FetchVersion).ConfigureAwait(false);
         if (reply.Message.Responses is [{ Partitions: [{ ErrorCode: 0, Records.LengthBytes: 0 } empty] }]
-            && append.CompleteFrom <= empty.HighWatermark && !ForkSearch.IsCompacted(append.Target!)
+            && append.CompleteFrom <= empty.HighWatermark && !append.Target!.IsCompacted()
             && TieredTopics.IsOn(append.Target!.Configs))
         {
             // The broker continues the download, so a later attempt gets the batch.

@@ -5,11 +5,14 @@ using Federation.Control.Peers;
 using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
+using Federation.Core.Verification;
 using Hosting;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Protocol.Contracts.Peers;
 using Protocol.Contracts.Quotas;
+using Tests.Unit.Verification;
 
 namespace Tests.Unit.Control;
 
@@ -46,6 +49,27 @@ public sealed class RemoteRegionTests : IDisposable
         using var region = new RemoteRegion(new RegionId("us"), new PeerChannel(server.Url), Clock.System);
         var failure = await Assert.ThrowsAnyAsync<IOException>(() => region.ReadForkAsync("demo.orders", 0, 0, CancellationToken.None));
         Assert.Contains(answer, failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_probe_has_the_digests_of_a_batch_and_not_its_bytes(bool withRecord)
+    {
+        var (batch, cancel) = (MemoryLog.Batch(10, 50_000, epoch: 3, transaction: 7), CancellationToken.None);
+        using var store = ControlStore.Open(_folder, Clock.System);
+        var us = new FakeRegion("us") { Fork = batch };
+        var peers = new PeerOptions { Ledger = store, Region = () => us, Secret = default, Logger = NullLogger.Instance };
+        await using var server = await PeerServer.StartAsync(new IPEndPoint(IPAddress.Loopback, Ports.Free()), peers, secure: null, cancel);
+        var channel = new PeerChannel(server.Url);
+        using var region = new RemoteRegion(new RegionId("us"), channel, Clock.System);
+        Assert.Equal(LogProbe.Of(batch, 12, withRecord), await region.ProbeAsync("demo.t", 0, 12, withRecord, cancel));
+
+        var request = new ForkRequest { Region = "us", Fork = "demo.t", Offset = 12, WantsProbe = true, WithRecord = withRecord };
+        using var call = channel.Client.ReadFork(request, cancellationToken: cancel);
+        Assert.True(await call.ResponseStream.MoveNext(cancel));
+        Assert.InRange(call.ResponseStream.Current.CalculateSize(), 1, 100);
+        Assert.False(await call.ResponseStream.MoveNext(cancel));
     }
 
     [Fact]

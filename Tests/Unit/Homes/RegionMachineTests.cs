@@ -2,6 +2,7 @@ using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
+using Federation.Core.Verification;
 using Kernel.Ids;
 using Protocol.Wire;
 using Protocol.Wire.Messages;
@@ -529,6 +530,8 @@ public sealed class RegionMachineTests
             read.Topics.Select(id => new ReplicaState(id, SourceIn(read.Region), _epoch, _ends[read.Region ?? Us])).ToArray(),
         RegionCall.ReconcileFork { Range: var range } => new ReconciledRange(range.Partition, range.To - range.From, 0),
         RegionCall.ReadRecords read => (read.Offset < _highWatermark ? _batchAt(read) : [], read.Offset),
+        ProbeLog(var region, var topic, var partition, var offset, var withRecord) =>
+            LogProbe.Of(offset < _highWatermark ? _batchAt(new(region, topic, partition, offset)) : [], offset, withRecord),
         RegionCall.AppendRecords append => new AppendAnswer(ErrorCode.None, null, _ends[Us][append.Partition] = new RecordBatchHeader(append.Records.Span).NextOffset),
         RegionCall.ReadReports => new MirrorReports(_link.Length == 0 ? [] : [(Us, _link, null)]),
         RegionCall.HasTopic => true,

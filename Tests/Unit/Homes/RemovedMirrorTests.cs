@@ -1,5 +1,6 @@
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Verification;
 using static Tests.Unit.Homes.OrdersLedger;
 
 namespace Tests.Unit.Homes;
@@ -51,7 +52,7 @@ public sealed class RemovedMirrorTests
             _isHomeSilent ? new RegionFailure("no answer") : new ReplicaState[] { new(OrdersId, null, 1, [_homeEnd, 7]) },
         RegionCall.ReadReplicas => IsDeleted ? [] : new ReplicaState[] { new(OrdersId, "eu", 1, [50, 7]) },
         RegionCall.Compare compare => compare.Cut with { Offsets = [_homeEnd, 7] },
-        RegionCall.ReadRecords read => (Array.Empty<byte>(), read.Offset),
+        ProbeLog probe => new LogProbe(probe.Offset, Batch: null),
         RegionCall.AlterHome => new AlterAnswer(Protocol.Wire.ErrorCode.UnknownTopicId, null, [], []),
         ReadGroupOffsets => Array.Empty<RegionOffset>(),
         _ => null,

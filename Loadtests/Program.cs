@@ -5,6 +5,7 @@ using Federation.Cli;
 using Grpc.Core;
 using Loadtests.Bench;
 using Loadtests.Costs;
+using Loadtests.Distance;
 using Loadtests.Gateway;
 using Loadtests.Protocols;
 using Loadtests.Quotas;
@@ -20,6 +21,9 @@ const string Usage = """
       --rounds N (3)  --seconds S (1)  --warmup S (9)  --schemas N (100000)
 
     Loadtests bench [options]   the broker directly, through the gateway and through the mirror, as one table
+
+    Loadtests distance [options]   mirrors between two regions whose packets are delayed, as one table. Needs Linux and root
+      --columns ROUND_TRIP_MS[:LOSS_PERCENT],... (30,100,200,100:0.1)  --mb N (600)  --partitions N (8)  --seconds S (8)
 
     Loadtests gateway [options]   the broker directly, and through the gateway without and with TLS: throughput, latency, processor time, connections
       --rounds N (3)  --seconds S (3)  --connections N (2000)  --flush batch|os
@@ -51,6 +55,10 @@ try
             return await BenchCommand.RunAsync(BenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["costs", .. var rest]:
             return await CostsCommand.RunAsync(CostsOptions.Parse(rest)).ConfigureAwait(false);
+        case ["distance", .. var rest]:
+            return await DistanceCommand.RunAsync(rest).ConfigureAwait(false);
+        case [DistanceColumn.Verb, var folder, .. var rest]:
+            return await DistanceColumn.RunAsync(folder, DistanceOptions.Parse(rest)).ConfigureAwait(false);
         case ["gateway", .. var rest]:
             return await GatewayBenchCommand.RunAsync(GatewayBenchOptions.Parse(rest)).ConfigureAwait(false);
         case ["protocols", .. var rest]:

@@ -17,6 +17,9 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
     private Process? _process;
     private bool _isDisposed;
 
+    /// <summary>Returns the command that runs `dotnet` with some arguments.</summary>
+    public Func<string[], ProcessStartInfo> CommandOf { get; init; } = static arguments => new("dotnet", arguments);
+
     /// <summary>The process that was started last.</summary>
     public int Pid => _process!.Id;
 
@@ -93,14 +96,11 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _process?.Dispose();
-            var start = new ProcessStartInfo("dotnet", arguments)
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
+            var start = CommandOf(arguments);
+            (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
 
-                // The runtime's diagnostic sockets stay behind when a process is killed.
-                Environment = { ["DOTNET_EnableDiagnostics"] = "0" },
-            };
+            // The runtime's diagnostic sockets stay behind when a process is killed.
+            start.Environment["DOTNET_EnableDiagnostics"] = "0";
             _process = Process.Start(start)!;
             _process.OutputDataReceived += (_, line) => Keep(line.Data);
             _process.ErrorDataReceived += (_, line) => Keep(line.Data);
@@ -127,7 +127,7 @@ internal sealed class ServerProcess(IReadOnlyList<string> ready) : IAsyncDisposa
         }
     }
 
-    private string LastLines()
+    public string LastLines()
     {
         lock (_lines)
         {

@@ -45,6 +45,23 @@ public sealed class BenchesTests : IDisposable
         Assert.Empty(Remains);
     }
 
+    [Fact(Explicit = true)]
+    public async Task Mirrors_are_measured_at_a_distance()
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess && File.Exists("/dev/net/tun"), "needs root and tun devices");
+        static string[] Namespaces() => Directory.Exists("/run/netns") ? Directory.GetFiles("/run/netns", "federation-bench-*") : [];
+
+        var before = Namespaces();
+        string[] arguments = [Program, "distance", "--columns", "30:0.1", "--mb", "5", "--seconds", "1"];
+        var ended = await Run.AsyncToEnd("dotnet", arguments, TimeSpan.FromMinutes(5), environment: Variables);
+        Assert.True(ended.ExitCode == 0, ended.Errors);
+        var rows = ended.Output.Trim().Split('\n');
+        Assert.Equal(("| round trip | 30 ms, 0.1 % loss |", 10), (rows[0], rows.Length));
+        Assert.All(rows[2..], static row => Assert.Matches(@"\| [\d./ ]+ \|$", row));
+        Assert.Empty(Remains);
+        Assert.Empty(Namespaces().Except(before));
+    }
+
     [Fact]
     public async Task An_interrupted_bench_ends_its_region()
     {

@@ -153,8 +153,8 @@ internal sealed class CapacityPlanner
     /// <summary>Each process has a stream to each process of another region, so their number squared is that of the streams.</summary>
     private long LinkProcesses(Amount mirrored, Amount mirrors)
     {
-        // Measured with iperf3: the eight connections of a stream carry this in one round trip, with Linux's default buffers.
-        const double BytesPerRoundTrip = 20e6;
+        // A mirror's measured rate at 200 ms, in docs/evaluate/speed.md. At shorter distances, the processors were the limit.
+        const double BytesPerRoundTrip = 54e6 * 0.2;
         var rate = Of(BytesPerRoundTrip, Bytes) / Seconds(_input.RoundTripSeconds) * _usable;
         var streams = Step("streams to each mirror's region", (mirrored / mirrors / Step("a stream carries", rate, BytesPerSecond)).Up());
         var byDistance = Step("link processes by distance", new Amount(Math.Sqrt(streams.Value), $"square root of {streams.Text}").Up());

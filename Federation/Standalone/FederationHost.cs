@@ -160,6 +160,7 @@ public sealed class FederationHost : IAsyncDisposable
             Peers = peers,
             Control = new ControlNode(new ControlOptions { Regions = () => addresses.Regions, PeerOf = peers.Find, Usage = usage, Clock = clock }, ledger.Ledger),
             Usage = usage,
+            VerificationFolder = Path.Combine(_options.DataFolder, "mirror_verification"),
             Directory = directory,
             Node = _options.Node,
             Tls = tls,

@@ -22,6 +22,7 @@ internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IR
                 var peer = peerOf(region) ?? throw new IOException("no process of the region is known");
                 var digest = await peer.DigestAsync(request, cancel).ConfigureAwait(false);
                 budget.Use(digest.ReadBytes);
+                comparison.MaxRangeBytes = budget.RangeBytes;
                 comparison.Take(digest);
                 if (comparison.LaterMirrorStart is { } start && topic.IsOnKafka(mirror))
                 {
@@ -52,11 +53,15 @@ internal sealed class ComparisonRunner(IFederationView ledger, Func<RegionId, IR
 }
 
 /// <summary>How much comparisons may still read. Each of them finishes the range that it has begun. Thread-safe.</summary>
-internal sealed class ReadBudget(long bytes)
+/// <param name="comparisons">How many run at once.</param>
+internal sealed class ReadBudget(long bytes, int comparisons = 1)
 {
     private long _left = bytes;
 
     public bool IsUsedUp => Volatile.Read(ref _left) <= 0;
+
+    /// <summary>The longest range that each comparison can still read in both regions.</summary>
+    public long RangeBytes => Volatile.Read(ref _left) / 2 / comparisons;
 
     public void Use(long read) => Interlocked.Add(ref _left, -read);
 }

@@ -43,7 +43,7 @@ public sealed class MirrorVerification(IFederationView ledger, Func<RegionId, IR
         {
             ComparesRecords = TopicOf(image, range) is { } topic && topic.Mirrors.Any(mirror => mirror.Name == range.Region && !topic.HasEqualBytes(mirror)),
         });
-        var budget = new ReadBudget(body.MaxBytes ?? long.MaxValue);
+        var budget = new ReadBudget(body.MaxBytes ?? long.MaxValue, PartitionsAtOnce);
         using var late = new CancellationTokenSource(TimeSpan.FromMilliseconds(body.TimeoutMs ?? VerifyBody.MaxTimeoutMs), clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try

@@ -100,7 +100,8 @@ public static class TopicChecks
         $"{(fork.Waiting().Count > 0 ? "First save them, as the finding fork-waiting says. Then " : "")}`fed moves discard {Arguments(topic, ForkRules.KeyOf(topic, fork))}` "
             + $"deletes the topic in {fork.Region}, which copies it again from {topic.Home}.");
 
-    private static string HowToRestore(FederatedTopic topic, TopicFork fork) => topic.IsCompacted() ? ForkRules.HowToRestoreKeys(topic, fork)
+    private static string HowToRestore(FederatedTopic topic, TopicFork fork) => topic.IsCompacted()
+        ? ForkRules.HowToRestoreKeys(topic, fork)
         : $"Append them to the topic with `fed moves reconcile {Arguments(topic, ForkRules.KeyOf(topic, fork))}`.";
 
     private static string Records(IReadOnlyList<OffsetRange> ranges) => Count(ranges.Sum(static range => range.To - range.From), "record");

@@ -55,7 +55,7 @@ public abstract record RegionCall
     /// <summary>The brokers of this process leave out leader epochs in those partitions of the topics that accept writes.</summary>
     public sealed record SkipLeaderEpochs(IReadOnlyList<Guid> Topics) : RegionCall;
 
-    /// <summary>Finds the offsets from which the region's replica, which has these end offsets, differs from the home's log.</summary>
+    /// <summary>Finds the offsets from which the region's replica, with these end offsets, differs from the home's log.</summary>
     public sealed record Compare(FederatedTopic Topic, ReplicaCut Cut, IReadOnlyList<long> Ends) : Of<ReplicaCut>;
 
     /// <summary>Copies records of the region's replica to the fork's topic. The result is the cluster's refusal, or null.</summary>

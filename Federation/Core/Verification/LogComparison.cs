@@ -9,7 +9,7 @@ namespace Federation.Core.Verification;
 /// <param name="topic">The topic's name on the clusters.</param>
 /// <param name="from">The first offset to compare, if both logs still have it.</param>
 /// <param name="to">The comparison ends here, or where the mirror ended when it began.</param>
-/// <param name="rangeBytes">The size of a range.</param>
+/// <param name="rangeBytes">The size of the first range. See <see cref="MaxRangeBytes"/> for the others.</param>
 public sealed class LogComparison(string topic, int partition, long from = 0, long to = long.MaxValue, int rangeBytes = DigestRequest.MaxBytesLimit)
 {
     // A pause would lose the keys whose values differ so far. They are given up after this many ranges, or if there are more of them than this.
@@ -25,6 +25,8 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     private bool _listsBatches;
     private bool _listsRecords;
     private long _laterFrom;
+    private bool _mayGrow;
+    private int _grownBytes;
 
     // Since there are open keys: the number of batches that differ, and the bytes that had been read before.
     private (long Batches, long ReadBefore) _open;
@@ -50,8 +52,10 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     public DigestRequest? Request => _step switch
     {
         Step.Done => null,
-        Step.HomeRange => new(topic, partition, Next, _commonEnd, rangeBytes, _listsBatches) { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
-        Step.MirrorRange => new(topic, partition, Next, _home!.Next, rangeBytes, _listsBatches) { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
+        Step.HomeRange => new(topic, partition, Next, _commonEnd, RangeBytes, _listsBatches)
+            { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
+        Step.MirrorRange => new(topic, partition, Next, _home!.Next, RangeBytes, _listsBatches)
+            { ListsRecords = _listsRecords, WithHeaders = ComparesRecords },
         Step.HomeLater or Step.MirrorLater => new(topic, partition, _laterFrom, long.MaxValue, rangeBytes) { ListsRecords = true },
         _ => new(topic, partition, 0, 0, rangeBytes),
     };
@@ -91,6 +95,21 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     /// <summary>The mirror's log start, if the last answer has shown that the home has records before it; otherwise null.</summary>
     internal long? LaterMirrorStart { get; private set; }
 
+    /// <summary>
+    /// Each range is twice as long as the one before, up to this size, so that round trips hardly count. A host may change it at any time.
+    /// </summary>
+    internal long MaxRangeBytes { get; set; }
+
+    internal long RequestedFrom { get; } = from;
+
+    /// <summary>Where the mirror ended when the comparison began; null if it has not answered.</summary>
+    internal long? MirrorEnd => _mirrorBounds?.End;
+
+    /// <summary>The last <see cref="Next"/> at which no key was open. After a failure, another comparison can continue there.</summary>
+    internal long Settled { get; private set; } = from;
+
+    private int RangeBytes => Math.Max(rangeBytes, _grownBytes);
+
     /// <summary>Retention does not explain <see cref="LaterMirrorStart"/>.</summary>
     internal void LacksStart() => End(new(DifferenceKind.MissingInMirror, From = _homeFrom));
 
@@ -127,17 +146,31 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
         {
             (_home, _step) = (answer, Step.MirrorRange);
         }
+        else if (RangeBytes > rangeBytes && !Decides(_home!, answer))
+        {
+            // A short range has few batches to list, or to skip.
+            (_grownBytes, _step) = (0, Step.HomeRange);
+        }
         else
         {
             TakeRange(_home!, answer);
+            var limit = _mayGrow && Next > request.From ? Math.Clamp(MaxRangeBytes, 0, DigestRequest.LongRangeBytes) : 0;
+            _grownBytes = (int)Math.Min(2L * RangeBytes, limit);
         }
     }
 
     /// <summary>Ends the comparison without a result, for example because a region does not answer.</summary>
     public void Fail(string why) => (Failure, Difference, _step) = (why, null, Step.Done);
 
+    private static bool HaveEqualHashes(LogDigest home, LogDigest mirror) =>
+        home.Next == mirror.Next && !home.Hash.IsEmpty && home.Hash.Span.SequenceEqual(mirror.Hash.Span);
+
+    private bool Decides(LogDigest home, LogDigest mirror) =>
+        _listsRecords ? home.Records is not null && mirror.Records is not null : HaveEqualHashes(home, mirror);
+
     private void TakeBounds(LogDigest home, LogDigest mirror)
     {
+        _mayGrow = home.ReadsLongRanges && mirror.ReadsLongRanges;
         _homeFrom = Math.Max(From, home.Start);
         LaterMirrorStart = mirror.Start > _homeFrom ? mirror.Start : null;
         From = Math.Max(_homeFrom, mirror.Start);
@@ -192,7 +225,7 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
                 Advance(mirror.Next);
             }
         }
-        else if (home.Next == mirror.Next && !home.Hash.IsEmpty && home.Hash.Span.SequenceEqual(mirror.Hash.Span))
+        else if (HaveEqualHashes(home, mirror))
         {
             Advance(home.Next);
         }
@@ -255,6 +288,7 @@ public sealed class LogComparison(string topic, int partition, long from = 0, lo
     private void Advance(long next)
     {
         (Next, MayPause) = (Math.Min(next, To), _keys.OpenKeys == 0);
+        Settled = MayPause ? Next : Settled;
         (_laterFrom, _step) = (Next, Next < _commonEnd ? Step.HomeRange : MayPause ? Step.Done : Step.HomeLater);
         if (_step != Step.HomeRange && Next < To)
         {

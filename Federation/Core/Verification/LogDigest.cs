@@ -11,10 +11,13 @@ namespace Federation.Core.Verification;
 /// <param name="ListsBatches">Also return <see cref="LogDigest.Batches"/> and <see cref="LogDigest.IsCompacted"/>.</param>
 public sealed record DigestRequest(string Topic, int Partition, long From, long To, int MaxBytes, bool ListsBatches = false)
 {
-    /// <summary>The largest <see cref="MaxBytes"/>.</summary>
+    /// <summary>The largest <see cref="MaxBytes"/> that every version accepts.</summary>
     public const int MaxBytesLimit = 4 * 1024 * 1024;
 
-    /// <summary>A digest covers at most this many batches, so that their list is small.</summary>
+    /// <summary>The same for a region with <see cref="LogDigest.ReadsLongRanges"/>.</summary>
+    internal const int LongRangeBytes = 16 * MaxBytesLimit;
+
+    /// <summary>A digest lists at most this many batches. Without a list, it covers as many for each 4 MiB of a long range.</summary>
     public const int MaxBatches = 10_000;
 
     /// <summary>A digest that lists records ends with the batch with which it has this many. If that batch has more than this, it lists none.</summary>
@@ -26,7 +29,7 @@ public sealed record DigestRequest(string Topic, int Partition, long From, long 
     /// <summary>The digests of records cover their headers too, because the batches cannot be compared.</summary>
     public bool WithHeaders { get; init; }
 
-    public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= MaxBytesLimit;
+    public bool IsValid => Partition >= 0 && From >= 0 && To >= From && MaxBytes is > 0 and <= LongRangeBytes;
 }
 
 /// <summary>A batch without its records. Verification leaves out the leader epoch: each cluster may have its own.</summary>
@@ -92,4 +95,7 @@ public sealed record LogDigest(long Start, long End, long Next, ReadOnlyMemory<b
 
     /// <summary>Whether the topic's cleanup.policy has compact, if the request asks for the batches.</summary>
     public bool IsCompacted { get; init; }
+
+    /// <summary>Whether the region accepts requests for <see cref="DigestRequest.LongRangeBytes"/>.</summary>
+    internal bool ReadsLongRanges { get; init; }
 }

@@ -14,6 +14,9 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
     private readonly List<BatchDigest> _batches = [];
     private readonly ArrayBufferWriter<byte> _headers = new();
     private readonly long _to = Math.Min(request.To, end);
+    private readonly int _maxBatches =
+        DigestRequest.MaxBatches * (request.ListsBatches ? 1 : Math.Max(1, request.MaxBytes / DigestRequest.MaxBytesLimit));
+
     private List<RecordDigest>? _records = request.ListsRecords ? [] : null;
     private long _readBytes;
     private bool _isDamaged;
@@ -21,7 +24,7 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
     /// <summary>The first offset that is not covered yet.</summary>
     public long Next { get; private set; } = request.From;
 
-    public bool IsDone => _isDamaged || Next < start || Next >= _to || _readBytes >= request.MaxBytes || _batches.Count >= DigestRequest.MaxBatches
+    public bool IsDone => _isDamaged || Next < start || Next >= _to || _readBytes >= request.MaxBytes || _batches.Count >= _maxBatches
         || _records?.Count >= DigestRequest.MaxRecords;
 
     /// <summary>Adds the answer to a fetch from <see cref="Next"/>.</summary>
@@ -80,7 +83,10 @@ public sealed class LogDigestBuilder(DigestRequest request, long start, long end
 
         // The same damage in both logs must not make their digests equal.
         byte[] hash = _isDamaged ? [] : SHA256.HashData(bytes);
-        return new(start, end, Next, hash, _readBytes) { Batches = request.ListsBatches ? [.. _batches] : [], Records = _isDamaged ? null : _records };
+        return new(start, end, Next, hash, _readBytes)
+        {
+            Batches = request.ListsBatches ? [.. _batches] : [], Records = _isDamaged ? null : _records, ReadsLongRanges = true,
+        };
     }
 
     private void AddRecords(ReadOnlySpan<byte> batch)

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
-using Federation.Core.RegionControl;
 using Protocol.Transport.Clusters;
 using Protocol.Wire;
 using Protocol.Wire.Messages;

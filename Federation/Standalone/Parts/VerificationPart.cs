@@ -7,7 +7,9 @@ namespace Federation.Standalone.Parts;
 /// <summary>Compares the region's mirrors with their homes in the background.</summary>
 internal sealed class VerificationPart(RegionContext context) : IRegionPart
 {
-    private readonly BackgroundVerification _verification = new(context.Region, context.Ledger, context.Federation.Peers.Find, context.Clock, context.Logger("verify"));
+    private readonly BackgroundVerification _verification = new(
+        context.Region, context.Ledger, context.Federation.Peers.Find, context.Clock, context.Logger("verify"),
+        context.Federation.VerificationFolder is { } folder ? Path.Combine(folder, $"{context.Region}.{context.ClusterName}") : null);
 
     public IReadOnlyList<Finding> Findings() => _verification.Findings();
 

@@ -4,6 +4,7 @@ using Federation.Control.Regions;
 using Federation.Core.Connections;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
+using Federation.Core.Verification;
 using Kernel.Ids;
 using Protocol.Contracts.Control;
 using Protocol.Contracts.Quotas;
@@ -141,6 +142,10 @@ internal sealed class FakeRegion(string name) : IRegionPeer
 
     /// <summary>The batches of a fork that the region keeps.</summary>
     public byte[] Fork { get; init; } = [];
+
+    public Func<DigestRequest, LogDigest> Digest { get; init; } = static _ => throw new IOException("it computes no digests");
+
+    public Task<LogDigest> DigestAsync(DigestRequest request, CancellationToken cancel) => Task.FromResult(Digest(request));
 
     /// <summary>Why it does not return records; null if it does.</summary>
     public string? NoFork { get; init; }

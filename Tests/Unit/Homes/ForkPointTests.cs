@@ -46,7 +46,8 @@ public sealed class ForkPointTests
 
     [Fact]
     public async Task A_home_that_ends_earlier_differs_from_its_end_on() =>
-        Assert.Equal(12, await FindAsync(Log(10, 0), offset => offset < 12 ? Log(10, 0)(offset) : Task.FromResult((Array.Empty<byte>(), offset)), End));
+        Assert.Equal(12, await FindAsync(
+            Log(10, 0), offset => offset < 12 ? Log(10, 0)(offset) : Task.FromResult((Array.Empty<byte>(), offset)), End));
 
     [Fact]
     public async Task A_batch_that_only_the_home_has_compacted_is_no_difference() =>
@@ -70,7 +71,8 @@ public sealed class ForkPointTests
     [Fact]
     public async Task Leader_epochs_show_that_a_compacted_batch_was_another_one()
     {
-        static Reader LogWith(byte[] last) => offset => Task.FromResult((offset < 2 ? PartitionWorld.Batch(records: 2, leaderEpoch: 0) : last, offset));
+        static Reader LogWith(byte[] last) =>
+            offset => Task.FromResult((offset < 2 ? PartitionWorld.Batch(records: 2, leaderEpoch: 0) : last, offset));
 
         var (own, home) = (PartitionWorld.Batch(records: 2, baseOffset: 4, leaderEpoch: 0), PartitionWorld.Batch(records: 2, baseOffset: 2, leaderEpoch: 64));
         Assert.Equal(2, await FindAsync(LogWith(own), LogWith(home), end: 6, expected: 4, isCompacted: true));
@@ -84,8 +86,10 @@ public sealed class ForkPointTests
     [Theory]
     [InlineData(15, 15)]
     [InlineData(17, 16)]
-    public async Task A_batch_of_the_home_that_spans_the_start_of_the_replica_is_a_difference(long end, long expected) => Assert.Equal(14, await FindAsync(
-        offset => Task.FromResult(offset < 15 ? (Array.Empty<byte>(), 15L) : (PartitionWorld.Batch(records: 2, baseOffset: 15), offset)), Log(10, 0), end, expected));
+    public async Task A_batch_of_the_home_that_spans_the_start_of_the_replica_is_a_difference(long end, long expected) =>
+        Assert.Equal(14, await FindAsync(
+            offset => Task.FromResult(offset < 15 ? (Array.Empty<byte>(), 15L) : (PartitionWorld.Batch(records: 2, baseOffset: 15), offset)),
+            Log(10, 0), end, expected));
 
     [Theory]
     [InlineData(false, 1L << 40, 42)]

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using CsCheck;
+using Federation.Control.Verification;
 using Federation.Core.Verification;
 using Protocol.Wire.Records;
 using static Tests.Unit.Verification.MemoryLog;
@@ -48,7 +49,8 @@ public sealed class LogComparisonTests
             var (result, rangeBytes) = (new LogComparison("demo.t", 0), random.Next(1, 1000));
             do
             {
-                result = Compare(home, mirror, new("demo.t", 0, result.Next, result.To, rangeBytes), () => random.Next(4) == 0);
+                result = new("demo.t", 0, result.Next, result.To, rangeBytes) { MaxRangeBytes = random.Next(3) * 2000 };
+                result = Compare(home, mirror, result, () => random.Next(4) == 0);
             }
             while (result.Request is not null);
 
@@ -70,6 +72,26 @@ public sealed class LogComparisonTests
         }
 
         Assert.Equal((true, 2L * log.Batches.Sum(batch => batch.Length)), (comparison.IsEqual, comparison.ReadBytes));
+    }
+
+    [Theory]
+    [InlineData(false, null, 1600)]
+    [InlineData(true, null, 1600)]
+    [InlineData(false, true, 200)]
+    [InlineData(false, false, 200)]
+    public void Ranges_grow_unless_a_region_has_an_older_version(bool comparesRecords, bool? olderIsHome, int longest)
+    {
+        var (log, sizes) = (new MemoryLog(Pairs(100)), new List<int>());
+        var comparison = new LogComparison("demo.t", 0, rangeBytes: 200) { MaxRangeBytes = 1600, ComparesRecords = comparesRecords };
+        while (comparison.Request is { } request)
+        {
+            sizes.Add(request.MaxBytes);
+            var reply = DigestCodec.Write(log.Digest(request));
+            reply.ReadsLongRanges &= comparison.AsksHome != olderIsHome;
+            comparison.Take(DigestCodec.Read(reply));
+        }
+
+        Assert.Equal((true, longest, 2L * log.Batches.Sum(batch => batch.Length)), (comparison.IsEqual, sizes.Max(), comparison.ReadBytes));
     }
 
     [Fact]

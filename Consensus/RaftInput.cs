@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Consensus;
 
 /// <summary>The events that a replica reacts to. No other types derive from this.</summary>
@@ -44,4 +46,7 @@ public abstract record RaftInput
 
     /// <summary>Give up leadership so that another voter takes over: before a shutdown, or if the disk refuses writes.</summary>
     public sealed record Resign : RaftInput;
+
+    /// <summary>Replaces <see cref="RaftSettings.Relays"/>.</summary>
+    internal sealed record RelaysChanged(ImmutableArray<(int Id, string Endpoint)> Relays) : RaftInput;
 }

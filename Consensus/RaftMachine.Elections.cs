@@ -24,7 +24,7 @@ public sealed partial class RaftMachine
 
         LeaveRole();
         Role = RaftRole.Unattached;
-        (Leader, _leadersHighWatermark) = (null, 0);
+        (Leader, _leadersHighWatermark, _confirmedHighWatermark, _dueHighWatermark) = (null, 0, 0, 0);
         _electionAt = _now.Monotonic + RandomElectionTimeout();
         _requestAt = _now.Monotonic + _settings.RetryBackoff;
     }
@@ -40,6 +40,7 @@ public sealed partial class RaftMachine
         BecomeUnattached(epoch);
         Role = RaftRole.Follower;
         (Leader, _awaitsAllUntil) = (leader, null);
+        (_probeAt, _leaderHeardAt) = (_now.Monotonic, _now.Monotonic);
         _fetchBy = _now.Monotonic + _settings.FetchTimeout;
         Fetch();
     }
@@ -150,6 +151,11 @@ public sealed partial class RaftMachine
         if (isGranted && !request.IsPreVote)
         {
             SetVote(new VoteState(Epoch, request.Candidate));
+            BecomeUnattached(Epoch);
+        }
+        else if (isGranted && _settings.IsDistant && Role == RaftRole.Prospective && request.Candidate.Id < _self.Key.Id)
+        {
+            // Both have lost the leader at the same time. If both continued, they would split the votes.
             BecomeUnattached(Epoch);
         }
 

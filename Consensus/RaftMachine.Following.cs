@@ -23,14 +23,40 @@ public sealed partial class RaftMachine
     // How many requests of an observer have failed since a leader last answered.
     private long _failedRequests;
 
-    private void Fetch() => RequestFrom(Leader!.Key.Id, Leader.Endpoint);
+    // Whether the last response has announced further parts, and whether the last request has asked for such a part.
+    private bool _hasMore;
+    private bool _isStreaming;
+
+    /// <summary>Whether the next fetch waits for this replica's own disk.</summary>
+    private bool IsBusy => _isInstalling || (_pending.Count > 0 && !Has(PlantedBug.AcknowledgesBeforeTheSync));
+
+    private void Fetch()
+    {
+        if (_relay is { } former && !(WantsRelay && _relays.Contains(former)))
+        {
+            UseSource(null);
+        }
+
+        if (_relay is { } relay)
+        {
+            RequestFrom(relay.Id, relay.Endpoint, _settings.RelayTimeout, FetchMode.Relayed);
+        }
+        else
+        {
+            RequestFrom(Leader!.Key.Id, Leader.Endpoint, _settings.LeaderRequestTimeout ?? _settings.RequestTimeout);
+        }
+    }
 
     /// <summary>
     /// Repeats a fetch. A new leader does not announce itself to observers, so an observer that cannot reach its leader asks another node every second time.
     /// </summary>
     private void FetchAgain()
     {
-        if (!MayLead && _failedRequests > 0 && _failedRequests % 2 == 0)
+        if (_relay is not null && !IsBusy)
+        {
+            LeaveRelay();
+        }
+        else if (!MayLead && _failedRequests > 0 && _failedRequests % 2 == 0)
         {
             AskForLeader();
         }
@@ -63,16 +89,16 @@ public sealed partial class RaftMachine
             var (id, endpoint) = chosen < voters.Length ? (voters[chosen].Key.Id, voters[chosen].Endpoint) : contacts[chosen - voters.Length];
             if (id != _self.Key.Id)
             {
-                RequestFrom(id, endpoint);
+                RequestFrom(id, endpoint, _settings.RequestTimeout);
             }
         }
     }
 
     /// <summary>Fetches the next entries once all earlier ones are durable, because a fetch acknowledges them.</summary>
-    private void RequestFrom(int id, string endpoint)
+    private void RequestFrom(int id, string endpoint, TimeSpan timeout, FetchMode mode = FetchMode.None)
     {
-        _requestAt = _now.Monotonic + _settings.RequestTimeout;
-        if (_isInstalling || (_pending.Count > 0 && !Has(PlantedBug.AcknowledgesBeforeTheSync)))
+        _requestAt = _now.Monotonic + timeout;
+        if (IsBusy)
         {
             return;
         }
@@ -81,7 +107,9 @@ public sealed partial class RaftMachine
         RaftMessage request = _fetchedSnapshot is { } snapshot
             ? new RaftMessage.FetchSnapshotRequest(_self.Key, _requestNumber, Epoch, snapshot, _snapshotBytes)
             : new RaftMessage.FetchRequest(_self.Key, _requestNumber, Epoch, Log.End, Log.LastEpoch, HighWatermark, _settings.Level);
-        Send(id, endpoint, request);
+        (_isStreaming, _hasMore) = (_hasMore, false);
+        mode |= (_settings.IsDistant ? FetchMode.InParts : FetchMode.None) | (_isStreaming ? FetchMode.More : FetchMode.None);
+        Send(id, endpoint, mode == FetchMode.None ? request : request with { Mode = mode });
     }
 
     private void LoseLeader()
@@ -114,6 +142,12 @@ public sealed partial class RaftMachine
             return;
         }
 
+        if (Role == RaftRole.Follower && _relay is not null)
+        {
+            LeaveRelay();
+            return;
+        }
+
         RetryAsObserver();
         if (Role != RaftRole.Follower)
         {
@@ -137,6 +171,7 @@ public sealed partial class RaftMachine
             return;
         }
 
+        _hasMore = response.Mode.HasFlag(FetchMode.More);
         if (response.Diverging is { } diverging)
         {
             Truncate(diverging);
@@ -159,6 +194,7 @@ public sealed partial class RaftMachine
         if (response is { Diverging: null, Snapshot: null })
         {
             _leadersHighWatermark = response.HighWatermark;
+            _confirmedHighWatermark = _relay is null ? response.HighWatermark : _confirmedHighWatermark;
             MoveHighWatermark(_leadersHighWatermark);
         }
 
@@ -177,13 +213,19 @@ public sealed partial class RaftMachine
         return true;
     }
 
-    /// <summary>Whether the response comes from the leader that this replica follows. If not, the replica looks for the leader.</summary>
+    /// <summary>Whether the response comes from the leader or its relay. If not, the replica looks for the leader.</summary>
     private bool IsFromLeader(FetchError error, int epoch, Voter? leader)
     {
         if (error == FetchError.LevelNotSupported)
         {
             _isStopped = true;
             _outbox.Add(new RaftEffect.LevelTooNew());
+            return false;
+        }
+
+        if (error == FetchError.NotLeader && Role == RaftRole.Follower && _relay is not null && epoch <= Epoch)
+        {
+            LeaveRelay();
             return false;
         }
 
@@ -200,6 +242,7 @@ public sealed partial class RaftMachine
         }
 
         (_fetchBy, _hasFetched, _failedRequests) = (_now.Monotonic + _settings.FetchTimeout, true, 0);
+        _leaderHeardAt = _relay is null ? _now.Monotonic : _leaderHeardAt;
         return true;
     }
 

@@ -11,7 +11,7 @@ public sealed partial class RaftMachine
     private Instant _leaderSince;
     private Instant _beginAt;
     private Instant _checkAt;
-    private Instant _heldUntil;
+    private Instant _heldUntil = Never;
 
     /// <summary>The progress of the replicas that fetch from this leader, voters and observers.</summary>
     public IEnumerable<ReplicaProgress> Replicas =>
@@ -45,11 +45,7 @@ public sealed partial class RaftMachine
     /// <summary>Ends the current role.</summary>
     private void LeaveRole()
     {
-        (_fetchedSnapshot, _hasFetched) = (null, false);
-        if (Role != RaftRole.Leader)
-        {
-            return;
-        }
+        (_fetchedSnapshot, _hasFetched, _hasMore, _isStreaming, _heldUntil) = (null, false, false, false, Never);
 
         // Answer the held fetches, so that followers look for the next leader at once instead of after their timeout.
         Role = RaftRole.Unattached;
@@ -137,22 +133,36 @@ public sealed partial class RaftMachine
             BecomeUnattached(request.Epoch);
         }
 
-        if (Role != RaftRole.Leader || request.Epoch != Epoch)
+        if (!Serves(request) || request.Mode.HasFlag(FetchMode.Ahead))
         {
-            Respond(from, new RaftMessage.FetchResponse(request.Number, FetchError.NotLeader, Epoch, Leader, HighWatermark, null, null, []));
+            Respond(from, ResponseTo(request));
             return;
         }
 
         var replica = ProgressOf(request.Replica);
-        (replica.Node, replica.Held, replica.HeldUntil) = (from, request, _now.Monotonic + _settings.MaxFetchWait);
+        if (request.Mode.HasFlag(FetchMode.Probe))
+        {
+            Respond(from, ResponseTo(request));
+        }
+        else
+        {
+            (replica.Node, replica.Held, replica.HeldUntil) = (from, request, _now.Monotonic + _settings.MaxFetchWait);
+        }
+
+        var committed = HighWatermark;
         (replica.FetchedAt, replica.HasFetched, replica.Level) = (_now.Monotonic, true, request.Level);
-        if (IsSameLog(request))
+        if (Role == RaftRole.Leader && IsSameLog(request))
         {
             replica.End = Math.Max(replica.End, request.Offset);
             AdvanceHighWatermark();
         }
 
-        if (Role == RaftRole.Leader)
+        if (Role == RaftRole.Leader && _settings.IsDistant && HighWatermark > committed)
+        {
+            // Replicas near the leader have acknowledged the entries long before the majority, and wait for the commit.
+            AnswerFetches();
+        }
+        else if (Role == RaftRole.Leader)
         {
             Answer(replica);
             _heldUntil = replica.Held is null ? _heldUntil : Earlier(_heldUntil, replica.HeldUntil);
@@ -180,26 +190,46 @@ public sealed partial class RaftMachine
             return;
         }
 
-        LogPosition? diverging = null, snapshot = null;
-        LogEntry[] entries = [];
-        var error = request.Level < Log.Config.Level ? FetchError.LevelNotSupported : FetchError.None;
-        if (error == FetchError.None && !IsSameLog(request))
+        var isUpToDate = Serves(request) && request.Level >= Log.Config.Level && IsPrefix(request)
+            && request.Offset >= ServedEnd && request.HighWatermark >= HighWatermark;
+        if (!isUpToDate || _now.Monotonic >= replica.HeldUntil)
         {
-            diverging = request.Offset >= Log.Start ? Log.EndOf(request.LastEpoch) : null;
-            snapshot = diverging is null ? SnapshotPosition : null;
+            replica.Held = null;
+            Respond(replica.Node, ResponseTo(request));
         }
-        else if (error == FetchError.None)
+    }
+
+    private RaftMessage.FetchResponse ResponseTo(RaftMessage.FetchRequest request)
+    {
+        var response = new RaftMessage.FetchResponse(request.Number, FetchError.None, Epoch, Leader, HighWatermark, null, null, []);
+        if (!Serves(request))
         {
-            // Send only entries that are durable on the leader. Otherwise other replicas could have an entry that the leader's disk refuses later.
-            entries = Log.Read(request.Offset, ServedEnd, _settings.MaxFetchBytes);
-            if (entries.Length == 0 && request.HighWatermark >= HighWatermark && _now.Monotonic < replica.HeldUntil)
-            {
-                return;
-            }
+            return response with { Error = FetchError.NotLeader };
         }
 
-        replica.Held = null;
-        Respond(replica.Node, new RaftMessage.FetchResponse(request.Number, error, Epoch, Leader, HighWatermark, diverging, snapshot, entries));
+        if (request.Level < Log.Config.Level)
+        {
+            return response with { Error = FetchError.LevelNotSupported };
+        }
+
+        if (request.Mode.HasFlag(FetchMode.Probe))
+        {
+            return response;
+        }
+
+        var (maxBytes, more) = request.Mode.HasFlag(FetchMode.InParts)
+            ? (_settings.PartBytes, FetchMode.More)
+            : (_settings.MaxFetchBytes, FetchMode.None);
+        if (!IsPrefix(request))
+        {
+            return request.Offset >= Log.Start && Log.EndOf(request.LastEpoch) is { } diverging
+                ? response with { Diverging = diverging }
+                : response with { Snapshot = SnapshotPosition, Mode = more };
+        }
+
+        // Send only entries that are durable here. Otherwise other replicas could have an entry that the leader's disk refuses later.
+        var entries = Log.Read(request.Offset, ServedEnd, maxBytes);
+        return response with { Entries = entries, Mode = request.Offset + entries.Length < ServedEnd ? more : FetchMode.None };
     }
 
     private long ServedEnd => Has(PlantedBug.LeaderCountsItsUnsyncedEnd) ? Log.End : _durableEnd;

@@ -22,7 +22,7 @@ public sealed partial class RaftMachine
             BecomeUnattached(request.Epoch);
         }
 
-        var error = Role != RaftRole.Leader || request.Epoch != Epoch ? FetchError.NotLeader
+        var error = !Serves(request.Mode) || request.Epoch != Epoch ? FetchError.NotLeader
             : request.Snapshot != SnapshotPosition ? FetchError.SnapshotNotFound
             : FetchError.None;
         var response = new RaftMessage.FetchSnapshotResponse(request.Number, error, Epoch, Leader, SnapshotPosition, 0, request.Position, default);
@@ -35,7 +35,7 @@ public sealed partial class RaftMachine
         // A voter that fetches a snapshot counts as connected, although it acknowledges no entries.
         ProgressOf(request.Replica).FetchedAt = _now.Monotonic;
         SaveVoteIfChanged();
-        _outbox.Add(new RaftEffect.SendSnapshot(from, response));
+        _outbox.Add(new RaftEffect.SendSnapshot(from, response with { Mode = request.Mode & FetchMode.InParts }));
     }
 
     private void OnFetchSnapshotResponse(RaftMessage.FetchSnapshotResponse response)
@@ -54,6 +54,7 @@ public sealed partial class RaftMachine
         {
             _outbox.Add(new RaftEffect.KeepSnapshot(snapshot, response.Position, response.Bytes));
             _snapshotBytes += response.Bytes.Length;
+            _hasMore = response.Mode.HasFlag(FetchMode.InParts);
             if (_snapshotBytes >= response.Size)
             {
                 // Checked before the host replaces the log on its disk.

@@ -71,6 +71,8 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
         HighWatermark = stored.Start.Offset;
         SnapshotPosition = stored.Start;
         _requestNumber = (long)(_random.NextBits() >> 2);
+        (_probeNumber, _relays) = (-2 - _requestNumber, settings.Relays);
+        _relay = _relays.IsEmpty ? null : _relays[0];
     }
 
     /// <summary>The log in memory.</summary>
@@ -114,16 +116,17 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
 
     /// <summary>
     /// Whether this replica has applied every entry that the quorum has committed, as far as it has heard in this epoch. A new leader may know an old high watermark
-    /// until it commits an entry of its epoch, so a follower must have applied such an entry.
+    /// until it commits an entry of its epoch, so a follower must have applied such an entry. A relay's word is not enough.
     /// </summary>
     public bool IsCurrent => IsEstablishedLeader ||
-        (Role == RaftRole.Follower && _leadersHighWatermark > 0 && HighWatermark >= _leadersHighWatermark && Log.PositionAt(HighWatermark).Epoch == Epoch);
+        (Role == RaftRole.Follower && _confirmedHighWatermark > 0 && HighWatermark >= _confirmedHighWatermark
+            && Log.PositionAt(HighWatermark).Epoch == Epoch);
 
     /// <inheritdoc/>
     public Instant? Deadline => _isStopped ? null : Role switch
     {
         RaftRole.Leader => LeaderDeadline,
-        RaftRole.Follower => Earlier(_fetchBy, _requestAt),
+        RaftRole.Follower => Earlier(Earlier(_fetchBy, _requestAt), Earlier(ProbeDeadline, _heldUntil)),
         RaftRole.Unattached when !MayLead => _requestAt,
         _ => _electionAt,
     };
@@ -174,6 +177,9 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
             case RaftInput.RemoveVoter remove:
                 RemoveVoter(remove);
                 break;
+            case RaftInput.RelaysChanged changed:
+                _relays = changed.Relays;
+                break;
             case RaftInput.Resign when Role == RaftRole.Leader:
                 Resign();
                 break;
@@ -181,6 +187,13 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
                 break;
             default:
                 throw new InvariantBrokenException($"unknown input {input.GetType().Name}");
+        }
+
+        if (Role == RaftRole.Follower && _replicas.Count > 0)
+        {
+            // A relay passes on what this step has brought. It remembers an observer only while it holds its fetch.
+            AnswerFetches();
+            _replicas.RemoveAll(static replica => replica.Held is null);
         }
 
         SaveVoteIfChanged();
@@ -215,6 +228,9 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
                 break;
             case RaftRole.Follower when at >= _requestAt:
                 FetchAgain();
+                break;
+            case RaftRole.Follower when at >= ProbeDeadline:
+                Probe();
                 break;
             case RaftRole.Follower:
                 // The host's timer may fire before the deadline.
@@ -262,6 +278,9 @@ public sealed partial class RaftMachine : IReactor<RaftInput, RaftEffect>
                 break;
             case RaftMessage.FetchRequest fetch:
                 OnFetchRequest(from, fetch);
+                break;
+            case RaftMessage.FetchResponse { Number: < 0 } probe:
+                OnProbeResponse(probe);
                 break;
             case RaftMessage.FetchResponse fetch:
                 OnFetchResponse(fetch);

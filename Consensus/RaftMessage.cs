@@ -12,6 +12,19 @@ public abstract record RaftMessage
     {
     }
 
+    internal FetchMode Mode { get; init; }
+
+    /// <summary>The request for the part that follows a response to this request; null if the response is the last of its stream.</summary>
+    internal RaftMessage? NextAfter(RaftMessage response) => (this, response) switch
+    {
+        (FetchRequest fetch, FetchResponse { Entries: [.., var last] } part) when part.Mode.HasFlag(FetchMode.More) =>
+            fetch with { Offset = fetch.Offset + part.Entries.Length, LastEpoch = last.Epoch },
+        (FetchSnapshotRequest fetch, FetchSnapshotResponse { Bytes.Length: > 0 } part)
+            when part.Position + part.Bytes.Length < part.Size =>
+            fetch with { Position = part.Position + part.Bytes.Length },
+        _ => null,
+    };
+
     /// <summary>Asks for a vote. A pre-vote only asks whether the voter would grant it. <c>LastOffset</c> is the candidate's log end offset.</summary>
     public sealed record VoteRequest(ReplicaKey Candidate, ReplicaKey Voter, int Epoch, int LastEpoch, long LastOffset, bool IsPreVote) : RaftMessage;
 

@@ -60,6 +60,23 @@ public sealed record RaftSettings
     /// </summary>
     public int MinEpoch { get; init; }
 
+    /// <summary>
+    /// The replicas may be far apart, and their hosts pass on <see cref="FetchMode"/>. They catch up by streams, and avoid split votes.
+    /// </summary>
+    internal bool IsDistant { get; init; }
+
+    /// <summary>How long a follower waits for its leader's response; null for <see cref="RequestTimeout"/>.</summary>
+    internal TimeSpan? LeaderRequestTimeout { get; init; }
+
+    /// <summary>The nodes near this observer, from which it fetches instead of a distant leader.</summary>
+    internal ImmutableArray<(int Id, string Endpoint)> Relays { get; init; } = [];
+
+    /// <summary>How long a relay may be silent or behind, and the time between probes. Well above <see cref="MaxFetchWait"/>.</summary>
+    internal TimeSpan RelayTimeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>The size of a stream's parts. At 300 ms and 1 % loss, a TCP connection carries only about 60 KB in a second.</summary>
+    internal int PartBytes => MaxFetchBytes / 4;
+
     /// <summary>A bug that the simulator has to find.</summary>
     internal PlantedBug Planted { get; init; }
 }

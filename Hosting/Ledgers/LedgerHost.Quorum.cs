@@ -80,6 +80,9 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         }
     }
 
+    /// <summary>Names the nodes near this observer, from which it fetches instead of a distant leader.</summary>
+    public void UseRelays(IEnumerable<(int Id, string Endpoint)> relays) => Step(new RaftInput.RelaysChanged([.. relays]));
+
     /// <summary>Makes an observer a voter. Call it on the leader. Returns null once that is committed, else the reason for the failure.</summary>
     public Task<string?> AddVoterAsync(Voter voter, CancellationToken cancel = default) => ChangeVotersAsync(token => new RaftInput.AddVoter(token, voter), cancel);
 
@@ -143,7 +146,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         try
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-            limit.CancelAfter(_options.Raft.RequestTimeout);
+            limit.CancelAfter(_options.Raft.LeaderRequestTimeout ?? _options.Raft.RequestTimeout);
             if (await _peers.AskAsync(send.To, send.Endpoint, send.Message, limit.Token).ConfigureAwait(false) is { } response)
             {
                 Step(new RaftInput.Received(send.To, response));
@@ -170,7 +173,8 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
     private void SendSnapshot(RaftEffect.SendSnapshot send)
     {
         var response = send.Response;
-        var part = _file.ReadSnapshot(response.Snapshot, response.Position, SnapshotChunkBytes);
+        var maxBytes = response.Mode.HasFlag(FetchMode.InParts) ? _options.Raft.PartBytes : SnapshotChunkBytes;
+        var part = _file.ReadSnapshot(response.Snapshot, response.Position, maxBytes);
         Respond(send.To, part is { } read
             ? response with { Size = read.Size, Bytes = read.Bytes }
             : response with { Error = FetchError.SnapshotNotFound });

@@ -152,6 +152,9 @@ public sealed record GatewayOptions
     /// <summary>How long a broker may take to accept a connection, or to answer the gateway's own requests.</summary>
     public TimeSpan UpstreamTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>The largest round trip to another region, for timeouts of forwarded writes. Less than 300 ms counts as 300 ms.</summary>
+    public TimeSpan MaxRoundTrip { get; init; }
+
     /// <summary>How long a client's connection may be idle before the gateway closes it; negative: for ever.</summary>
     public TimeSpan MaxIdle { get; init; } = TimeSpan.FromMilliseconds(Limits.ConnectionMaxIdleMs);
 

@@ -11,19 +11,23 @@ namespace Federation.Standalone;
 /// <summary>
 /// Keeps the addresses of this process in the ledger. Retries while the ledger is not writable; until then, other machines use the previous addresses. If an
 /// operator removes them because the process was unreachable, announces them again.
+/// The addresses include the process's <see cref="RoundTrip"/>.
 /// </summary>
 internal sealed partial class Announcement : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(2);
     private readonly IControlLedger _ledger;
+    private readonly RoundTrip _roundTrip;
     private readonly Clock _clock;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
-    public Announcement(string node, IReadOnlyList<RegionOptions> regions, IControlLedger ledger, Clock clock, ILogger logger)
+    public Announcement(
+        string node, IReadOnlyList<RegionOptions> regions, IControlLedger ledger, Clock clock, ILogger logger,
+        RoundTrip roundTrip = default)
     {
-        (_ledger, _clock, _logger) = (ledger, clock, logger);
+        (_ledger, _clock, _logger, _roundTrip) = (ledger, clock, logger, roundTrip);
         _running = Task.WhenAll(regions.Select(region => Task.Run(() => KeepAsync(new(region.Region.Name, node, AddressesOf(region)), _stop.Token))));
     }
 
@@ -37,12 +41,30 @@ internal sealed partial class Announcement : IAsyncDisposable
     private async Task KeepAsync(FederationCommand.AnnounceNode command, CancellationToken cancel)
     {
         string? logged = null;
+        var key = RegionNode.KeyOf(command.Region, command.Node);
+        var (present, former) = (default(RoundTrip), RoundTrip.Longest(_ledger.Image.Nodes.GetValueOrDefault(key)));
         while (true)
         {
-            var problem = await TryAsync(command, cancel).ConfigureAwait(false);
-            if (problem is null)
+            present = _ledger.AllowsLongerLeases ? _roundTrip : present;
+            var addresses = command.Addresses.Concat(present.Announce(former)).ToDictionary(StringComparer.Ordinal);
+            var problem = await TryAsync(command with { Addresses = addresses }, cancel).ConfigureAwait(false);
+            if (problem is null && former.Ms > _roundTrip.Ms)
             {
-                await _ledger.UntilAsync(image => !image.Nodes.ContainsKey($"{command.Region}/{command.Node}"), cancel).ConfigureAwait(false);
+                // No lease of the former length begins any more. Wait until the last one has ended.
+                await Task.Delay(former.Scale(HomeLease.Duration), _clock.Provider, cancel).ConfigureAwait(false);
+                former = default;
+            }
+            else if (problem is null && present != _roundTrip)
+            {
+                // A new feature level does not change the image.
+                while (!_ledger.AllowsLongerLeases && _ledger.Image.Nodes.ContainsKey(key))
+                {
+                    await Task.Delay(RetryDelay, _clock.Provider, cancel).ConfigureAwait(false);
+                }
+            }
+            else if (problem is null)
+            {
+                await _ledger.UntilAsync(image => !image.Nodes.ContainsKey(key), cancel).ConfigureAwait(false);
             }
             else
             {

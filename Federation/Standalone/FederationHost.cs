@@ -147,6 +147,7 @@ public sealed class FederationHost : IAsyncDisposable
         var peers = new RegionPeers(() => addresses.Regions, clock, tls is null ? null : tls.Connect)
         {
             IsActive = region => _options.Node is not { } own || ActiveRoles.IsActive(ledger.Ledger.Image, region.Name, ActiveRoles.Control, own),
+            MaxRoundTrip = _options.MaxRoundTrip,
         };
         Own(peers);
 
@@ -176,6 +177,7 @@ public sealed class FederationHost : IAsyncDisposable
             Loggers = loggers,
             Traces = traces,
             HoldsFeatureLevel = _options.HoldsFeatureLevel,
+            MaxRoundTrip = _options.MaxRoundTrip,
             Demo = _options.IsDemo ? new(_regions) : null,
         };
         if (_options.Witness is not null)
@@ -206,7 +208,8 @@ public sealed class FederationHost : IAsyncDisposable
 
         if (_options.Node is { } node)
         {
-            _parts.Add(new Announcement(node, _options.Regions, ledger.Ledger, clock, loggers.CreateLogger("control")));
+            _parts.Add(new Announcement(
+                node, _options.Regions, ledger.Ledger, clock, loggers.CreateLogger("control"), new(_options.MaxRoundTrip)));
             await UntilControlIsAnnouncedAsync(ledger.Ledger, clock, cancel).ConfigureAwait(false);
         }
 

@@ -49,6 +49,9 @@ public sealed record FederationOptions
     /// </summary>
     public bool HoldsFeatureLevel { get; init; }
 
+    /// <summary>The largest round trip between regions, which leases and timeouts follow. Less than 300 ms counts as 300 ms.</summary>
+    public TimeSpan MaxRoundTrip { get; init; }
+
     /// <summary>`fed up`: `fed demo` may stop and start the regions, and the start logs only problems.</summary>
     internal bool IsDemo { get; init; }
 

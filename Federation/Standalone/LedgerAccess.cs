@@ -50,7 +50,9 @@ internal sealed class LedgerAccess : IAsyncDisposable
             }
         }
 
-        var follower = LedgerFollower.Open(folder, control, options.Regions[0].Region.Name, options.Node ?? "", clock, logger, tls is null ? null : tls.Connect);
+        var follower = LedgerFollower.Open(
+            folder, control, options.Regions[0].Region.Name, options.Node ?? "", clock, logger, tls is null ? null : tls.Connect,
+            options.MaxRoundTrip);
         try
         {
             await follower.WaitForStateAsync(cancel).ConfigureAwait(false);
@@ -86,7 +88,8 @@ internal sealed class LedgerAccess : IAsyncDisposable
                 Folder = folder,
                 Node = isVoter ? options.ControlName : RegionNode.KeyOf(region.Region.Name, options.Node!),
                 Voters = options.ControlQuorum,
-                Raft = new() { RaisesLevel = !options.HoldsFeatureLevel },
+                MaxRoundTrip = options.MaxRoundTrip,
+                Raft = QuorumOptions.TimeoutsFor(options.MaxRoundTrip) with { RaisesLevel = !options.HoldsFeatureLevel },
                 Secure = tls is null ? null : tls.Connect,
             },
             clock,

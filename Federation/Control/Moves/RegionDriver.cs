@@ -1,6 +1,7 @@
 using Federation.Control.Ledger;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Regions;
 using Hosting;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -173,10 +174,16 @@ internal sealed class RegionDriver : IAsyncDisposable
         }
     }
 
+    /// <summary>Calls to another region get more time if the regions are far apart.</summary>
+    private TimeSpan? TimeoutOf(RegionCall call) => call.Limit is { } limit && _ledger is not null
+        && call is RegionCall.ReadReplicas or RegionCall.HasTopic or RegionCall.WhyNoMirror or RegionCall.AwaitGateways
+            ? RoundTrip.Longest(_ledger.Image).Extend(limit)
+            : call.Limit;
+
     private async Task CarryOutAsync(RegionCall call)
     {
         var (result, failure) = ((object?)null, (RegionFailure?)null);
-        using (var late = call.Limit is { } limit ? new CancellationTokenSource(limit, _clock.Provider) : null)
+        using (var late = TimeoutOf(call) is { } limit ? new CancellationTokenSource(limit, _clock.Provider) : null)
         using (var both = CancellationTokenSource.CreateLinkedTokenSource(late?.Token ?? CancellationToken.None, _stop.Token))
         {
             try

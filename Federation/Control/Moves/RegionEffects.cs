@@ -6,6 +6,7 @@ using Federation.Control.Regions;
 using Federation.Core.ApacheKafka;
 using Federation.Core.Homes;
 using Federation.Core.RegionControl;
+using Federation.Core.Regions;
 using Federation.Core.Settings;
 using Federation.Core.Tenancy.Accounts;
 using Federation.Core.Verification;
@@ -142,12 +143,14 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
 
     private async Task<object?> GrantAsync(TimeSpan ledgerLimit, CancellationToken cancel)
     {
-        await Brokers.GrantAsync(() => RenewAsync(ledgerLimit, cancel), HomeLease.Writes, cancel).ConfigureAwait(false);
+        var before = Ledger.Image;
+        var duration = RoundTrip.Shortest(before).Scale(HomeLease.Writes);
+        await Brokers.GrantAsync(() => RenewAsync(before, ledgerLimit, cancel), duration, cancel).ConfigureAwait(false);
         return null;
     }
 
     /// <summary>Returns the topics that the lease is for. They are read after the renewal, when the image has every earlier change of a home.</summary>
-    private async Task<IReadOnlyList<Guid>> RenewAsync(TimeSpan limit, CancellationToken cancel)
+    private async Task<IReadOnlyList<Guid>> RenewAsync(FederationImage before, TimeSpan limit, CancellationToken cancel)
     {
         using var late = new CancellationTokenSource(limit, Clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
@@ -155,6 +158,11 @@ internal sealed record RegionEffects(IControlLedger Ledger, Clock Clock)
         {
             var cluster = Ledger.Image.ViewedCluster(Region);
             var reply = await Ledger.ExecuteAsync(new FederationCommand.RenewLease(Region.Name) { Cluster = cluster == Region.Name ? null : cluster }, both.Token).ConfigureAwait(false);
+            if (RoundTrip.WasLowered(before, Ledger.Image))
+            {
+                throw new IOException("max-round-trip was lowered during the renewal");
+            }
+
             return reply.Error == FederationError.None ? HomeLease.TopicsOf(Ledger.Image, Region) : throw new IOException(reply.Message);
         }
         catch (OperationCanceledException e) when (!cancel.IsCancellationRequested)

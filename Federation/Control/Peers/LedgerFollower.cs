@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Quorum;
@@ -25,13 +26,21 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     internal const uint Version = 3;
 
     // The end of the stream shows sooner than these timeouts that the control node is lost. No node has the contact's id.
-    private static readonly RaftSettings Fetches =
-        ControlStore.Fetches with { FetchTimeout = TimeSpan.FromSeconds(20), ElectionTimeout = TimeSpan.FromSeconds(5), Contacts = [(-1, "")] };
+    private static readonly RaftSettings Fetches = ControlStore.Fetches with
+    {
+        FetchTimeout = TimeSpan.FromSeconds(20),
+        ElectionTimeout = TimeSpan.FromSeconds(5),
+        Contacts = [(-1, "")],
+        IsDistant = true,
+        MaxFetchWait = TimeSpan.FromSeconds(1),
+        RelayTimeout = TimeSpan.FromSeconds(2),
+    };
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CommandLimit = TimeSpan.FromSeconds(10);
     private readonly string _folder;
     private readonly PeerChannel _channel;
+    private readonly Func<Uri, PeerChannel> _connect;
     private readonly (string Region, string Node) _self;
     private readonly Clock _clock;
     private readonly ILogger _logger;
@@ -44,10 +53,11 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     private volatile bool _hasApiProofs;
     private Task _following = Task.CompletedTask;
 
-    private LedgerFollower(string folder, PeerChannel channel, string region, string node, Clock clock, ILogger logger)
+    private LedgerFollower(
+        string folder, Uri control, Func<Uri, PeerChannel> connect, string region, string node, Clock clock, ILogger logger)
     {
         _folder = folder;
-        _channel = channel;
+        (_channel, _connect) = (connect(control), connect);
         _self = (region, node);
         _clock = clock;
         _logger = logger;
@@ -75,10 +85,19 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     /// <remarks>False until the control node has answered: during an upgrade, a restarted broker must get its lease although that node cannot be reached.</remarks>
     public bool HasApiProofs => _hasApiProofs;
 
+    /// <inheritdoc/>
+    public bool AllowsLongerLeases => _replica?.Status.Level >= ControlCodec.Guarantees;
+
     /// <summary>Opens the copy in a folder, which may be empty, and begins to follow. Throws <see cref="InvalidDataException"/> when the copy is damaged.</summary>
     /// <param name="control">The control node that keeps the ledger.</param>
     /// <param name="region">The process's region, for the control node's log.</param>
     public static LedgerFollower Open(string folder, Uri control, string region, string node, Clock clock, ILogger logger, Action<SocketsHttpHandler>? secure = null)
+        => Open(folder, control, region, node, clock, logger, secure, maxRoundTrip: default);
+
+    /// <summary>Opens the copy, with timeouts for the largest round trip between regions.</summary>
+    public static LedgerFollower Open(
+        string folder, Uri control, string region, string node, Clock clock, ILogger logger, Action<SocketsHttpHandler>? secure,
+        TimeSpan maxRoundTrip)
     {
         Disk.CreateDirectory(folder);
         if (ControlRecovery.MakeCopy(folder, clock) is { } own)
@@ -86,7 +105,8 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
             LogDemoted(logger, control.Authority, own);
         }
 
-        var follower = new LedgerFollower(Path.GetFullPath(folder), new PeerChannel(control, secure), region, node, clock, logger);
+        var follower = new LedgerFollower(
+            Path.GetFullPath(folder), control, address => new(address, secure, new(maxRoundTrip)), region, node, clock, logger);
         follower._following = Task.Run(follower.RunAsync);
         return follower;
     }
@@ -99,7 +119,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         CommandReply reply;
         try
         {
-            var deadline = _clock.Provider.GetUtcNow().UtcDateTime + CommandLimit;
+            var deadline = _clock.Provider.GetUtcNow().UtcDateTime + _channel.RoundTrip.Extend(CommandLimit);
             reply = await _channel.Client.ExecuteAsync(PeerCodec.Write(command, _self.Region), deadline: deadline, cancellationToken: cancel).ConfigureAwait(false);
         }
         catch (RpcException e)
@@ -130,6 +150,14 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
         _channel.Dispose();
         _stop.Dispose();
     }
+
+    /// <summary>What answers the region's other processes; null if this process has no replica of that quorum.</summary>
+    internal Func<RaftMessage, CancellationToken, Task<RaftMessage>>? ReplicaOf(Guid quorum) =>
+        _replica is { } replica && replica.QuorumId == quorum ? replica.AnswerAsync : null;
+
+    /// <summary>The region's control node, unless it keeps the ledger. It has the id that it would have as the keeper.</summary>
+    private IEnumerable<(int Id, string Endpoint)> Relays() => LedgerRelays.Of(_image, RegionNode.KeyOf(_self.Region, _self.Node), [])
+        .Where(relay => relay.Value != _channel.Address).Select(relay => (QuorumOptions.IdOf(_self.Region), relay.Value.ToString()));
 
     private async Task RunAsync()
     {
@@ -195,8 +223,13 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     {
         var (quorum, node) = (new Guid(first.Quorum.Span), QuorumOptions.IdOf(RegionNode.KeyOf(_self.Region, _self.Node)));
         var name = StoredCopy.NameOf(quorum, node);
-        var options = new LedgerOptions { Folder = Path.Combine(_folder, name), Name = "control ledger", NodeId = node, Forms = false, QuorumId = quorum, Raft = Fetches };
-        using var replica = Host.Open(options, new FederationLedger(), new ControlCodec(), new OnlyVoter(_channel, quorum), _clock, _logger);
+        var options = new LedgerOptions
+        {
+            Folder = Path.Combine(_folder, name), Name = "control ledger", NodeId = node, Forms = false, QuorumId = quorum,
+            Raft = Fetches with { Relays = [.. Relays()] },
+        };
+        using var peers = new OnlyVoter(_channel, _connect, quorum);
+        using var replica = Host.Open(options, new FederationLedger(), new ControlCodec(), peers, _clock, _logger);
         var changed = new SemaphoreSlim(1);
         replica.Changed += () => changed.Release();
         _replica = replica;
@@ -214,6 +247,7 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
                     }
 
                     Publish(published = image, first);
+                    replica.UseRelays(Relays());
                 }
             }
 
@@ -269,14 +303,27 @@ public sealed partial class LedgerFollower : IControlLedger, IAsyncDisposable
     [LoggerMessage(Level = LogLevel.Warning, Message = "this node's copy of the federation's ledger differs from the ledger at {Control} and is replaced")]
     private static partial void LogReplaced(ILogger logger, string control);
 
-    /// <summary>Sends all requests to the configured control node, whichever id and address its ledger has for it.</summary>
-    private sealed class OnlyVoter(PeerChannel channel, Guid quorum) : ILedgerPeers
+    /// <summary>Sends requests to a relay, or to the configured control node, whichever id and address its ledger has for it.</summary>
+    private sealed class OnlyVoter(PeerChannel channel, Func<Uri, PeerChannel> connect, Guid quorum) : ILedgerPeers, IDisposable
     {
+        private readonly ConcurrentDictionary<Uri, PeerChannel> _relays = new();
+        private readonly LedgerStream _stream = new();
+
+        public void Dispose()
+        {
+            _stream.Close();
+            foreach (var relay in _relays.Values)
+            {
+                relay.Dispose();
+            }
+        }
+
         public async Task<RaftMessage?> AskAsync(int node, string endpoint, RaftMessage request, CancellationToken cancel)
         {
             try
             {
-                return await QuorumPeers.SendAsync(channel.Quorum, quorum, request, cancel).ConfigureAwait(false);
+                var to = request.Mode.HasFlag(FetchMode.Relayed) ? _relays.GetOrAdd(new(endpoint), connect) : channel;
+                return await _stream.AskAsync(to.Quorum, quorum, request, cancel).ConfigureAwait(false);
             }
             catch (Exception e) when (e is RpcException or InvalidDataException)
             {

@@ -1,3 +1,4 @@
+using Federation.Core.Regions;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Protocol.Channels;
@@ -20,17 +21,18 @@ internal sealed class PeerChannel : IDisposable
     internal const int MaxReplyBytes = 64 * 1024 * 1024;
     private readonly GrpcChannel _channel;
 
-    public PeerChannel(Uri address, Action<SocketsHttpHandler>? secure = null)
+    public PeerChannel(Uri address, Action<SocketsHttpHandler>? secure = null, RoundTrip roundTrip = default)
     {
-        Address = address;
-        _channel = ServiceChannel.Open(address, secure, static handler =>
-            (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout, handler.InitialHttp2StreamWindowSize) = (PingDelay, PingTimeout, StreamWindowBytes), MaxReplyBytes);
+        (Address, RoundTrip) = (address, roundTrip);
+        _channel = ServiceChannel.Open(address, secure, Configure, MaxReplyBytes);
         Client = new ControlPeer.ControlPeerClient(_channel);
         Quorum = new ControlQuorum.ControlQuorumClient(_channel);
         Audit = new AuditPeer.AuditPeerClient(_channel);
     }
 
     public Uri Address { get; }
+
+    public RoundTrip RoundTrip { get; }
 
     public ControlPeer.ControlPeerClient Client { get; }
 
@@ -43,4 +45,10 @@ internal sealed class PeerChannel : IDisposable
     public string Explain(RpcException e) => ServiceChannel.Explain(e, "control node", Address);
 
     public void Dispose() => _channel.Dispose();
+
+    private void Configure(SocketsHttpHandler handler)
+    {
+        (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingDelay, RoundTrip.Scale(PingTimeout));
+        (handler.ConnectTimeout, handler.InitialHttp2StreamWindowSize) = (RoundTrip.Scale(handler.ConnectTimeout), StreamWindowBytes);
+    }
 }

@@ -43,7 +43,11 @@ public sealed class PeerServer : IAsyncDisposable
         }
         else if (options.Ledger is ControlStore store)
         {
-            builder.Services.AddSingleton(new ObserverService(store));
+            builder.Services.AddSingleton(new ObserverService(id => id == store.RunId ? store.AnswerAsync : null));
+        }
+        else if (options.Ledger is LedgerFollower follower)
+        {
+            builder.Services.AddSingleton(new ObserverService(follower.ReplicaOf));
         }
 
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
@@ -69,7 +73,7 @@ public sealed class PeerServer : IAsyncDisposable
         {
             app.MapGrpcService<QuorumService>();
         }
-        else if (options.Ledger is ControlStore)
+        else if (options.Ledger is ControlStore or LedgerFollower)
         {
             app.MapGrpcService<ObserverService>();
         }

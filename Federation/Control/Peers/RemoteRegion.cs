@@ -526,5 +526,5 @@ internal sealed class RemoteRegion(RegionId region, PeerChannel channel, Clock c
             : $"its clock is {Math.Abs(aheadMs) / 1000} s {(aheadMs > 0 ? "ahead of" : "behind")} the clock of the region that reports this";
     }
 
-    private DateTime Deadline(TimeSpan limit) => clock.Provider.GetUtcNow().UtcDateTime + limit;
+    private DateTime Deadline(TimeSpan limit) => clock.Provider.GetUtcNow().UtcDateTime + channel.RoundTrip.Extend(limit);
 }

@@ -2,6 +2,7 @@ using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Google.Protobuf;
 using Grpc.Core;
 using Hosting.Ledgers;
@@ -22,6 +23,10 @@ public sealed partial class QuorumLedger
     private static readonly TimeSpan SilenceLimit = TimeSpan.FromSeconds(2);
 
     private bool IsFirst => _options.Voters[0].Key == _options.Node;
+
+    private RoundTrip RoundTrip => new(_options.MaxRoundTrip);
+
+    private IEnumerable<(int Id, string Endpoint)> Relays => Endpoints(LedgerRelays.Of(Image, _options.Node, _options.Voters));
 
     /// <summary>Whether this node had the ledger, and its files are missing.</summary>
     private bool HasLostLedger => !_hadReplica && MovedLog.Read(Path.Combine(_options.Folder, ControlLog.Name)) is not null;
@@ -52,7 +57,12 @@ public sealed partial class QuorumLedger
                 Endpoint = self?.ToString() ?? "",
                 Forms = forms,
                 QuorumId = joined,
-                Raft = _options.Raft with { Contacts = [.. _options.Voters.Where(v => v.Key != _options.Node).Select(v => (QuorumOptions.IdOf(v.Key), v.Value.ToString()))] },
+                Raft = _options.Raft with
+                {
+                    IsDistant = true,
+                    Contacts = [.. Endpoints(_options.Voters.Where(v => v.Key != _options.Node))],
+                    Relays = [.. Relays],
+                },
             },
             first,
             new ControlCodec(),
@@ -72,6 +82,9 @@ public sealed partial class QuorumLedger
 
         _keepingVoters.Start(KeepVotersAsync);
     }
+
+    private static IEnumerable<(int Id, string Endpoint)> Endpoints(IEnumerable<KeyValuePair<string, Uri>> nodes) =>
+        nodes.Select(static node => (QuorumOptions.IdOf(node.Key), node.Value.ToString()));
 
     /// <summary>The state with which the first node begins the ledger: its copy of a single control node's ledger, if it has one.</summary>
     private FederationImage ReadCopy()
@@ -138,7 +151,8 @@ public sealed partial class QuorumLedger
 
         try
         {
-            return await _peers.ClientOf(address).JoinAsync(request, deadline: _clock.Provider.GetUtcNow().UtcDateTime + JoinLimit, cancellationToken: cancel).ConfigureAwait(false);
+            var deadline = _clock.Provider.GetUtcNow().UtcDateTime + RoundTrip.Extend(JoinLimit);
+            return await _peers.ClientOf(address).JoinAsync(request, deadline: deadline, cancellationToken: cancel).ConfigureAwait(false);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.PermissionDenied)
         {
@@ -154,10 +168,12 @@ public sealed partial class QuorumLedger
     /// <summary>
     /// On the leader: makes one of the configured nodes a voter if it follows the ledger and is none yet. Removes the old voter of a node that returned with another disk, and
     /// voters that were taken out of the configuration or whose region was removed. Returns the pause before the next check.
+    /// On an observer: keeps its relays up to date.
     /// </summary>
     private async Task<TimeSpan> KeepVotersAsync(CancellationToken cancel)
     {
-        if (_host!.Status is not { Role: RaftRole.Leader } status)
+        _host!.UseRelays(Relays);
+        if (_host.Status is not { Role: RaftRole.Leader } status)
         {
             return CheckDelay;
         }
@@ -171,7 +187,7 @@ public sealed partial class QuorumLedger
         }
 
         var configured = _options.Voters.Where(v => !removed.Contains(QuorumOptions.IdOf(v.Key))).ToDictionary(static v => QuorumOptions.IdOf(v.Key), static v => v.Value.ToString());
-        if (VoterChange.Next(status, configured, SilenceLimit, _options.FormerVoterLimit) is { } change
+        if (VoterChange.Next(status, configured, RoundTrip.Scale(SilenceLimit), _options.FormerVoterLimit) is { } change
             && await _host.ChangeVoterAsync(change, cancel).ConfigureAwait(false) is null)
         {
             var name = NameOf(change.Voter.Key.Id);

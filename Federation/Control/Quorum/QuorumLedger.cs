@@ -75,6 +75,9 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
     /// <remarks>The level of the ledger rises when all processes can read it, and stays.</remarks>
     public bool HasApiProofs => _hasApiProofs || (_hasApiProofs = Status?.Level >= ControlCodec.ApiProofs);
 
+    /// <inheritdoc/>
+    public bool AllowsLongerLeases => Status?.Level >= ControlCodec.Guarantees;
+
     /// <summary>Whether this node has a state of the ledger. The replica of a node that still joins, or was stopped while it joined, has none.</summary>
     internal bool HasLedger => _host is { } host ? host.Status.Voters.Count > 0 : LedgerFolder.HasState(_options.Folder);
 
@@ -88,7 +91,7 @@ public sealed partial class QuorumLedger : IControlLedger, IAsyncDisposable
 
     public async ValueTask<FederationReply> ExecuteAsync(FederationCommand command, CancellationToken cancel = default)
     {
-        using var late = new CancellationTokenSource(_options.CommandLimit, _clock.Provider);
+        using var late = new CancellationTokenSource(RoundTrip.Extend(_options.CommandLimit), _clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel, _stop.Token);
 
         // The error gives this reason only if the quorum has a leader. Otherwise it gives Trouble.

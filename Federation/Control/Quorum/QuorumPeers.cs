@@ -1,8 +1,6 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using Consensus;
 using Federation.Control.Peers;
-using Google.Protobuf;
 using Grpc.Core;
 using Hosting.Ledgers;
 using Microsoft.Extensions.Logging;
@@ -15,7 +13,8 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
 {
     private readonly Dictionary<int, Uri> _configured;
     private readonly ConcurrentDictionary<Uri, PeerChannel> _channels = new();
-    private readonly Action<SocketsHttpHandler>? _secure;
+    private readonly LedgerStream _stream = new();
+    private readonly Func<Uri, PeerChannel> _connect;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource<Guid> _quorum = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string? _lastRefusal;
@@ -23,7 +22,7 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
     public QuorumPeers(QuorumOptions options, ILogger logger)
     {
         _configured = options.Voters.ToDictionary(static v => QuorumOptions.IdOf(v.Key), static v => v.Value);
-        (_secure, _logger) = (options.Secure, logger);
+        (_connect, _logger) = (address => new(address, options.Secure, new(options.MaxRoundTrip)), logger);
     }
 
     /// <summary>Why another control node last refused this one; null when none does.</summary>
@@ -42,9 +41,14 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
         var quorum = await _quorum.Task.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            var response = await SendAsync(client, quorum, request, cancel).ConfigureAwait(false);
+            var response = await _stream.AskAsync(client, quorum, request, cancel).ConfigureAwait(false);
             Interlocked.Exchange(ref _lastRefusal, null);
             return response;
+        }
+        catch (RpcException) when (request.Mode.HasFlag(FetchMode.Relayed))
+        {
+            // The relay may be the one with an old ledger. Only the refusals of other nodes count.
+            return null;
         }
         catch (RpcException e)
         {
@@ -61,21 +65,11 @@ internal sealed partial class QuorumPeers : ILedgerPeers, IDisposable
         }
     }
 
-    /// <summary>Sends a request to a node of a quorum. Throws <see cref="RpcException"/>, or <see cref="InvalidDataException"/> if the response cannot be read.</summary>
-    public static async Task<RaftMessage> SendAsync(ControlQuorum.ControlQuorumClient client, Guid quorum, RaftMessage request, CancellationToken cancel)
-    {
-        var bytes = new ArrayBufferWriter<byte>(256);
-        RaftMessageCodec.Write(bytes, request);
-        var message = new QuorumMessage { Quorum = ByteString.CopyFrom(quorum.ToByteArray()), Message = UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory) };
-        return RaftMessageCodec.Read((await client.AskAsync(message, cancellationToken: cancel).ConfigureAwait(false)).Message.Span);
-    }
-
     /// <summary>A client for a node; null when its address is unknown.</summary>
     public ControlQuorum.ControlQuorumClient? ClientOf(int node, string endpoint) =>
         _configured.TryGetValue(node, out var address) || Uri.TryCreate(endpoint, UriKind.Absolute, out address) ? ClientOf(address) : null;
 
-    public ControlQuorum.ControlQuorumClient ClientOf(Uri address) =>
-        _channels.GetOrAdd(address, static (address, secure) => new PeerChannel(address, secure), _secure).Quorum;
+    public ControlQuorum.ControlQuorumClient ClientOf(Uri address) => _channels.GetOrAdd(address, _connect).Quorum;
 
     public void Dispose()
     {

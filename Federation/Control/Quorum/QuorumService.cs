@@ -1,4 +1,3 @@
-using System.Buffers;
 using Consensus;
 using Federation.Control.Ledger;
 using Federation.Control.Peers;
@@ -35,15 +34,39 @@ internal sealed class QuorumService(QuorumLedger ledger) : ControlQuorum.Control
         return AnswerAsync(request, ledger.AnswerAsync, context.CancellationToken);
     }
 
+    public override Task CatchUp(QuorumMessage request, IServerStreamWriter<QuorumMessage> responseStream, ServerCallContext context)
+    {
+        Check(request.Quorum);
+        return StreamAsync(request, ledger.AnswerAsync, responseStream, context.CancellationToken);
+    }
+
+    /// <summary>Sends a replica's responses to a fetch and to those that would follow it. See <see cref="LedgerStream"/>.</summary>
+    public static async Task StreamAsync(
+        QuorumMessage request, Func<RaftMessage, CancellationToken, Task<RaftMessage>> replica, IServerStreamWriter<QuorumMessage> to,
+        CancellationToken cancel)
+    {
+        RaftMessage? next = null;
+        do
+        {
+            await to.WriteAsync(await AnswerAsync(request, AnswerNextAsync, cancel).ConfigureAwait(false), cancel).ConfigureAwait(false);
+        }
+        while (next is not null);
+
+        async Task<RaftMessage> AnswerNextAsync(RaftMessage first, CancellationToken token)
+        {
+            var asked = next is null ? first : next with { Mode = next.Mode | FetchMode.Ahead };
+            var response = await replica(asked, token).ConfigureAwait(false);
+            next = asked.NextAfter(response);
+            return response;
+        }
+    }
+
     /// <summary>Passes a request to a replica, and returns its response.</summary>
     public static async Task<QuorumMessage> AnswerAsync(QuorumMessage request, Func<RaftMessage, CancellationToken, Task<RaftMessage>> replica, CancellationToken cancel)
     {
         try
         {
-            var response = await replica(RaftMessageCodec.Read(request.Message.Span), cancel).ConfigureAwait(false);
-            var bytes = new ArrayBufferWriter<byte>(256);
-            RaftMessageCodec.Write(bytes, response);
-            return new QuorumMessage { Quorum = request.Quorum, Message = UnsafeByteOperations.UnsafeWrap(bytes.WrittenMemory) };
+            return LedgerStream.Write(request.Quorum, await replica(LedgerStream.Read(request), cancel).ConfigureAwait(false));
         }
         catch (InvalidDataException e)
         {

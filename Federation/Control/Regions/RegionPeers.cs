@@ -17,6 +17,9 @@ public sealed class RegionPeers(Func<IReadOnlyList<RegionAddresses>> regions, Cl
     /// <summary>Whether this process is the active control node of a region that runs in it. If not, requests go to the process that is.</summary>
     public Func<RegionId, bool> IsActive { get; init; } = static _ => true;
 
+    /// <inheritdoc cref="Quorum.QuorumOptions.MaxRoundTrip"/>
+    public TimeSpan MaxRoundTrip { get; init; }
+
     /// <summary>Adds a region that runs in this process. Its owner disposes it.</summary>
     public void Add(IRegionPeer region) => _local[region.Region] = region;
 
@@ -50,7 +53,7 @@ public sealed class RegionPeers(Func<IReadOnlyList<RegionAddresses>> regions, Cl
 
             remote?.Dispose();
             _remote.Remove(region);
-            return address is null ? null : _remote[region] = new RemoteRegion(region, new PeerChannel(address, secure), clock);
+            return address is null ? null : _remote[region] = new(region, new PeerChannel(address, secure, new(MaxRoundTrip)), clock);
         }
     }
 

@@ -80,7 +80,8 @@ public sealed partial class RoleClaims : IAsyncDisposable
         await FollowTermAsync().ConfigureAwait(false);
         var image = _ledger.Image;
         var sent = _clock.Monotonic;
-        if (_election.Next(image, _ledger.Trouble is null, _canServe, sent) is { } claim && await TrySendAsync(claim, cancel).ConfigureAwait(false))
+        if (_election.Next(image, _ledger.Trouble is null, _canServe, sent) is { } claim
+            && await TrySendAsync(claim, cancel).ConfigureAwait(false) && !RoundTrip.WasLowered(image, _ledger.Image))
         {
             lock (_gate)
             {
@@ -96,7 +97,7 @@ public sealed partial class RoleClaims : IAsyncDisposable
     /// <summary>Returns whether the ledger has accepted the command.</summary>
     private async Task<bool> TrySendAsync(FederationCommand.ClaimRoles command, CancellationToken cancel)
     {
-        using var late = new CancellationTokenSource(ClaimLimit, _clock.Provider);
+        using var late = new CancellationTokenSource(RoundTrip.Shortest(_ledger.Image).Scale(ClaimLimit), _clock.Provider);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancel);
         try
         {

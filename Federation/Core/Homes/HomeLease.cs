@@ -15,6 +15,7 @@ public enum FailoverMode
 /// <summary>
 /// A region's lease: it may accept writes for topics with <see cref="FailoverMode.Auto"/>. A region renews its lease with a record in the control ledger, so a
 /// region without a majority of the control nodes cannot renew it. The lease begins before the region sends the request, and all times are on monotonic clocks.
+/// <see cref="Writes"/> and <see cref="Duration"/> grow with <see cref="Regions.RoundTrip"/>.
 /// </summary>
 public static class HomeLease
 {

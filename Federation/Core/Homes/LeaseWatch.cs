@@ -1,3 +1,4 @@
+using Federation.Core.Regions;
 using Kernel.Ids;
 using Kernel.Machines;
 
@@ -45,6 +46,7 @@ public sealed class LeaseWatch
             _seen.Remove(gone);
         }
 
+        var duration = RoundTrip.Longest(image).Scale(HomeLease.Duration);
         var ended = new List<EndedLease>();
         foreach (var home in homes)
         {
@@ -53,7 +55,7 @@ public sealed class LeaseWatch
             {
                 _seen[home] = (lease, now);
             }
-            else if (now - seen.Since > (leased[0].Bug == PlantedBug.LeaseGivenUpTooEarly ? 2 * HomeLease.RenewEvery : HomeLease.Duration))
+            else if (now - seen.Since > (leased[0].Bug == PlantedBug.LeaseGivenUpTooEarly ? 2 * HomeLease.RenewEvery : duration))
             {
                 ended.Add(new(home.Region, lease, now - seen.Since) { Cluster = home.Cluster });
             }

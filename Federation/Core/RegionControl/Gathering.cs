@@ -15,7 +15,7 @@ namespace Federation.Core.RegionControl;
 internal sealed class Gathering(RegionMachine machine, FederatedTopic topic)
 {
     /// <summary>How long producers wait for a mirror that does not answer. If it returns later, the records that only it has become a fork.</summary>
-    private static readonly TimeSpan MirrorLimit = TimeSpan.FromSeconds(3);
+    private TimeSpan MirrorLimit => Regions.RoundTrip.Longest(machine.Image).Scale(TimeSpan.FromSeconds(3));
 
     /// <summary>The same if the topic has rpo.max, or if the home has lost records: then that mirror may have the only copy of an acknowledged record.</summary>
     private static readonly TimeSpan OnlyCopyLimit = TimeSpan.FromSeconds(15);

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Kernel.Machines;
 using static Federation.Core.RegionControl.RegionCall;
 
@@ -33,13 +34,14 @@ public sealed class LeaseRenewal
     {
         var (image, begin, region) = (_machine.Image, _machine.Now, _machine.Region);
         var isNeeded = HomeLease.TopicsOf(image, region).Count > 0;
+        var trip = RoundTrip.Shortest(image);
         RegionCall renew = _inbound.IsUnreachable
             ? All.One([new Fail($"no region with a mirror can connect to the link of {region}")]) with { MayFail = true }
-            : new RenewLease(RenewLimit) { MayFail = true };
+            : new RenewLease(trip.Scale(RenewLimit)) { MayFail = true };
         if (isNeeded)
         {
             yield return renew;
-            _end = renew.Failure is null ? begin + HomeLease.Writes : _end;
+            _end = renew.Failure is null ? begin + trip.Scale(HomeLease.Writes) : _end;
         }
 
         var before = _problem;
@@ -51,6 +53,8 @@ public sealed class LeaseRenewal
         }
 
         yield return new Pause(ShortestPause);
-        yield return new Pause(isNeeded ? HomeLease.RenewEvery - ShortestPause : null, image);
+
+        // The time that the renewal took has used up a part of the lease already.
+        yield return new Pause(isNeeded ? begin + HomeLease.RenewEvery - _machine.Now : null, image);
     }
 }

@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using static Federation.Core.RegionControl.RegionCall;
 
 namespace Federation.Core.RegionControl;
@@ -175,7 +176,7 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         var fewest = (Steps: int.MaxValue, Records: long.MaxValue);
         while (_machine.Now < end)
         {
-            yield return All.One(Wait(end - _machine.Now, FenceLimit));
+            yield return All.One(Wait(end - _machine.Now, RoundTrip.Longest(_before).Scale(FenceLimit)));
             if (_isMoving)
             {
                 yield break;
@@ -232,8 +233,9 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
         var (from, lease) = (move.Topic.Home, LeaseOf(_before, move.Topic));
         bool AwaitsLease(FederationImage image) => AcceptsLoss && LeaseOf(image, move.Topic) == lease
             && TopicIn(image, move) is { } leased && leased.Home == from && image.FailsOverByItself(leased);
-        yield return new Pause(_began + LeaseWait - _machine.Now) { Until = image => !AwaitsLease(image) };
-        var hasLeaseEnded = AwaitsLease(_machine.Image) && _machine.Now >= _began + LeaseWait;
+        var leaseEnd = _began + RoundTrip.Longest(_before).Scale(LeaseWait);
+        yield return new Pause(leaseEnd - _machine.Now) { Until = image => !AwaitsLease(image) };
+        var hasLeaseEnded = AwaitsLease(_machine.Image) && _machine.Now >= leaseEnd;
 
         // If the request accepts loss, continue even if an earlier move blocked this one: the lost region cannot undo it.
         if ((move.Refusal is not null && !AcceptsLoss) || TopicOf(move) is not { } topic || topic.Home != from

@@ -6,6 +6,7 @@ namespace Federation.Core.Regions;
 /// <summary>
 /// Decides for one process when it claims roles, and when it may change the region's cluster. The holder's lease begins before it sends a claim, and a standby counts from
 /// the time at which it sees that claim. So the lease ends before a standby takes over, however slow the network or the holder is. Pure; not thread-safe.
+/// The lease and the waits grow with <see cref="RoundTrip"/>.
 /// </summary>
 /// <param name="node">The name of the process.</param>
 public sealed class RoleElection(string region, string node)
@@ -27,6 +28,7 @@ public sealed class RoleElection(string region, string node)
     private Instant _waitUntil;
     private Instant _leaseEnd;
     private long _term;
+    private TimeSpan _claimedLease = Lease;
 
     /// <summary>Whether the process shares a role with another one. If not, <see cref="Next"/> returns nothing until the ledger changes.</summary>
     public bool IsContested(FederationImage image) => ActiveRoles.All.Any(role => IsContested(image, role));
@@ -37,7 +39,8 @@ public sealed class RoleElection(string region, string node)
     /// <param name="canServe">Whether the process can do the work of a role. If not, it leaves the role to others.</param>
     public FederationCommand.ClaimRoles? Next(FederationImage image, bool isCurrent, Func<string, bool> canServe, Instant now)
     {
-        _waitUntil = isCurrent ? _waitUntil : now + AfterOutage;
+        var longest = RoundTrip.Longest(image);
+        _waitUntil = isCurrent ? _waitUntil : now + longest.Scale(AfterOutage);
         var claims = new Dictionary<string, long>(StringComparer.Ordinal);
         var isDue = now >= _renewAt;
         foreach (var role in ActiveRoles.All.Where(role => IsContested(image, role)))
@@ -49,7 +52,7 @@ public sealed class RoleElection(string region, string node)
                 _seen[role] = seen = (count, now);
             }
 
-            var isFree = holder is { IsReleased: true } || (now - seen.Since > TakeOverAfter && now >= _waitUntil);
+            var isFree = holder is { IsReleased: true } || (now - seen.Since > longest.Scale(TakeOverAfter) && now >= _waitUntil);
             if (isDue && canServe(role) && (isFree || ActiveRoles.IsActive(image, region, role, node)))
             {
                 claims.Add(role, count);
@@ -61,7 +64,7 @@ public sealed class RoleElection(string region, string node)
             return null;
         }
 
-        _renewAt = now + RenewEvery;
+        (_renewAt, _claimedLease) = (now + RenewEvery, RoundTrip.Shortest(image).Scale(Lease));
         return new(region, node, claims);
     }
 
@@ -73,7 +76,7 @@ public sealed class RoleElection(string region, string node)
         {
             // After a gap, another process may have changed the cluster. Work that began before must not continue.
             _term += now >= _leaseEnd ? 1 : 0;
-            _leaseEnd = sent + Lease;
+            _leaseEnd = sent + _claimedLease;
         }
     }
 

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using Federation.Clusters;
 using Federation.Core.Homes;
+using Federation.Core.Regions;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
 using Protocol.Transport.Clusters;
@@ -92,7 +93,9 @@ internal sealed class HomeConnections(GatewayOptions options, GatewayMetrics met
             Bootstrap = new PresentAddresses(() => options.ClusterOf(region)),
             ImportedTenant = entry.Owner is { } owner ? new TenantId(owner) : null,
         };
-        var cluster = new UpstreamCluster(options with { Region = region, Cluster = address, Link = link, FurtherCluster = further }, metrics);
+        var timeout = new RoundTrip(options.MaxRoundTrip).Scale(options.UpstreamTimeout);
+        var cluster = new UpstreamCluster(
+            options with { Region = region, Cluster = address, Link = link, FurtherCluster = further, UpstreamTimeout = timeout }, metrics);
         cluster.Start();
         return new(entry, cluster, link);
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using Federation.Core.Links;
+using Federation.Core.Regions;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -26,7 +27,10 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
 
     // Short, because clients' writes wait while the gateway still uses connections to an address that the region no longer has.
     private static readonly TimeSpan PingDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PingTimeout = TimeSpan.FromSeconds(3);
+
+    // On the clients' channels, a ping waits behind their writes. So the gateway's own channel decides whether the link is lost.
+    private static readonly TimeSpan ClientsPingTimeout = TimeSpan.FromSeconds(30);
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stop = new();
 
@@ -45,8 +49,7 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
     public async Task<FrameClient> ConnectAsync(
         int? broker, string clientId, ImportedNames? names, bool isOfTenant, CancellationToken cancel)
     {
-        var (channel, index) = TakeChannel(isOfTenant);
-        var call = new BrokerTunnel.BrokerTunnelClient(channel).Open(cancellationToken: _stop.Token);
+        var (call, channel, index) = Open(isOfTenant);
         try
         {
             var first = new TunnelBytes { Cluster = Cluster ?? "" };
@@ -75,13 +78,14 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             socket.NoDelay = true;
             var compression = isOfTenant && headers.GetValue(LinkCompression.Header) == "zstd" ? new LinkCompression() : null;
             Action<int>? sent = isOfTenant && options.CountLinkBytes is { } count ? bytes => count(clientId, bytes) : null;
-            _ = RelayAsync(socket, call, index, compression, sent);
+            _ = RelayAsync(socket, call, channel, index, compression, sent);
             return client;
         }
         catch (Exception e)
         {
             call.Dispose();
             Interlocked.Decrement(ref _calls[index]);
+            CloseIfSilent(channel, e);
             cancel.ThrowIfCancellationRequested();
             if (e is RpcException rpc)
             {
@@ -107,8 +111,8 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
         Array.Clear(_channels);
     }
 
-    /// <summary>Counts another call on the channel that has the fewest.</summary>
-    private (GrpcChannel Channel, int Index) TakeChannel(bool isOfTenant)
+    /// <summary>Starts a call on the channel that has the fewest.</summary>
+    private (AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> Call, GrpcChannel Channel, int Index) Open(bool isOfTenant)
     {
         var address = options.LinkOf!(region) ?? throw new IOException($"the address of region {region}'s link is not known");
         lock (_gate)
@@ -127,16 +131,33 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
 
             var index = isOfTenant ? Enumerable.Range(0, ChannelsForClients).MinBy(one => _calls[one]) : ChannelsForClients;
             Interlocked.Increment(ref _calls[index]);
-            _channels[index] ??= ServiceChannel.Open(
-                address, options.SecureConnections,
-                static handler => (handler.KeepAlivePingDelay, handler.KeepAlivePingTimeout) = (PingDelay, PingTimeout));
-            return (_channels[index]!, index);
+            var trip = new RoundTrip(options.MaxRoundTrip);
+            var channel = _channels[index] ??= ServiceChannel.Open(address, options.SecureConnections, handler =>
+            {
+                (handler.ConnectTimeout, handler.KeepAlivePingDelay) = (trip.Scale(handler.ConnectTimeout), PingDelay);
+                handler.KeepAlivePingTimeout = trip.Scale(isOfTenant ? ClientsPingTimeout : PingTimeout);
+            });
+            return (new BrokerTunnel.BrokerTunnelClient(channel).Open(cancellationToken: _stop.Token), channel, index);
+        }
+    }
+
+    /// <summary>Closes all channels if a ping on the gateway's own one got no answer, which .NET reports as a protocol error.</summary>
+    private void CloseIfSilent(GrpcChannel channel, Exception failure)
+    {
+        var isSilent = failure is RpcException rpc && rpc.Status.DebugException?.GetBaseException() is HttpProtocolException cause
+            && cause.Message.Contains(nameof(SocketsHttpHandler.KeepAlivePingDelay), StringComparison.Ordinal);
+        lock (_gate)
+        {
+            if (isSilent && channel == _channels[ChannelsForClients])
+            {
+                CloseChannels();
+            }
         }
     }
 
     private async Task RelayAsync(
-        Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, int channel, LinkCompression? compression,
-        Action<int>? sent)
+        Socket socket, AsyncDuplexStreamingCall<TunnelBytes, TunnelBytes> call, GrpcChannel channel, int index,
+        LinkCompression? compression, Action<int>? sent)
     {
         using (call)
         using (socket)
@@ -156,10 +177,11 @@ internal sealed class HomeLink(RegionId region, GatewayOptions options) : IDispo
             catch (Exception e) when (e is RpcException or SocketException or ObjectDisposedException or InvalidOperationException)
             {
                 // One side closed the connection. Close the other side too.
+                CloseIfSilent(channel, e);
             }
 
             socket.Close();
-            Interlocked.Decrement(ref _calls[channel]);
+            Interlocked.Decrement(ref _calls[index]);
             await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Federation.Core.Regions;
 using Federation.Core.Routing;
 using Kernel.Ids;
 using Kernel.Machines;
@@ -171,7 +172,9 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
     /// </summary>
     public async Task CheckLeftAsync(string clientId)
     {
-        using var limit = new CancellationTokenSource(LeftTimeout);
+        // Through a link, the connection and the question take a round trip each.
+        var timeout = options.Link is null ? LeftTimeout : new RoundTrip(options.MaxRoundTrip).Scale(LeftTimeout);
+        using var limit = new CancellationTokenSource(timeout);
         FrameClient? client = null;
         try
         {
@@ -182,7 +185,7 @@ internal sealed class UpstreamBroker(BrokerAddress address, GatewayOptions optio
         {
             if (e is OperationCanceledException)
             {
-                Silent(LeftTimeout);
+                Silent(timeout);
             }
         }
         finally

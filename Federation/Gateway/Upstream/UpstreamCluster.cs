@@ -24,9 +24,6 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
     /// <summary>How long to wait for a broker before the next one is asked, too. A healthy broker answers within milliseconds.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How long the first writes to a topic wait for its leaders. Connecting to another region takes several round trips.</summary>
-    private static readonly TimeSpan FirstLookUpLimit = TimeSpan.FromSeconds(2);
-
     private readonly ConcurrentDictionary<BrokerAddress, UpstreamBroker> _brokers = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _reached = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -123,9 +120,10 @@ internal sealed class UpstreamCluster(GatewayOptions options, GatewayMetrics met
 
         return first.Task.IsCompleted || _hasFailed || CanRoute(topic) ? null : first.Task;
 
-        static async Task EndLaterAsync(TaskCompletionSource lookUp)
+        // The first look-up in another region takes seven round trips, and more if packets are lost.
+        async Task EndLaterAsync(TaskCompletionSource lookUp)
         {
-            await lookUp.Task.WaitAsync(FirstLookUpLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await lookUp.Task.WaitAsync(options.UpstreamTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lookUp.TrySetResult();
         }
     }

@@ -60,6 +60,7 @@ internal sealed class GatewayPart : IRegionPart
             SignInListeners = signIn,
             Tokens = role.Tokens,
             MaxSession = role.MaxSession,
+            MaxRoundTrip = context.Federation.MaxRoundTrip,
             Directory = ledger,
             Fence = context.Federation.Fence,
             Execute = command => ledger.ExecuteAsync(command),

@@ -1,5 +1,6 @@
 using Federation.Core.Health;
 using Federation.Core.Mirroring;
+using Federation.Core.Regions;
 using Federation.Mirror;
 using Federation.Standalone.Regions;
 using Kernel.Ids;
@@ -38,7 +39,7 @@ internal sealed class LinkPart : IRegionPart
         Execute = context.Ledger.ExecuteAsync,
         Logger = context.Logger("link"),
         Clock = context.Clock,
-        Settings = new() { Compresses = role.Compresses },
+        Settings = new RoundTrip(context.Federation.MaxRoundTrip).Scale(new MirrorSettings { Compresses = role.Compresses }),
     };
 
     /// <summary>The region's mirrors of other regions' topics, in all its link processes.</summary>

@@ -81,6 +81,9 @@ public sealed record FederationContext
     /// <summary>Where this process stores how far it has compared mirrors with their homes; null if it does not.</summary>
     internal string? VerificationFolder { get; init; }
 
+    /// <inheritdoc cref="FederationOptions.MaxRoundTrip"/>
+    internal TimeSpan MaxRoundTrip { get; init; }
+
     /// <summary>Stops and starts regions for `fed demo`; null unless this process is `fed up`.</summary>
     internal Up.DemoRoutes? Demo { get; init; }
 

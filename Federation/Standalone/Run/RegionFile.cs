@@ -2,9 +2,10 @@ using System.Collections;
 using System.Net;
 using Federation.Control.Http;
 using Federation.Control.Peers;
+using Federation.Core.Regions;
 using Federation.Standalone.Regions;
-using Kernel.Ids;
 using Kernel;
+using Kernel.Ids;
 using QuotaService.Service.Store;
 
 namespace Federation.Standalone.Run;
@@ -163,11 +164,24 @@ internal sealed class RegionFile
             ControlQuorum = controlNodes.Count < MinQuorum ? [] : controlNodes,
             Witness = witness,
             HoldsFeatureLevel = _root.Choice("feature-level", false, ("auto", false), ("hold", true)),
+            MaxRoundTrip = ReadRoundTrip(),
             Tls = _tls,
             OperatorsFile = operators,
             AdminToken = adminToken,
             TenantsFile = tenants,
         };
+    }
+
+    private TimeSpan ReadRoundTrip()
+    {
+        var text = _root.Text("max-round-trip") ?? $"{RoundTrip.DefaultMs}ms";
+        if (Kernel.Durations.TryParse(text, out var ms, out _) && ms is > 0 and <= RoundTrip.MaxMs)
+        {
+            return TimeSpan.FromMilliseconds(ms);
+        }
+
+        _root.Mistake("max-round-trip", $"'{text}' is not possible; write at most {RoundTrip.MaxMs}ms, with a unit, as 600ms");
+        return default;
     }
 
     /// <summary>The certificate files for TLS between machines; null if the file names none.</summary>

@@ -93,7 +93,12 @@ internal static class UpCommand
         }
 
         var (process, mistakes) = ReportingReader.Read(
-            Environment.GetEnvironmentVariables(), new FederationOptions { DataFolder = options.DataFolder, Regions = UpRegions.Of(options), TenantsFile = options.TenantsFile });
+            Environment.GetEnvironmentVariables(),
+            new FederationOptions
+            {
+                DataFolder = options.DataFolder, Regions = UpRegions.Of(options), TenantsFile = options.TenantsFile,
+                MaxRoundTrip = options.Distance,
+            });
         if (process is null)
         {
             await Console.Error.WriteLineAsync($"fed up: {string.Join("; ", mistakes)}").ConfigureAwait(false);

@@ -34,6 +34,8 @@ internal sealed partial class QuorumSimulation
             RequestTimeout = TimeSpan.FromMilliseconds(150),
             RetryBackoff = TimeSpan.FromMilliseconds(10),
             MaxFetchBytes = 64,
+            IsDistant = _swarm.IsDistant,
+            RelayTimeout = TimeSpan.FromMilliseconds(150),
             Contacts = [.. Enumerable.Range(0, count).Select(i => (i, ""))],
             Planted = _swarm.Planted,
         };

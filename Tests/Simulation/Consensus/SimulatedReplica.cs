@@ -41,7 +41,7 @@ internal sealed class SimulatedReplica(QuorumSimulation quorum, int id, ReplicaK
         Incarnation++;
         (_armedFor, _role, PausedUntil, LastFetch) = (long.MaxValue, RaftRole.Unattached, 0, null);
         Machine = new RaftMachine(
-            quorum.Settings,
+            quorum.Settings with { Relays = quorum.Settings.IsDistant && id >= 2 ? [(id - 1, ""), (id - 2, "")] : [] },
             new Voter(Key),
             new StoredReplica(Disk.Vote, stored.Start, stored.Config, [.. stored.Entries]),
             quorum.Random.NextBits());

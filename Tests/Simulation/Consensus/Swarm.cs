@@ -32,6 +32,9 @@ internal sealed record Swarm
     /// <summary>How long faults go on before everything heals.</summary>
     public int FaultsMs { get; init; } = 5000;
 
+    /// <summary>Each node has the two before it as relays.</summary>
+    public bool IsDistant { get; init; }
+
     public PlantedBug Planted { get; init; }
 
     /// <summary>A planted bug of the simulated network: every pre-vote is granted, as if replicas started a new epoch without asking.</summary>

@@ -35,6 +35,27 @@ public sealed class RoleElectionTests
         Assert.False(Step(b, 6));
     }
 
+    [Theory]
+    [InlineData("600", "600", 8, 10)]
+    [InlineData("600", "", 4, 10)]
+    [InlineData("", "600", 4, 10)]
+    [InlineData("900", "600", 8, 15)]
+    [InlineData("-5", "1", 4, 5)]
+    public void A_lease_follows_the_shorter_round_trip_and_the_standby_the_longer(string ofHolder, string ofStandby, int lease, int wait)
+    {
+        foreach (var (node, ms) in new[] { ("a", ofHolder), ("b", ofStandby) })
+        {
+            var addresses = new Dictionary<string, string> { ["control"] = $"http://{node}:1", ["max-round-trip-ms"] = ms };
+            FederationLedgerTests.Do(_ledger, new FederationCommand.AnnounceNode("eu", node, addresses));
+        }
+
+        var (a, b) = (new RoleElection("eu", "a"), new RoleElection("eu", "b"));
+        Assert.True(Step(a, 0));
+        Assert.NotNull(a.TermOf(_ledger.Image, At(lease - 0.1)));
+        Assert.Null(a.TermOf(_ledger.Image, At(lease)));
+        Assert.Equal([false, false, true], [Step(b, 0), Step(b, wait), Step(b, wait + 0.1)]);
+    }
+
     [Fact]
     public void A_standby_lets_the_holder_claim_first_after_an_outage_of_the_ledger()
     {

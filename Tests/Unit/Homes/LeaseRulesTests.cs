@@ -106,6 +106,18 @@ public sealed class LeaseRulesTests
         Assert.Single(After(second, epoch: 3));
     }
 
+    [Theory]
+    [InlineData("max-round-trip-ms")]
+    [InlineData("former-round-trip-ms")]
+    public void A_leader_waits_as_long_as_the_longest_announced_round_trip_requires(string name)
+    {
+        MakeAutomatic();
+        Do(new FederationCommand.AnnounceNode("eu", "eu", new Dictionary<string, string> { [name] = "600" }));
+        var watch = new LeaseWatch();
+        int EndedAt(double leases) => watch.Ended(_ledger.Image, 1, default(Instant) + (leases * HomeLease.Duration)).Count;
+        Assert.Equal([0, 0, 1], [EndedAt(0), EndedAt(2), EndedAt(2.1)]);
+    }
+
     private void MakeAutomatic()
     {
         Do(new FederationCommand.SetFailover("demo", "orders", FailoverMode.Auto));

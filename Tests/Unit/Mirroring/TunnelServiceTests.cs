@@ -56,6 +56,22 @@ public class TunnelServiceTests
     }
 
     [Fact]
+    public async Task The_gateways_own_connection_decides_that_a_link_is_lost()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, Ports.Free());
+        listener.Start();
+        await using var eu = await StartAsync(((IPEndPoint)listener.LocalEndpoint).Port);
+        using var proxy = new ConnectionProxy(eu.LinkEndPoint.Port);
+        using var link = new Federation.Gateway.Upstream.HomeLink(
+            new("eu"), new() { Region = new("us"), Bind = null, Secret = new byte[32], LinkOf = _ => proxy.Address });
+        await using var own = await link.ConnectAsync(broker: null, "gateway", names: null, isOfTenant: false, CancellationToken.None);
+        await using var client = await link.ConnectAsync(broker: null, "acme", names: null, isOfTenant: true, CancellationToken.None);
+        proxy.Open[0].IsStalled = true;
+        await Wait.UntilAsync(() => !own.IsOpen && !client.IsOpen);
+        await using var next = await link.ConnectAsync(broker: null, "acme", names: null, isOfTenant: true, CancellationToken.None);
+    }
+
+    [Fact]
     public async Task A_clients_requests_are_compressed_and_counted_for_its_tenant()
     {
         using var listener = new TcpListener(IPAddress.Loopback, Ports.Free());

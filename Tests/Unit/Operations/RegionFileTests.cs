@@ -18,6 +18,19 @@ public class RegionFileTests
         Assert.EndsWith("did you mean FED_BROKER_FLUSH?", mistakes[^1].Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("600ms", 600)]
+    [InlineData("1s", 1000)]
+    [InlineData("2s", null)]
+    [InlineData("0", null)]
+    [InlineData("600", null)]
+    [InlineData("far", null)]
+    public void The_largest_round_trip_has_a_unit_and_a_bound(string text, int? ms)
+    {
+        var (options, mistakes) = Read($"region: eu-west\nmax-round-trip: {text}");
+        Assert.Equal((ms, ms is null ? 1 : 0), ((int?)options?.MaxRoundTrip.TotalMilliseconds, mistakes.Count));
+    }
+
     [Fact]
     public void A_region_needs_only_its_name()
     {

@@ -18,6 +18,9 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
     private (RaftRole Role, ReplicaKey? Leader, int Epoch) _noted;
     private Now _since;
 
+    // The same for both sides: if a busy leader gave up first, its follower would take that for a failed connection.
+    private TimeSpan CallTimeout => _options.Raft.LeaderRequestTimeout ?? _options.Raft.RequestTimeout;
+
     /// <summary>The quorum's current state, as this node knows it.</summary>
     public LedgerStatus Status
     {
@@ -69,7 +72,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         try
         {
             Step(new RaftInput.Received(from, request));
-            return await answer.Task.WaitAsync(_options.Raft.RequestTimeout, _clock.Provider, cancel).ConfigureAwait(false);
+            return await answer.Task.WaitAsync(CallTimeout, _clock.Provider, cancel).ConfigureAwait(false);
         }
         finally
         {
@@ -146,7 +149,7 @@ public sealed partial class LedgerHost<TCommand, TRecord, TReply, TImage>
         try
         {
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(_closing.Token);
-            limit.CancelAfter(_options.Raft.LeaderRequestTimeout ?? _options.Raft.RequestTimeout);
+            limit.CancelAfter(CallTimeout);
             if (await _peers.AskAsync(send.To, send.Endpoint, send.Message, limit.Token).ConfigureAwait(false) is { } response)
             {
                 Step(new RaftInput.Received(send.To, response));

@@ -55,6 +55,8 @@ internal sealed class HttpPart : IRegionPart
             Buffers = new LargeBlocks(),
             Loggers = context.Federation.Loggers,
         };
+        var trip = new RoundTrip(context.Federation.MaxRoundTrip);
+        options = options with { ProbeTimeout = trip.Scale(options.ProbeTimeout), ConnectTimeout = trip.Scale(options.ConnectTimeout) };
         try
         {
             return new(await FrontDoor.StartAsync(options, cancel).ConfigureAwait(false), own);

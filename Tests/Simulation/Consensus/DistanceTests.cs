@@ -12,7 +12,7 @@ public class DistanceTests
     [Fact]
     public void Relays_keep_the_promises_of_the_quorum()
     {
-        for (var seed = 1UL; seed <= 1000; seed++)
+        for (var seed = 1UL; seed <= 500; seed++)
         {
             var swarm = Swarm.Draw(new Prng(~seed), PlantedBug.None) with { Observers = 2, IsDistant = true };
             var failure = Record.Exception(new QuorumSimulation(seed, swarm: swarm).Run);

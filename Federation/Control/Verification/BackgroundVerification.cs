@@ -31,11 +31,14 @@ public sealed class BackgroundVerification : IAsyncDisposable
     }
 
     /// <param name="file">Keeps the progress across restarts. If it cannot be used, the comparisons begin again.</param>
-    public BackgroundVerification(
-        RegionId region, IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger, string? file)
+    /// <param name="maxRate">See <see cref="VerifySchedule.MaxRate"/>; null for the default.</param>
+    internal BackgroundVerification(
+        RegionId region, IFederationView ledger, Func<RegionId, IRegionPeer?> peerOf, Clock clock, ILogger logger, string? file,
+        long? maxRate = null)
     {
-        (_region, _ledger, _clock, _schedule, _runner) = (region, ledger, clock, new(region), new(ledger, peerOf, clock));
+        (_region, _ledger, _clock, _runner) = (region, ledger, clock, new(ledger, peerOf, clock));
         (_logger, _file) = (logger, file);
+        _schedule = new(region) { MaxRate = maxRate ?? VerifySchedule.MaxBytesPerSecond };
         _loops =
         [
             Start("comparing new records of mirrors with their homes", cancel => RunAsync(isNew: true, cancel)),

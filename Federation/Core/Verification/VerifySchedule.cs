@@ -24,11 +24,8 @@ public sealed class VerifySchedule(RegionId region)
     /// <summary>The time after which a difference is checked again, and a comparison that has failed is repeated.</summary>
     public static readonly TimeSpan Retry = TimeSpan.FromMinutes(1);
 
-    /// <summary>The highest rate of passes.</summary>
+    /// <summary>The default of <see cref="MaxRate"/>.</summary>
     internal const int MaxBytesPerSecond = 64 * BytesPerSecond;
-
-    /// <summary>The highest rate for new records. Below it, they are read as fast as they arrive.</summary>
-    internal const int NewBytesPerSecond = 128 * BytesPerSecond;
 
     /// <summary>How long the passes over all partitions should take together.</summary>
     internal static readonly TimeSpan PassTime = TimeSpan.FromDays(1);
@@ -44,6 +41,9 @@ public sealed class VerifySchedule(RegionId region)
     private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(100);
     private readonly Dictionary<(string Topic, int Partition), VerifyProgress> _partitions = [];
     private long _passBytes;
+
+    /// <summary>The most that each region reads of new records in a second. Passes read up to half as much.</summary>
+    internal long MaxRate { get; init; } = MaxBytesPerSecond;
 
     /// <summary>Why a region's mirror cannot be compared with the home now; null if it can.</summary>
     public static string? WhyNotNow(FederatedTopic topic, RegionId region) =>
@@ -183,7 +183,7 @@ public sealed class VerifySchedule(RegionId region)
     }
 
     private long RateOf(bool isNew) =>
-        isNew ? NewBytesPerSecond : Math.Clamp(_passBytes / (long)PassTime.TotalSeconds, BytesPerSecond, MaxBytesPerSecond);
+        isNew ? 2 * MaxRate : Math.Clamp(_passBytes / (long)PassTime.TotalSeconds, BytesPerSecond, MaxRate);
 
     private VerifyProgress ProgressOf(FederatedTopic topic, int partition, Instant now) =>
         _partitions.GetValueOrDefault((topic.ClusterName, partition)) is { } known && IsSame(known.Topic, topic)

@@ -9,7 +9,8 @@ internal sealed class VerificationPart(RegionContext context) : IRegionPart
 {
     private readonly BackgroundVerification _verification = new(
         context.Region, context.Ledger, context.Federation.Peers.Find, context.Clock, context.Logger("verify"),
-        context.Federation.VerificationFolder is { } folder ? Path.Combine(folder, $"{context.Region}.{context.ClusterName}") : null);
+        context.Federation.VerificationFolder is { } folder ? Path.Combine(folder, $"{context.Region}.{context.ClusterName}") : null,
+        context.Options.Link?.VerifyRate);
 
     public IReadOnlyList<Finding> Findings() => _verification.Findings();
 

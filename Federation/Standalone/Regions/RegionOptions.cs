@@ -197,6 +197,9 @@ public sealed record LinkRole(ListenerOptions Listener)
     /// <summary>Whether it sends and accepts compressed records.</summary>
     public bool Compresses { get; init; } = true;
 
+    /// <summary>The highest rate at which mirrors are compared with their homes, in bytes per second; null for the default.</summary>
+    internal long? VerifyRate { get; init; }
+
     /// <summary>A round trip that is added to its connections, to try out a distance on one machine. It has no effect with TLS.</summary>
     public TimeSpan Distance { get; init; }
 }

@@ -159,6 +159,23 @@ internal sealed class ConfigNode(ConfigFile file, string path, YamlMappingNode? 
         return TimeSpan.Zero;
     }
 
+    /// <summary>Bytes per second, as `20MiB/s`; null if the setting is absent or wrong.</summary>
+    public long? ByteRate(string name, int minMebibytes)
+    {
+        if (Text(name) is not { } text)
+        {
+            return null;
+        }
+
+        if (Quantity.TryParse(text, isBytes: true, isRate: true, out var rate, out _) && rate >= minMebibytes << 20 && rate <= 1 << 30)
+        {
+            return rate;
+        }
+
+        Mistake(name, $"'{text}' is not a rate from {minMebibytes}MiB/s to 1GiB/s");
+        return null;
+    }
+
     /// <summary>A number per second, as `500` or `2k/s`, from 1.</summary>
     public int Rate(string name, int otherwise)
     {

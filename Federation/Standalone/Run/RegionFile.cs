@@ -75,6 +75,7 @@ internal sealed class RegionFile
         var linkSection = _root.Section("link");
         var link = _listeners.Read(linkSection, ("link", 18080));
         var compresses = linkSection.Choice("compression", true, ("zstd", true), ("none", false));
+        var verifyRate = linkSection.ByteRate("verify-rate", minMebibytes: 1);
         var controlSection = _root.Section("control");
         var operators = controlSection.ExistingFile("operators", static path => _ = new Operators(path, null));
         var adminToken = controlSection.Secret("admin-token");
@@ -104,7 +105,7 @@ internal sealed class RegionFile
             Access = ClusterAccessReader.Read(cluster, Has("broker") && !_isOnKafka, _tls) ?? ReadOwnAccess(broker),
             Brokers = Has("broker") || Has("controller") ? [broker] : [],
             Gateways = Has("gateway") ? [gateway] : [],
-            Link = Has("link") ? new(link[0] with { Security = security }) { Compresses = compresses } : null,
+            Link = Has("link") ? new(link[0] with { Security = security }) { Compresses = compresses, VerifyRate = verifyRate } : null,
             Control = Has("control") ? new(control[0], control[1] with { Security = security }) : null,
             Registry = Has("registry") ? new(registry, Path.Combine(folder, "registry")) : null,
             Http = Has("http") ? http : null,

@@ -21,6 +21,14 @@ public sealed class VerifyScheduleTests
     }
 
     [Fact]
+    public void The_pause_after_new_records_follows_the_configured_rate()
+    {
+        var turn = Compare(_home, _mirror, new LogComparison("demo.t", 0));
+        var slow = new VerifySchedule(new("us")) { MaxRate = 10 };
+        Assert.Equal(0.1 + (turn.ReadBytes / 20.0), slow.PauseAfter(turn, TimeSpan.Zero, isNew: true).TotalSeconds, precision: 3);
+    }
+
+    [Fact]
     public void A_partition_continues_where_its_turn_has_ended_and_rests_when_it_is_equal()
     {
         var (topic, _, _) = Assert.Single(_schedule.Due(_ledger.Image, _now));

@@ -13,7 +13,8 @@ namespace Federation.Mirror.Source;
 internal readonly record struct Outgoing(FromSource Message, IDisposable? Owner = null, string? Tenant = null, bool IsCompressible = false);
 
 /// <summary>Writes messages to one connection of a stream, in order. Compresses their records, and counts the bytes. Thread-safe.</summary>
-internal sealed class LinkWriter(MirrorOptions options) : IDisposable
+/// <param name="compressors">Limits how many writers compress at once; null: this one never waits.</param>
+internal sealed class LinkWriter(MirrorOptions options, SemaphoreSlim? compressors = null) : IDisposable
 {
     private const int MaxRememberedTopics = 10_000;
 
@@ -43,7 +44,7 @@ internal sealed class LinkWriter(MirrorOptions options) : IDisposable
             await foreach (var next in _outgoing.Reader.ReadAllAsync(cancel).ConfigureAwait(false))
             {
                 using var owner = next.Owner;
-                using var packed = next.IsCompressible ? Compress(next.Message.Batches) : null;
+                using var packed = next.IsCompressible ? await CompressAsync(next.Message.Batches, cancel).ConfigureAwait(false) : null;
                 stream.WriteOptions = _outgoing.Reader.TryPeek(out _) ? Gathered : WriteOptions.Default;
                 var writing = stream.WriteAsync(next.Message, late.Token);
                 if (!writing.IsCompleted)
@@ -72,6 +73,26 @@ internal sealed class LinkWriter(MirrorOptions options) : IDisposable
         while (_outgoing.Reader.TryRead(out var left))
         {
             left.Owner?.Dispose();
+        }
+    }
+
+    private async ValueTask<RentedMemory> CompressAsync(Batches batches, CancellationToken cancel)
+    {
+        if (compressors is null)
+        {
+            return Compress(batches);
+        }
+
+        await compressors.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            // Work that already waits for a thread of the pool goes first.
+            await Task.Yield();
+            return Compress(batches);
+        }
+        finally
+        {
+            compressors.Release();
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed class SourceConnections(MirrorOptions options, Hello agreed) : I
 {
     private readonly Lock _gate = new();
     private readonly LinkWriter _main = new(options);
-    private readonly Lane[] _lanes = [.. Enumerable.Range(0, (int)agreed.Lanes).Select(_ => new Lane(new(options)))];
+    private readonly Lane[] _lanes = LanesOf(options, (int)agreed.Lanes);
     private long _mainMessages;
     private bool _areLanesAsked;
 
@@ -81,6 +81,13 @@ internal sealed class SourceConnections(MirrorOptions options, Hello agreed) : I
     {
         _main.Dispose();
         Array.ForEach(_lanes, static lane => lane.Writer.Dispose());
+    }
+
+    /// <summary>If all lanes compressed at once, they would take all threads of the pool, and current records would wait.</summary>
+    private static Lane[] LanesOf(MirrorOptions options, int count)
+    {
+        var compressors = new SemaphoreSlim(Math.Max(1, Environment.ProcessorCount / 2));
+        return [.. Enumerable.Range(0, count).Select(_ => new Lane(new(options, compressors)))];
     }
 
     private Lane Take(uint index)

@@ -76,7 +76,7 @@ public sealed record LossReport(Loss Loss, LossEvidence Evidence, IReadOnlyList<
 
     /// <summary>The report on the last move of a topic whose home is not moving at the moment. <see cref="LossRules.Open"/> has the earlier ones, too.</summary>
     public static LossReport Of(FederatedTopic topic) =>
-        Join(LossRules.OfLastMove(topic).Select(facts => Of(facts, topic.Bug)));
+        Join(LossRules.OfLastMove(topic).Concat(LossRules.OfHandOver(topic)).Select(facts => Of(facts, topic.Bug)));
 
     /// <summary>One report for several. It is about the home of which least is known.</summary>
     public static LossReport Join(IEnumerable<LossReport> reports) => reports.DefaultIfEmpty(Nothing).Aggregate(static (report, other) => report.With(other));

@@ -96,7 +96,15 @@ public static class LossRules
 
     /// <summary>The earlier reports when a move ends. The records of a lost disk are missing from where the next home starts.</summary>
     internal static ImmutableArray<LossFacts> AfterMove(FederatedTopic topic, ImmutableArray<long> start) =>
-        [.. topic.EarlierLosses.Select(facts => IsOfInterruptedRestore(topic, facts) ? facts with { Start = start } : facts)];
+    [
+        .. topic.EarlierLosses.Select(facts =>
+            IsOfInterruptedRestore(topic, facts) ? facts with { Start = start, FencingEpoch = topic.FencingEpoch } : facts),
+    ];
+
+    /// <summary>The facts about a lost disk whose restore the last move has interrupted; empty if it has not.</summary>
+    internal static IEnumerable<LossFacts> OfHandOver(FederatedTopic topic) => topic.EarlierLosses.Where(facts =>
+        !topic.IsPromoting && topic.LastMove is { IsFailover: true } last && facts is { HasReturned: true, Home.AtRisk: null }
+        && (facts.Home.Region, facts.FencingEpoch) == (last.From, last.FencingEpoch));
 
     /// <summary>The earlier reports after a region has returned.</summary>
     /// <param name="forks">The topic's forks. A region that was interrupted by another failover has its records in several; one without a replica has none.</param>

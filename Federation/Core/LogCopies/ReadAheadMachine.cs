@@ -6,8 +6,8 @@ namespace Federation.Core.LogCopies;
 
 /// <summary>
 /// The destination side of a stream for <see cref="LinkRead"/>s from one cluster. The source is the same <see cref="SourceMachine"/> as
-/// for mirrors, so ranges get its lanes, window, compression and bandwidth limit. This machine keeps what is pushed until it is read, within
-/// the stream's credits. It repairs nothing: after any failure it answers null, and the next read starts again.
+/// for mirrors, so ranges get its lanes, window, compression and bandwidth limit. This machine keeps what is pushed until it is read,
+/// within the stream's credits. It repairs nothing: after any failure it answers null, and the next read starts again.
 /// </summary>
 internal sealed class ReadAheadMachine(MirrorSettings settings) : IReactor<MirrorInput, MirrorEffect>
 {

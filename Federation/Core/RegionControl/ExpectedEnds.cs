@@ -46,6 +46,9 @@ public sealed class ExpectedEnds
         : _isHeld(topicId) || _gathering.Contains(topicId) ? long.MaxValue
         : -1;
 
+    /// <summary>Whether a mirror has not yet reached an end offset that its link has heard from the home.</summary>
+    internal bool IsFilling(Guid topicId) => _mirrors.TryGetValue(topicId, out var ends) && ends.Any(static end => end < long.MaxValue);
+
     private IEnumerable<RegionCall> FollowLedger(FederationImage image)
     {
         while (true)
@@ -67,9 +70,11 @@ public sealed class ExpectedEnds
             var (known, ends) = (IsHere(before) ? before!.HomeId : null, (ImmutableArray<long>?)null);
             if (known is { } former)
             {
-                gathering.Remove(former);
                 bundled.Remove(former);
                 ends = mirrors.TryGetValue(former, out var heard) && mirrors.Remove(former) ? heard : null;
+
+                // A home that loses its role while it gathers gets the remaining records as a mirror.
+                ends = gathering.Remove(former) ? ImmutableArray<long>.Empty : ends;
             }
 
             if (topic is null || !IsHere(topic))

@@ -13,7 +13,7 @@ namespace Federation.Core.RegionControl;
 /// </summary>
 internal sealed class ReturningGroups
 {
-    /// <summary>How long groups wait for offsets and settings that do not arrive. It counts from when a home has its records.</summary>
+    /// <summary>How long groups wait for offsets and settings that do not arrive, once the region has the records.</summary>
     public static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20);
@@ -39,6 +39,9 @@ internal sealed class ReturningGroups
         _awaited = [.. image.Topics.Values.Where(IsMirroredHere).Select(static topic => topic.ClusterName)];
         machine.Start(Release());
     }
+
+    /// <inheritdoc cref="ExpectedEnds.IsFilling"/>
+    public Func<Guid, bool> IsFilling { get; init; } = static _ => false;
 
     /// <summary>Whether groups must not begin to read a topic, given by its name on the cluster. Thread-safe.</summary>
     public bool Awaits(string topic) => _awaited is { IsEmpty: false } awaited && awaited.Contains(topic);
@@ -76,7 +79,10 @@ internal sealed class ReturningGroups
 
     /// <summary>If one topic has shown an old disk, the cluster has a new incarnation.</summary>
     private bool MayLackGroups(FederatedTopic topic) => _hasEmptyDisk || _restored.Contains(topic.ClusterName)
-        || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic);
+        || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic) || HasHandedOver(topic);
+
+    /// <summary>The broker may have restarted while it refills a former home.</summary>
+    private bool HasHandedOver(FederatedTopic topic) => LossRules.OfHandOver(topic).Any(facts => facts.Home.Region == _machine.Region);
 
     private int IncarnationIn(FederationImage image, FederatedTopic topic) => image.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
 
@@ -105,6 +111,10 @@ internal sealed class ReturningGroups
             shared.ForEach(topic => _wanted.TryAdd((region, topic.ClusterName), [.. byTopic[topic.ClusterName]]));
             var wanted = shared.SelectMany(topic => _wanted[(region, topic.ClusterName)]);
             var behind = RegionOffset.TopicsBehind(wanted, own.Offsets.Result, _machine.Image);
+
+            // A mirror stores no offset beyond its end. A group that began there would read most records again.
+            shared.FindAll(topic => behind.Contains(topic.ClusterName) && IsFilling(topic.HomeId!.Value))
+                .ForEach(topic => _comparedSince[topic.ClusterName] = _machine.Now);
             var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
                 .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
             compared.UnionWith(shared.Select(static topic => topic.ClusterName));

@@ -88,7 +88,8 @@ public sealed class ForkPointTests
     [InlineData(17, 16)]
     public async Task A_batch_of_the_home_that_spans_the_start_of_the_replica_is_a_difference(long end, long expected) =>
         Assert.Equal(14, await FindAsync(
-            offset => Task.FromResult(offset < 15 ? (Array.Empty<byte>(), 15L) : (PartitionWorld.Batch(records: 2, baseOffset: 15), offset)),
+            offset => Task.FromResult(
+                offset < 15 ? (Array.Empty<byte>(), 15L) : (PartitionWorld.Batch(records: 2, baseOffset: 15), offset)),
             Log(10, 0), end, expected));
 
     [Theory]

@@ -54,6 +54,18 @@ public sealed class RegionMachineTests
         _ledger.Report([30, 5], home == "ap" ? [Ap, Ap, Us] : []);
         var report = Assert.Single(LossRules.Open(_ledger.Orders), static report => report.Home!.Region == Us);
         Assert.Equal([30L, 5L], report.Ranges.Select(static range => range.From));
+        Assert.Equal((Loss.Possible, report.FencingEpoch), (LossReport.Of(_ledger.Orders).Loss, _ledger.Orders.LastMove!.FencingEpoch));
+    }
+
+    [Fact]
+    public void Fetches_beyond_the_end_still_wait_in_a_region_that_has_handed_over()
+    {
+        MakeUsTheHome();
+        _ledger.Do(RepairRules.Restore(_ledger.Orders, "us had an empty disk"));
+        var ends = new ExpectedEnds(_machine, _ledger.Image, static _ => false);
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "us", "ap"));
+        Run(seconds: 1);
+        Assert.Equal((Ap, long.MaxValue), (_ledger.Orders.Home, ends.Of(OrdersId, 0)));
     }
 
     [Fact]

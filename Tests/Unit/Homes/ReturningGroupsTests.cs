@@ -71,6 +71,21 @@ public sealed class ReturningGroupsTests
         Assert.Single(_driver.Calls, static call => call is RegionCall.Log { IsWarning: true });
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Groups_wait_while_a_former_home_refills_as_a_mirror_also_after_a_restart(bool hasEmptyDisk)
+    {
+        _ledger.Do(RepairRules.Restore(_ledger.Orders, "an empty disk"));
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us"));
+        _ledger.Report([200, 200], Us, Us, Eu);
+        _offsets[Eu] = 40;
+        var groups = new ReturningGroups(_driver.Machine, _ledger.Image, static _ => false, hasEmptyDisk) { IsFilling = _ => true };
+        Assert.True(AwaitsAfter(groups, seconds: 600));
+        _offsets[Eu] = 110;
+        Assert.False(AwaitsAfter(groups, seconds: 1));
+    }
+
     private ReturningGroups Start(bool hasEmptyDisk) => new(_driver.Machine, _ledger.Image, id => _isHeld && id == OrdersId, hasEmptyDisk);
 
     private bool AwaitsAfter(ReturningGroups groups, int seconds)

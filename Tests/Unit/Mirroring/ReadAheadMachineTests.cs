@@ -105,7 +105,8 @@ public sealed class ReadAheadMachineTests
     private byte[] Push(long offset, uint? session = null)
     {
         var batch = PartitionWorld.Batch(records: 10, baseOffset: offset);
-        Step(new MirrorInput.BatchesPushed(1, Handle, 0, session ?? Resumed.Session, offset, 100, 0, 0, new(batch, BatchRange.Read(batch))));
+        Step(new MirrorInput.BatchesPushed(
+            1, Handle, 0, session ?? Resumed.Session, offset, 100, 0, 0, new(batch, BatchRange.Read(batch))));
         return batch;
     }
 

@@ -160,7 +160,8 @@ internal static class MoveCommands
     {
         foreach (var m in moves.Moves.Where(m => m is { Cause: not null, State: not "altering" }))
         {
-            Output.Say($"{m.Tenant}.{m.Topic}: {m.To} {(m.From == m.To ? "copies back the records that its mirrors have" : "became the home by itself")}, because {m.Cause}.");
+            var restore = $"{(m.State == "done" ? "has copied" : "copies")} back the records that its mirrors have";
+            Output.Say($"{m.Tenant}.{m.Topic}: {m.To} {(m.From == m.To ? restore : "became the home by itself")}, because {m.Cause}.");
         }
 
         foreach (var region in moves.Moves.Where(static m => m is { Loss: "none", Evidence: "return" }).Select(static m => m.From).Distinct())

@@ -48,7 +48,7 @@ public sealed class StartCheck : IAsyncDisposable
         var machine = new RegionMachine(region, RegionDriver.MaxClusterCalls);
         _checks = new(machine, ledger.Image);
         _ends = new(machine, ledger.Image, _checks.IsHeld);
-        _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk) { IsFilling = _ends.IsFilling };
+        _groups = new(machine, ledger.Image, _checks.IsHeld, hasEmptyDisk);
         var effects = new RegionEffects(ledger, clock)
         {
             Cluster = cluster, Mirrors = new PeerMirrors(peerOf), PeerOf = peerOf, SkipLeaderEpochs = skipLeaderEpochs, Logger = logger,

@@ -35,6 +35,10 @@ public static class LossRules
     public static IReadOnlyList<LossReport> Open(FederatedTopic topic) => topic is { LastFailover: 0, EarlierLosses.IsEmpty: true, LastMove: null, Forks.IsEmpty: true } ? []
         : [.. All(topic).Select(facts => LossReport.Of(facts, topic.Bug)).Where(static report => report.IsOpen)];
 
+    /// <summary>Whether a mirror is a former home that has returned without records, according to an open report.</summary>
+    internal static bool HasLostDisk(FederatedTopic topic, RegionId mirror) =>
+        topic.Home != mirror && Open(topic).Any(report => report.Home!.Region == mirror && report.Evidence == LossEvidence.Return);
+
     /// <summary>Whether a report waits for the region, and its cluster is not known to have lost data since.</summary>
     internal static bool IsAwaited(FederationImage image, FederatedTopic topic, RegionId region) => Awaited(image, topic, region).Any();
 

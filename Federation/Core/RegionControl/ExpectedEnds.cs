@@ -46,9 +46,6 @@ public sealed class ExpectedEnds
         : _isHeld(topicId) || _gathering.Contains(topicId) ? long.MaxValue
         : -1;
 
-    /// <summary>Whether a mirror has not yet reached an end offset that its link has heard from the home.</summary>
-    internal bool IsFilling(Guid topicId) => _mirrors.TryGetValue(topicId, out var ends) && ends.Any(static end => end < long.MaxValue);
-
     private IEnumerable<RegionCall> FollowLedger(FederationImage image)
     {
         while (true)
@@ -90,10 +87,11 @@ public sealed class ExpectedEnds
             }
 
             bundled.UnionWith(image.BundleOf(topic) is null ? [] : [id]);
-            if (id != known || ends is not null)
+            var isNew = id != known || (LossRules.HasLostDisk(topic, _machine.Region) && !LossRules.HasLostDisk(before!, _machine.Region));
+            if (isNew || ends is not null)
             {
                 // Before a mirror removes records, the offsets of an earlier home say nothing about the topic.
-                mirrors[id] = id != known || topic.IsCutDue(_machine.Region) ? [] : ends!.Value;
+                mirrors[id] = isNew || topic.IsCutDue(_machine.Region) ? [] : ends!.Value;
             }
         }
 

@@ -40,9 +40,6 @@ internal sealed class ReturningGroups
         machine.Start(Release());
     }
 
-    /// <inheritdoc cref="ExpectedEnds.IsFilling"/>
-    public Func<Guid, bool> IsFilling { get; init; } = static _ => false;
-
     /// <summary>Whether groups must not begin to read a topic, given by its name on the cluster. Thread-safe.</summary>
     public bool Awaits(string topic) => _awaited is { IsEmpty: false } awaited && awaited.Contains(topic);
 
@@ -77,12 +74,9 @@ internal sealed class ReturningGroups
 
     private bool IsRestoring(FederatedTopic topic) => topic.Home == _machine.Region && topic.Move is { IsRestore: true };
 
-    /// <summary>If one topic has shown an old disk, the cluster has a new incarnation.</summary>
+    /// <summary>After an old disk, the cluster has a new incarnation. A broker may also restart while it refills.</summary>
     private bool MayLackGroups(FederatedTopic topic) => _hasEmptyDisk || _restored.Contains(topic.ClusterName)
-        || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic) || HasHandedOver(topic);
-
-    /// <summary>The broker may have restarted while it refills a former home.</summary>
-    private bool HasHandedOver(FederatedTopic topic) => LossRules.OfHandOver(topic).Any(facts => facts.Home.Region == _machine.Region);
+        || IncarnationIn(_machine.Image, topic) != IncarnationIn(_start, topic) || LossRules.HasLostDisk(topic, _machine.Region);
 
     private int IncarnationIn(FederationImage image, FederatedTopic topic) => image.ClusterOf(_machine.Region, topic.Tenant).Incarnation;
 
@@ -111,10 +105,6 @@ internal sealed class ReturningGroups
             shared.ForEach(topic => _wanted.TryAdd((region, topic.ClusterName), [.. byTopic[topic.ClusterName]]));
             var wanted = shared.SelectMany(topic => _wanted[(region, topic.ClusterName)]);
             var behind = RegionOffset.TopicsBehind(wanted, own.Offsets.Result, _machine.Image);
-
-            // A mirror stores no offset beyond its end. A group that began there would read most records again.
-            shared.FindAll(topic => behind.Contains(topic.ClusterName) && IsFilling(topic.HomeId!.Value))
-                .ForEach(topic => _comparedSince[topic.ClusterName] = _machine.Now);
             var tenants = other.Settings.Known.Groups.Where(one => one.Value is not null && !settings.Contains((one.Group, one.Name)))
                 .Select(static setting => QualifiedName.Parse(setting.Group).Tenant).ToHashSet();
             compared.UnionWith(shared.Select(static topic => topic.ClusterName));
@@ -123,6 +113,21 @@ internal sealed class ReturningGroups
         }
 
         _awaited = _awaited.Except(compared.Except(lacking));
+        yield return All.One(WaitForRecords(topics.FindAll(topic => lacking.Contains(topic.ClusterName) && topic.Home != _machine.Region)));
+    }
+
+    /// <summary>A mirror stores no offset beyond its end, and a group that began there would read most records again.</summary>
+    private IEnumerable<RegionCall> WaitForRecords(List<FederatedTopic> mirrors)
+    {
+        var links = new ReadReports([_machine.Region]) { MayFail = true, Limit = AnswerLimit };
+        yield return All.Calls(mirrors.Count == 0 ? [] : [links]);
+        foreach (var topic in mirrors.Where(_ => links.Failure is null))
+        {
+            if (links.Result.Of(topic, _machine.Region).Any(static mirror => mirror is { IsFilling: true, LagRecords: > 0 }))
+            {
+                _comparedSince[topic.ClusterName] = _machine.Now;
+            }
+        }
     }
 
     private sealed record Reading(ReadGroupOffsets Offsets, ReadRegionSettings Settings);

@@ -1,4 +1,5 @@
 using Federation.Core.Homes;
+using Federation.Core.Mirroring;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
 using Kernel.Ids;
@@ -72,16 +73,25 @@ public sealed class ReturningGroupsTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void Groups_wait_while_a_former_home_refills_as_a_mirror_also_after_a_restart(bool hasEmptyDisk)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void Groups_and_fetches_wait_while_a_former_home_refills_as_a_mirror_also_after_a_restart(bool handsOver, bool hasEmptyDisk)
     {
-        _ledger.Do(RepairRules.Restore(_ledger.Orders, "an empty disk"));
-        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us"));
-        _ledger.Report([200, 200], Us, Us, Eu);
-        _offsets[Eu] = 40;
-        var groups = new ReturningGroups(_driver.Machine, _ledger.Image, static _ => false, hasEmptyDisk) { IsFilling = _ => true };
+        var ends = new ExpectedEnds(_driver.Machine, _ledger.Image, static _ => false);
+        if (handsOver)
+        {
+            _ledger.Do(RepairRules.Restore(_ledger.Orders, "an empty disk"));
+        }
+
+        _ledger.Do(new FederationCommand.FailOverTopic("demo", "orders", "eu", "us", handsOver ? null : new([], SilentMs: 70)));
+        _ledger.Report([200, 200], Us, Us);
+        _ledger.Report(handsOver ? [40, 40] : [], Eu);
+        (_isHeld, _offsets[Eu]) = (false, 40);
+        var groups = Start(hasEmptyDisk);
         Assert.True(AwaitsAfter(groups, seconds: 600));
+        Assert.Equal(long.MaxValue, ends.Of(OrdersId, 0));
         _offsets[Eu] = 110;
         Assert.False(AwaitsAfter(groups, seconds: 1));
     }
@@ -95,6 +105,8 @@ public sealed class ReturningGroupsTests
             ReadGroupOffsets read when _offsets.TryGetValue(read.Region, out var offset) =>
                 new List<RegionOffset> { new("workers", new(Topic, 0), offset, HasMembers: true, IsShare: true) },
             ReadRegionSettings read when _settings.TryGetValue(read.Region, out var settings) => new RegionSettings([], settings, [], []),
+            RegionCall.ReadReports => new MirrorReports(
+                [(Eu, [new(Topic, 0, "us", "eu", MirrorState.CatchingUp, 200, 40, 5_000, null) { IsFilling = true }], null)]),
             RegionCall.Log => null,
             _ => new RegionFailure("no answer"),
         });

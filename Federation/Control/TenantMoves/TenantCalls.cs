@@ -5,6 +5,7 @@ using Federation.Control.Clusters;
 using Federation.Control.Groups;
 using Federation.Control.Ledger;
 using Federation.Control.Moves;
+using Federation.Core.ClusterCalls;
 using Federation.Core.Consumers;
 using Federation.Core.RegionControl;
 using Federation.Core.Settings;
@@ -180,19 +181,7 @@ internal sealed class TenantCalls : IAsyncDisposable
     private async Task<object> ReadAsync(ReadProducers read, CancellationToken cancel)
     {
         var producers = new List<ProducerSample>();
-        foreach (var some in read.Topics.Chunk(PerRequest))
-        {
-            foreach (var led in (await LayoutAsync(some, cancel).ConfigureAwait(false)).Leaders.GroupBy(static leader => leader.Value, static leader => leader.Key))
-            {
-                var request = new DescribeProducersRequest();
-                request.Topics.AddRange(led.GroupBy(static one => one.Topic, static one => one.Partition)
-                    .Select(static topic => new DescribeProducersRequest.TopicRequest { Name = topic.Key, PartitionIndexes = [.. topic] }));
-                var answer = await AskAsync<DescribeProducersRequest, DescribeProducersResponse>(led.Key, request, 0, cancel).ConfigureAwait(false);
-                producers.AddRange(answer.Topics.SelectMany(static topic => topic.Partitions.SelectMany(static partition => partition.ActiveProducers)
-                    .Where(static one => one is { CoordinatorEpoch: < 0, CurrentTxnStartOffset: < 0 }).Select(one => new ProducerSample(topic.Name, one.ProducerId, one.LastTimestamp))));
-            }
-        }
-
+        await _client.RunAsync<object>((_, _) => [ActiveProducers.Read(read.Topics, producers)], cancel).ConfigureAwait(false);
         return producers;
     }
 

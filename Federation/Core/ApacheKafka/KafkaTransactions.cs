@@ -21,7 +21,7 @@ public static class KafkaTransactions
     public static IEnumerable<RegionCall> End(RegionMachine machine, IReadOnlyList<DnsEndPoint> brokers, Func<string, bool> isFenced) =>
         End(machine, brokers, isFenced, mayAbort: true);
 
-    /// <param name="mayAbort">False in a planned move, where <see cref="TransactionDrain"/> decides that.</param>
+    /// <param name="mayAbort">False in a planned move, where <see cref="Moves.MoveProcedure"/> decides that.</param>
     internal static IEnumerable<RegionCall> End(
         RegionMachine machine, IReadOnlyList<DnsEndPoint> brokers, Func<string, bool> isFenced, bool mayAbort)
     {

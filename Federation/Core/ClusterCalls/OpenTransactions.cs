@@ -18,6 +18,9 @@ internal sealed class OpenTransactions
     /// <summary>Also lists the ids without an open transaction, for <see cref="Tenants"/>.</summary>
     public bool ListsIdle { get; init; }
 
+    /// <summary>Finds these of the listed ids, whatever their state is; null for those with an open transaction.</summary>
+    public Func<string, bool>? IsWanted { get; init; }
+
     /// <summary>The tenants of the listed ids.</summary>
     public HashSet<string> Tenants { get; } = new(StringComparer.Ordinal);
 
@@ -44,7 +47,7 @@ internal sealed class OpenTransactions
 
         var listed = list.Answer.TransactionStates;
         Tenants.UnionWith(listed.Select(static id => QualifiedName.Parse(id.TransactionalId).Tenant));
-        List<string> ids = [.. listed.Where(static id => !HasEnded(id.TransactionState)).Select(static id => id.TransactionalId)];
+        List<string> ids = [.. listed.Where(id => IsFound(id.TransactionalId, id.TransactionState)).Select(id => id.TransactionalId)];
         if (ids.Count == 0)
         {
             yield break;
@@ -53,11 +56,12 @@ internal sealed class OpenTransactions
         var request = new DescribeTransactionsRequest { TransactionalIds = ids };
         var describe = new KafkaCall<DescribeTransactionsRequest, DescribeTransactionsResponse>(broker, request, 0);
         yield return describe;
-        Found.AddRange(describe.Answer.TransactionStates.Where(static state => !HasEnded(state.TransactionState))
+        Found.AddRange(describe.Answer.TransactionStates.Where(state => IsFound(state.TransactionalId, state.TransactionState))
             .Select(state => new OpenTransaction(broker, state)));
     }
 
-    private static bool HasEnded(string state) => state is "Empty" or "CompleteCommit" or "CompleteAbort" or "Dead";
+    private bool IsFound(string id, string state) =>
+        IsWanted?.Invoke(id) ?? state is not ("Empty" or "CompleteCommit" or "CompleteAbort" or "Dead");
 }
 
 /// <summary>A transaction that is ongoing, or whose markers are being written. Names are the cluster's.</summary>
@@ -82,10 +86,23 @@ internal sealed class OpenTransaction(DnsEndPoint coordinator, DescribeTransacti
             yield break;
         }
 
-        // For the coordinator, this is a new instance of the producer.
         _isAborted = true;
-        var init = new InitProducerIdRequest { TransactionalId = Id, TransactionTimeoutMs = state.TransactionTimeoutMs };
-        yield return new KafkaCall<InitProducerIdRequest, InitProducerIdResponse>(coordinator, init, InitVersion);
+        yield return Init();
         yield return new Log($"the transaction of {Id} is aborted, because one of its topics gets another home", IsWarning: true);
     }
+
+    /// <summary>Fences its producer. Fails while the coordinator is still ending a transaction.</summary>
+    public IEnumerable<RegionCall> Fence()
+    {
+        var init = Init();
+        yield return init;
+        if (init.Answer.ErrorCode != 0)
+        {
+            yield return new Fail($"the earlier producer of {Id} is not fenced yet: {(ErrorCode)init.Answer.ErrorCode}");
+        }
+    }
+
+    /// <summary>For the coordinator, this is a new instance of the producer.</summary>
+    private KafkaCall<InitProducerIdRequest, InitProducerIdResponse> Init() =>
+        new(coordinator, new() { TransactionalId = Id, TransactionTimeoutMs = state.TransactionTimeoutMs }, InitVersion);
 }

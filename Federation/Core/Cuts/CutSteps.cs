@@ -1,5 +1,6 @@
 using Federation.Core.Bundles;
 using Federation.Core.Homes;
+using Federation.Core.Moves;
 using Federation.Core.RegionControl;
 using Kernel.Ids;
 using Protocol.Wire;
@@ -28,7 +29,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
     /// </summary>
     public static IEnumerable<RegionCall> UndoOffsets(RegionMachine machine, FederatedTopic log, OffsetRange removed)
     {
-        if (machine.Image.BundleOf(log) is not { } bundle || machine.CutBug == CutBug.OffsetsNotUndone)
+        if (machine.Image.CutBundleOf(log) is not { } bundle || machine.CutBug == CutBug.OffsetsNotUndone)
         {
             yield break;
         }
@@ -213,7 +214,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         // A broker that became a partition's leader during the request has not removed the records.
         if (remove.Result.Error != ErrorCode.None || ranges.Exists(range => remove.Result.Ends[range.Partition] > range.From))
         {
-            yield return Refused(member.Topic, remove.Result.Message ?? $"it has not removed the records beyond the cut ({remove.Result.Error})");
+            yield return member.Refused(remove.Result.Message ?? $"it has not removed the records beyond the cut ({remove.Result.Error})");
         }
 
         member.Ends = remove.Result.Ends;
@@ -230,7 +231,7 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
         yield return fence;
         if (fence.Result.Error != ErrorCode.None)
         {
-            yield return Refused(member.Topic, fence.Result.Message ?? fence.Result.Error.ToString());
+            yield return member.Refused(fence.Result.Message ?? fence.Result.Error.ToString());
         }
 
         member.Ends = fence.Result.Ends;
@@ -241,6 +242,4 @@ internal sealed class CutSteps(RegionMachine machine, FederatedBundle bundle, IR
 
     private IEnumerable<RegionCall> AppendMarkers(List<DescribeRangesResponse.OpenTransaction> open, DescribeRangesResponse described) =>
         MissingMarkers.Commit(members.First(member => member.Topic.HomeId == open[0].TopicId).Topic, open, described);
-
-    private Fail Refused(FederatedTopic topic, string why) => new($"the cluster of {machine.Region} refuses topic {topic.Name}: {why}");
 }

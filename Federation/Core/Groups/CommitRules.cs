@@ -20,7 +20,7 @@ public static class CommitRules
         foreach (var commit in commits)
         {
             var topic = image.Topics.GetValueOrDefault(commit.Topic);
-            var isLogged = topic is not null && image.BundleOf(topic) is { } bundle && IsInCommitLog(commit, bundle, image);
+            var isLogged = topic is not null && image.CutBundleOf(topic) is { } bundle && IsInCommitLog(commit, bundle, image);
             var isOnKafka = topic?.KafkaReplicas.Any(replica => replica.TopicId == commit.TopicId) == true;
             if (!isLogged && !IsOfDeletedGroup(commit, image) && (commit.MayBeFor(topic?.HomeId) || isOnKafka))
             {

@@ -244,6 +244,12 @@ public sealed class MoveRequest(IReadOnlyList<FederatedTopic> topics, string? to
             yield break;
         }
 
+        if (!AcceptsLoss && move.Refusal is null && topic is { Move: null, RefusedMove: not null })
+        {
+            // The home has answered, and its reason is reported.
+            yield break;
+        }
+
         var awaited = _machine.Image.LedBy(topic).Select(static member => member.Move?.AwaitedTransaction).OfType<string>().ToList();
         bool? hasMirror = null;
         if (AcceptsLoss)

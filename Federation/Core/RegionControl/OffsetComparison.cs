@@ -13,7 +13,7 @@ internal sealed record RegionOffset(string Group, TopicPartition Partition, long
     public static HashSet<string> TopicsBehind(IEnumerable<RegionOffset> wanted, IEnumerable<RegionOffset> present, FederationImage image)
     {
         bool IsOfBundle(RegionOffset offset) => image.Topics.GetValueOrDefault(offset.Partition.Topic) is { } topic
-            && image.BundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
+            && image.CutBundleOf(topic) is { } bundle && offset.Group.StartsWith(bundle.Prefix, StringComparison.Ordinal);
 
         var offsets = present.ToLookup(static offset => (offset.Group, offset.Partition), static offset => offset.Offset);
         var behind = wanted.Where(one => one.Offset >= 0 && !offsets[(one.Group, one.Partition)].Any(at => at >= one.Offset));
@@ -44,6 +44,9 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
     /// <summary>Only the groups whose names begin with this are compared.</summary>
     public string GroupPrefix { get; init; } = "";
 
+    /// <summary>The consumer groups run in neither region, so their offsets have to be equal.</summary>
+    public bool IsExact { get; init; }
+
     /// <summary>Why a group may not continue at its last commit, by the topic's name on the clusters.</summary>
     public Dictionary<string, string> Problems() => _missing is null
         ? _topics.Keys.ToDictionary(static name => name, _ => $"its groups' offsets cannot be compared with those in {from}: {_failure}")
@@ -71,16 +74,21 @@ internal sealed class OffsetComparison(RegionMachine machine, RegionId from, Reg
         }
 
         // Crashed members look like running ones at first, but do not hold the commit back for long. So these groups read in both regions.
-        _missing?.RemoveAll(offset => _inBothRegions.Contains(KeyOf(offset.Source)));
+        _missing?.RemoveAll(offset => (!IsExact || offset.Source.IsShare) && _inBothRegions.Contains(KeyOf(offset.Source)));
     }
 
     private static (string, TopicPartition) KeyOf(RegionOffset offset) => (offset.Group, offset.Partition);
 
-    private static bool HasArrived((RegionOffset Source, long? Target) first, RegionOffset? source, RegionOffset? target)
+    private bool HasArrived((RegionOffset Source, long? Target) first, RegionOffset? source, RegionOffset? target)
     {
         if (source is null || target is null)
         {
             return source is null;
+        }
+
+        if (IsExact && !source.IsShare)
+        {
+            return target.Offset == source.Offset;
         }
 
         var isEqual = target.Offset == source.Offset || target.Offset == first.Source.Offset;

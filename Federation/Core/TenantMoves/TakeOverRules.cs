@@ -75,7 +75,7 @@ internal static class TakeOverRules
         {
             Move = null,
             Last = done,
-            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + HandOver.SpareEpochs), isKafka, Arrival.None.Ids),
+            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + TenantUnit.SpareEpochs), isKafka, Arrival.None.Ids),
             OldCopies = known.OldCopies.RemoveAll(copy => copy.Cluster == taken.Cluster).Add(own),
         });
     }

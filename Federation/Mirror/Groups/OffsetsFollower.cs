@@ -221,7 +221,8 @@ internal sealed class OffsetsFollower : IAsyncDisposable
         var image = _options.View.Image;
 
         // A mirror on Apache Kafka that is created again has another id, and has lost its offsets.
-        long? VersionOf(FederatedTopic topic) => image.BundleOf(topic)?.ChangedMs ?? topic.KafkaReplicaIn(_options.Region)?.TopicId.GetHashCode();
+        long? VersionOf(FederatedTopic topic) =>
+            image.CutBundleOf(topic)?.ChangedMs ?? topic.KafkaReplicaIn(_options.Region)?.TopicId.GetHashCode();
         progress.NoteBundles(image.Topics.Where(topic => VersionOf(topic.Value) is not null).ToDictionary(topic => topic.Key, topic => VersionOf(topic.Value)!.Value));
         bool IsShared(FederatedTopic topic) =>
             topic.IsIn(_options.Region) && topic.HasReplicaIn(_source) && _route.Serves(image, topic.Tenant);

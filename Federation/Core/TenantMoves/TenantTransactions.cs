@@ -1,0 +1,46 @@
+using Federation.Core.Homes;
+using Federation.Core.Moves;
+using Federation.Core.RegionControl;
+using Kernel.Machines;
+using static Federation.Core.RegionControl.RegionCall;
+using static Federation.Core.TenantMoves.TenantCall;
+
+namespace Federation.Core.TenantMoves;
+
+/// <summary>The transactions for which a tenant's move waits. Create one when gateways begin to hold them. Pure.</summary>
+/// <param name="readPause">For how long gateways return no records.</param>
+internal sealed class TenantTransactions(MoveRun run, TimeSpan readPause) : ITransactionGate
+{
+    private readonly Instant _since = run.Machine.Now;
+
+    /// <summary>The rest of the attempt needs time after an abort.</summary>
+    public TransactionWait Wait => new(run.Options.MaxPauseMs / (run.Options.AbortsTransactions ? 2 : 1), run.Options.AbortsTransactions);
+
+    public bool IsOpen => run.Move.Phase == TenantMovePhase.Draining;
+
+    /// <summary>All transactional ids at the last reading.</summary>
+    public IReadOnlyList<TransactionSample> Ids { get; private set; } = [];
+
+    public IEnumerable<RegionCall> Read(Action<TransactionReading> result)
+    {
+        var read = new ReadTransactions(run.Tenant) { Cluster = run.From };
+        run.Awaited = $"{run.From} has not described the tenant's transactions";
+        yield return read;
+        Ids = read.Result;
+        var open = Ids.Where(id => (id.IsOngoing || id.IsEnding) && run.Bug != MoveBug.TransactionsNotAwaited).Select(Awaited).ToList();
+        run.Awaited = open is [var first, ..] ? MoveProcedure.WhyOpen(first.Id) : run.Awaited;
+        result(new(open, IsLate: run.Machine.Now - _since >= TimeSpan.FromMilliseconds(Wait.MaxPauseMs)));
+    }
+
+    public IEnumerable<RegionCall> Admit(string? transactionalId)
+    {
+        yield return run.GoTo(transactionalId is null ? TenantMovePhase.Holding : TenantMovePhase.Draining, readPause);
+        yield return All.One(run.ConfirmGateways());
+    }
+
+    private AwaitedTransaction Awaited(TransactionSample id)
+    {
+        var abort = new InitProducer(id.Id, Math.Max(1, id.TimeoutMs)) { Cluster = run.From, MayFail = true };
+        return new(id.Id, id.IsOngoing, id.IsOngoing ? [abort] : []);
+    }
+}

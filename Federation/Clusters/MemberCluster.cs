@@ -32,5 +32,5 @@ public sealed class MemberCluster
     private FederatedCluster Entry { get; }
 
     /// <summary>Whether this object still reaches the cluster of a newer entry.</summary>
-    internal bool Reaches(FederatedCluster entry) => entry.IsDefault ? IsDefault : Entry.IsReachedAs(entry);
+    internal bool Reaches(FederatedCluster entry) => Entry.IsReachedAs(entry);
 }

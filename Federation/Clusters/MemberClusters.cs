@@ -26,8 +26,9 @@ public sealed class MemberClusters
         (Region, _ledger, _secret) = (region, ledger ?? new NoLedger(), secret);
         _views = new(region, _ledger);
         _changes = new(_ledger, () => _ledger.Image, static (before, after) => !HaveSameClusters(before, after));
-        Default = new(FederationImage.Empty.ClusterOf(region), _ledger.Image.Regions.GetValueOrDefault(region.Name), configured, ViewOf(region.Name));
-        _members = new(FederationImage.Empty.Clusters, [Default]);
+        Configured = configured;
+        var (entry, slot) = (FederationImage.Empty.ClusterOf(region), _ledger.Image.Regions.GetValueOrDefault(region.Name));
+        _members = new(FederationImage.Empty.Clusters, [new(entry, slot, configured, ViewOf(region.Name))]);
     }
 
     /// <summary>Raised after a cluster or a placement has changed, in any region. Handlers return at once and do not throw.</summary>
@@ -35,8 +36,11 @@ public sealed class MemberClusters
 
     public RegionId Region { get; }
 
-    /// <summary>The cluster from the region's configuration. It is always the same object.</summary>
-    public MemberCluster Default { get; }
+    /// <summary>The cluster from the region's configuration. It is another object after an import or a release.</summary>
+    public MemberCluster Default => Current().All[0];
+
+    /// <summary>The default cluster as the configuration names it. It translates no names, also if the cluster is imported.</summary>
+    public ClusterAddress Configured { get; }
 
     /// <summary>The default cluster, and then the others by name. The list is the same object while they do not change.</summary>
     public IReadOnlyList<MemberCluster> All => Current().All;
@@ -50,6 +54,13 @@ public sealed class MemberClusters
     /// <summary>Whether two images have the same clusters and placements. It compares two references.</summary>
     public static bool HaveSameClusters(FederationImage one, FederationImage other) =>
         ReferenceEquals(one.Clusters, other.Clusters) && ReferenceEquals(one.Placements, other.Placements);
+
+    /// <summary>The address with the translation of names that a cluster's entry asks for.</summary>
+    public static ClusterAddress WithNames(ClusterAddress address, FederatedCluster cluster)
+    {
+        address = address with { ImportedTenant = cluster.Owner is { } owner ? new TenantId(owner) : null };
+        return cluster.Foreign is { } foreign ? address.Without(foreign.Topics, foreign.Groups) : address;
+    }
 
     /// <summary>The region's cluster with this name; null if it has none.</summary>
     public MemberCluster? Find(string name) => Current().ByName.GetValueOrDefault(name);
@@ -74,16 +85,22 @@ public sealed class MemberClusters
     /// <summary>How this process reaches a further cluster of any region. Throws <see cref="InvalidDataException"/> if its credentials cannot be used.</summary>
     public ClusterAddress AddressOf(FederatedCluster cluster)
     {
+        if (cluster.Name == Region.Name)
+        {
+            // Not a copy, which would share idle connections that translate the names of an earlier import.
+            return cluster.Owner is null ? Configured : WithNames(new(Configured.Bootstrap) { Access = Configured.Access }, cluster);
+        }
+
         var credentials = ClusterCredentials.Decrypt(cluster.Credentials, _secret.Span, cluster.Name);
         var tls = credentials.IsForMachines
             ? MachineTls ?? throw new InvalidDataException($"the brokers of {cluster.Name} accept only machines of the federation, and this one has no certificate")
             : credentials.IsEncrypted ? TlsClient.FromPem(credentials.Authority, credentials.Certificate, credentials.Key) : null;
-        return new([.. cluster.Addresses.Select(BootstrapAddress.Parse).OfType<System.Net.DnsEndPoint>()])
+        var address = new ClusterAddress([.. cluster.Addresses.Select(BootstrapAddress.Parse).OfType<System.Net.DnsEndPoint>()])
         {
             Access = credentials == ClusterCredentials.None ? null
                 : new() { Tls = tls, User = credentials.User, Password = credentials.Password ?? "", Mechanism = credentials.Mechanism ?? BrokerAccess.ScramSha512 },
-            ImportedTenant = cluster.Owner is { } owner ? new TenantId(owner) : null,
         };
+        return WithNames(address, cluster);
     }
 
     /// <summary>Like <see cref="AddressOf"/>. If the credentials cannot be used, this logs the reason, and returns an address without brokers.</summary>

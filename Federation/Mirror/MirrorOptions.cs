@@ -36,7 +36,7 @@ public sealed record MirrorOptions
     /// <summary>What the federation's topics are.</summary>
     public required IFederationView View { get; init; }
 
-    /// <summary>Finds one of the region's further clusters by its name; null if there is none. The answer may change only with <see cref="View"/>.</summary>
+    /// <summary>Finds a cluster of the region by its name, or returns null. The answer may change only with <see cref="View"/>.</summary>
     public Func<string, ClusterAddress?> ClusterOf { get; init; } = static _ => null;
 
     /// <summary>
@@ -79,7 +79,7 @@ public sealed record MirrorOptions
     internal string Process => Node ?? Region.Name;
 
     /// <summary>One of the region's clusters; null if it has none with this name.</summary>
-    internal ClusterAddress? AddressOf(string cluster) => cluster == Region.Name ? Cluster : ClusterOf(cluster);
+    internal ClusterAddress? AddressOf(string cluster) => ClusterOf(cluster) ?? (cluster == Region.Name ? Cluster : null);
 
     /// <summary>The cluster that another region asks for. Throws <see cref="RpcException"/> if this region has none with this name.</summary>
     internal ClusterAddress AddressOf(LinkEnd asked) =>

@@ -234,10 +234,12 @@ internal static class TenantCommands
             Output.Say(removed.Pending.Length == 0
                 ? $"tenant {name} is deleted in all regions"
                 : $"tenant {name} is deleted; {string.Join(", ", removed.Pending)} will remove its data there as soon as possible. The same command shows when that is done");
-            if (removed.Released is { } cluster)
+            foreach (var cluster in (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>())
             {
+                var isDefault = removed.Regions.Select(static region => region.Region).Concat(removed.Pending).Contains(cluster);
                 parsed.InvocationConfiguration.Error.WriteLine(
-                    $"cluster {cluster} is released, and keeps all its topics, records, groups, ACLs and quotas. `fed cluster remove {cluster}` removes it from its region");
+                    $"cluster {cluster} is released, and keeps all its topics, records, groups, ACLs and quotas"
+                    + (isDefault ? "" : $". `fed cluster remove {cluster}` removes it from its region"));
             }
 
             return code;

@@ -41,7 +41,8 @@ internal sealed class TenantDeletion(ControlClient client, TenantResource tenant
             : $"These topics of tenant {tenant.Name} are deleted with all their records: {string.Join(", ", topics.Topics.Select(static t => t.Name))}.");
         if (tenant.ImportedFrom is { } cluster)
         {
-            output.WriteLine($"Nothing is deleted on cluster {cluster}, from which the tenant was imported: it is only released. Topics are deleted on all other clusters.");
+            output.WriteLine($"Nothing is deleted on cluster {cluster}, from which the tenant was imported: it is only released. "
+                + "Topics are deleted on all other clusters, except those of --mirror-cluster.");
         }
 
         output.WriteLine(tenant.Credentials.Length == 0

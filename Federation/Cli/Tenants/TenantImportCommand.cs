@@ -10,7 +10,14 @@ internal static class TenantImportCommand
 {
     public static Command Build(Argument<string> name)
     {
-        var cluster = new Option<string>("--cluster") { Description = "The cluster, after `fed cluster add`", Required = true, CustomParser = RegionNames.Read };
+        var cluster = new Option<string>("--cluster")
+        {
+            Description = "The cluster, as `fed cluster list` names it", Required = true, CustomParser = RegionNames.Read,
+        };
+        var mirrors = new Option<string[]>("--mirror-cluster")
+        {
+            Description = "A cluster of another region that gets the mirrors under their plain names, and keeps its own topics; repeatable",
+        };
         var region = new Option<string?>("--region") { Description = "The cluster's region", CustomParser = RegionNames.Read };
         var superUsers = new Option<string[]>("--super-user", "--super-users")
         {
@@ -20,12 +27,17 @@ internal static class TenantImportCommand
         var folder = new Option<string?>("--credentials") { Description = "Folder for the new credentials, one file each, for `fed client-config` (default: NAME-credentials)" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Only show the plan" };
         const string Description = "Makes a whole Kafka cluster one tenant, with its names, offsets, ACLs and quotas. Changes nothing on the cluster. If interrupted, run it again to continue";
-        return new Command("import", Description) { name, cluster, region, superUsers, allowEveryone, folder, dryRun }.Does(async (client, parsed, format, cancel) =>
+        return new Command("import", Description)
+        {
+            name, cluster, region, mirrors, superUsers, allowEveryone, folder, dryRun,
+        }.Does(async (client, parsed, format, cancel) =>
         {
             var body = new ImportTenantBody
             {
                 Name = parsed.GetValue(name), Cluster = parsed.GetValue(cluster), Region = parsed.GetValue(region), SuperUsers = parsed.GetValue(superUsers),
                 AllowEveryoneIfNoAclFound = parsed.GetValue(allowEveryone), DryRun = parsed.GetValue(dryRun),
+                MirrorClusters = parsed.GetValue(mirrors) is { Length: > 0 } lists
+                    ? [.. lists.SelectMany(static list => list.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries))] : null,
             };
             if (parsed.GetValue(folder) is { } named && (named.Length == 0 || File.Exists(named)))
             {

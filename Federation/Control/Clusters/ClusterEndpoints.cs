@@ -27,7 +27,8 @@ internal static class ClusterEndpoints
             var chosen = options.Clusters?.Choose(options, cluster, topic is null ? null : tenant ?? DevelopmentTenant);
             try
             {
-                return await work(chosen is { IsDefault: false } ? new(chosen.Address, options.Clock) : configured).ConfigureAwait(false);
+                var isConfigured = chosen is null or { IsDefault: true, Address.Names: null };
+                return await work(isConfigured ? configured : new(chosen!.Address, options.Clock)).ConfigureAwait(false);
             }
             catch (IOException e) when (chosen is not null)
             {

@@ -27,15 +27,26 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         }
 
         var present = Imported(image, cluster, tenant);
-        if (present is null)
+        var owned = Preview(image, cluster, tenant, body.MirrorClusters ?? [], isImported: present is not null);
+        var ids = new HashSet<string?>();
+        var contents = Without(owned.Foreign, await ReadAsync(cluster, tenant, ids, cancel).ConfigureAwait(false));
+        var mirrors = new List<MirrorClusterPlan>();
+        foreach (var other in (body.MirrorClusters ?? []).Distinct().Select(name => image.FindCluster(name)!))
         {
-            Check(FederationLedger.Preview(image, new FederationCommand.ImportTenant(tenant, cluster.Name, [], []), options.Clock.Now));
+            mirrors.Add(new(other, tenant, await ReadAsync(other, tenant, ids, cancel).ConfigureAwait(false)));
         }
 
-        var plan = ImportPlan.Of(tenant, cluster.Name, await ReadAsync(cluster, tenant, cancel).ConfigureAwait(false), settings, present);
+        var plan = ImportPlan.Of(tenant, cluster.Name, contents, settings, present);
         if (present is null)
         {
-            Check(body.DryRun ? FederationLedger.Preview(ledger.Image, plan.Command, options.Clock.Now) : await ledger.ExecuteAsync(plan.Command, cancel).ConfigureAwait(false));
+            var import = plan.Command with { MirrorClusters = mirrors.ConvertAll(static mirror => mirror.Command) };
+            await ExecuteAsync(import, body.DryRun, cancel).ConfigureAwait(false);
+        }
+
+        // Also after a new import: a control leader of an earlier release ignores its mirror clusters.
+        foreach (var mirror in present is null && body.DryRun ? [] : mirrors)
+        {
+            await ExecuteAsync(mirror.Command, body.DryRun, cancel).ConfigureAwait(false);
         }
 
         return new()
@@ -54,13 +65,21 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
                     set.Changes.ToDictionary(static limit => limit.Dimension, static limit => QuotaPlanner.Amount(limit.Dimension, limit.Rate)!))),
             ],
             Credentials = [.. plan.Credentials.Select(static credential => new ImportedPrincipal(credential.Name, credential.Principal, credential.Exists))],
-            Notes = [.. plan.Notes.Select(static note => new ImportRemark([.. note.Subjects], note.Reason, note.Remedy))],
+            Notes =
+            [
+                .. plan.Notes.Select(static note => new ImportRemark([.. note.Subjects], note.Reason, note.Remedy)),
+                .. mirrors.SelectMany(mirror => mirror.Notes(image, plan)),
+            ],
         };
     }
 
     /// <summary>The tenant, if an earlier request has imported it and it still lives on the cluster.</summary>
     private static TenantAccount? Imported(FederationImage image, FederatedCluster cluster, string tenant) =>
-        cluster.Owner == tenant && image.PlacementOf(cluster.Region, tenant) == cluster.Name ? image.Tenants.Find(tenant) : null;
+        cluster.Owner == tenant && !cluster.IsForMirrors && image.PlacementOf(cluster.Region, tenant) == cluster.Name
+            ? image.Tenants.Find(tenant) : null;
+
+    private static ClusterContents Without(ForeignNames? foreign, ClusterContents contents) =>
+        contents with { Topics = [.. contents.Topics.ExceptBy(foreign?.Topics ?? [], static topic => topic.Name)] };
 
     /// <summary>As in Kafka's setting, semicolons separate principals: their names may have commas.</summary>
     private static AuthorizerSettings SettingsOf(ImportTenantBody body)
@@ -81,16 +100,46 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         }
     }
 
+    /// <summary>Refuses what the ledger would refuse, before any cluster is read. Returns the cluster as it is after the import.</summary>
+    private FederatedCluster Preview(FederationImage image, FederatedCluster cluster, string tenant, string[] mirrors, bool isImported)
+    {
+        var adds = Array.ConvertAll(mirrors, name => new FederationCommand.AddMirrorCluster(name ?? "", tenant, ForeignNames.None));
+        FederationCommand[] commands = isImported ? [.. adds]
+            : [new FederationCommand.ImportTenant(tenant, cluster.Name, [], []) { MirrorClusters = adds }];
+        foreach (var command in commands)
+        {
+            (var reply, image) = FederationLedger.Simulate(image, command, options.Clock.Now);
+            Check(reply);
+        }
+
+        return image.Clusters[cluster.Name];
+    }
+
+    private async Task ExecuteAsync(FederationCommand command, bool isDryRun, CancellationToken cancel) => Check(isDryRun
+        ? FederationLedger.Preview(ledger.Image, command, options.Clock.Now)
+        : await ledger.ExecuteAsync(command, cancel).ConfigureAwait(false));
+
     /// <summary>The cluster may have changed since it was added, so it is checked again. Without the permissions, it would leave out topics and groups.</summary>
-    private async Task<ClusterContents> ReadAsync(FederatedCluster cluster, string tenant, CancellationToken cancel)
+    /// <param name="ids">The cluster ids that this import has read so far.</param>
+    private async Task<ClusterContents> ReadAsync(FederatedCluster cluster, string tenant, HashSet<string?> ids, CancellationToken cancel)
     {
         try
         {
             var region = options.PeerOf(cluster.Region) ?? throw new IOException("no process of the region is known");
             var facts = (await region.MeasureAsync(new MeasureCall.CheckCluster(cluster with { Owner = null }), cancel).ConfigureAwait(false)).Clusters[0];
-            if (facts.Problem is not null || facts.ClusterId != cluster.ClusterId)
+            if (facts.Problem is not null || (!cluster.IsDefault && facts.ClusterId != cluster.ClusterId))
             {
                 throw new IOException(facts.Problem ?? $"the brokers at its addresses are another cluster than the one that was added, {cluster.ClusterId}");
+            }
+
+            if (cluster.IsDefault && facts.Kind != ClusterKind.ApacheKafka)
+            {
+                throw RefusedException.Conflict($"{cluster.Name} is a default cluster of Federation's brokers, which cannot be imported");
+            }
+
+            if (!ids.Add(facts.ClusterId))
+            {
+                throw RefusedException.Conflict($"{cluster.Name} and another cluster of this import have the same id, {facts.ClusterId}");
             }
 
             return (await region.MeasureAsync(new MeasureCall.ReadContents(cluster, tenant), cancel).ConfigureAwait(false)).Contents!;

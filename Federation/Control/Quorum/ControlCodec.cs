@@ -48,6 +48,8 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
+        FederationRecord.ClusterImported { Foreign: not null } => Guarantees,
+        FederationRecord.TopicLeaving { KeptIn: not null } or FederationRecord.TenantStateChanged { KeptIn: not null } => Guarantees,
         FederationRecord.BundleSet => Bundles,
         FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
         FederationRecord.GroupChanged => Groups,

@@ -20,7 +20,8 @@ internal sealed class LocalClusters : IAsyncDisposable
     public LocalClusters(MemberClusters members, ClusterAdmin configured, IControlLedger ledger, ReportedVersions versions, IRegionLink link)
     {
         (Members, Clock, _ledger) = (members, configured.Clock, ledger);
-        _workers = new(members, member => new(member, member.IsDefault ? configured : new(member.Address, Clock), ledger, versions, link));
+        var first = members.Default is { Address.Names: null } plain ? plain : null;
+        _workers = new(members, member => new(member, member == first ? configured : new(member.Address, Clock), ledger, versions, link));
     }
 
     public MemberClusters Members { get; }

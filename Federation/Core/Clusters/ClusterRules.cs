@@ -57,6 +57,7 @@ public static class ClusterRules
             FederationCommand.RemoveCluster remove => Remove(image, cluster, remove.AcceptsLoss),
             FederationCommand.NoteCluster note => Note(image, cluster, note),
             FederationCommand.PlaceTenant place => TenantPlacements.Decide(image, cluster, place),
+            FederationCommand.AddMirrorCluster mirrors => ClusterOwners.Decide(image, cluster, mirrors),
             _ => Refuse(FederationError.Invalid, $"{command.GetType().Name} is not known here"),
         },
         _ => Refuse(FederationError.NotFound, Unknown(image, command.Cluster)),
@@ -81,8 +82,14 @@ public static class ClusterRules
                     cluster),
                 fresh.Region),
             FederationRecord.ClusterStateChanged changed => With(image, cluster with { State = changed.State }),
-            FederationRecord.ClusterImported imported => With(image, cluster with { Owner = imported.Tenant, State = ClusterState.Active }),
-            FederationRecord.ClusterReleased => With(TenantMoves.TenantMoveRules.Without(image, cluster.Name), cluster with { Owner = null, State = ClusterState.Draining }),
+            FederationRecord.ClusterImported imported => With(image, cluster with
+            {
+                Owner = imported.Tenant, State = ClusterState.Active, IsForMirrors = imported.IsForMirrors,
+                Foreign = imported.Foreign is { } foreign ? foreign with { Version = image.Version } : null,
+            }),
+            FederationRecord.ClusterReleased => With(
+                TenantMoves.TenantMoveRules.Without(image, cluster.Name),
+                cluster with { Owner = null, State = ClusterState.Draining, IsForMirrors = false, Foreign = null }),
             FederationRecord.ClusterNoted noted => With(image, cluster with { Kind = noted.ClusterKind, ClusterId = noted.ClusterId, Load = noted.Load }),
             FederationRecord.TenantPlaced placed => TenantPlacements.Apply(image, placed),
             _ => image,
@@ -184,7 +191,7 @@ public static class ClusterRules
         : Accept(new FederationRecord.ClusterStateChanged(cluster.Name, cluster.Region.Name, isDraining ? ClusterState.Draining : ClusterState.Active));
 
     private static string? WhyNeeded(FederationImage image, FederatedCluster cluster) =>
-        image.ClustersOf(cluster.Region).Any(other => other.TakesTenants && other.Name != cluster.Name) ? null
+        !cluster.TakesTenants || image.ClustersOf(cluster.Region).Any(other => other.TakesTenants && other.Name != cluster.Name) ? null
         : $"{cluster.Name} is the only cluster of {cluster.Region} that takes new tenants: first add another one with `fed cluster add`, or undo a drain with `fed cluster drain NAME --cancel`";
 
     private static Decision Remove(FederationImage image, FederatedCluster cluster, bool acceptsLoss)
@@ -204,7 +211,7 @@ public static class ClusterRules
                 : Accept(new FederationRecord.ClusterStateChanged(cluster.Region.Name, cluster.Region.Name, ClusterState.Active), removed);
         }
 
-        if (WhyNeeded(image, cluster) is { } needed)
+        if (image.ClusterOf(cluster.Region).Owner is null && WhyNeeded(image, cluster) is { } needed)
         {
             return Refuse(FederationError.Conflict, needed);
         }

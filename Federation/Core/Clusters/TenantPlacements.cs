@@ -52,14 +52,23 @@ public static class TenantPlacements
     internal static Decision Place(FederationImage image, FederationCommand.CreateTenant create, Decision created)
     {
         var chosen = new Dictionary<RegionId, FederatedCluster>();
-        foreach (var name in create.Imports is null ? create.Clusters : create.Clusters.Append(create.Imports).Distinct())
+        List<string> owned = create.Imports is null ? [] : [create.Imports, .. create.MirrorClusters.Select(static add => add.Cluster)];
+        ForeignNames? ForeignOn(string name) => create.MirrorClusters.FirstOrDefault(add => add.Cluster == name)?.Foreign;
+        if (create.Imports is not null && ForeignOn(create.Imports) is not null)
+        {
+            return Refuse(FederationError.Invalid, $"{create.Imports} is the cluster to import; a mirror cluster is in another region");
+        }
+
+        foreach (var name in create.Clusters.Union(owned))
         {
             if (name is null || image.FindCluster(name) is not { } cluster || !image.Regions.ContainsKey(cluster.Region.Name))
             {
                 return Refuse(FederationError.Invalid, Unknown(image, name));
             }
 
-            if ((name == create.Imports ? WhyNotImported(image, cluster) : WhyRefused(cluster, create.Tenant)) is { } why)
+            var why = owned.Contains(name) ? ClusterOwners.WhyNotOwned(image, cluster, create.Tenant, ForeignOn(name))
+                : WhyRefused(cluster, create.Tenant);
+            if (why is not null)
             {
                 return Refuse(FederationError.Conflict, why);
             }
@@ -73,10 +82,14 @@ public static class TenantPlacements
         List<FederationRecord> records = [.. created.Records];
         foreach (var region in image.Regions.Keys.Select(static name => new RegionId(name)))
         {
-            var cluster = chosen.GetValueOrDefault(region) ?? LeastLoaded(image.ClustersOf(region)) ?? image.ClusterOf(region);
-            if (cluster.Name == create.Imports)
+            if ((chosen.GetValueOrDefault(region) ?? LeastLoaded(image.ClustersOf(region))) is not { } cluster)
             {
-                records.Add(new FederationRecord.ClusterImported(cluster.Name, region.Name, create.Tenant));
+                return Refuse(FederationError.Conflict, ClusterOwners.NoCluster(image, region));
+            }
+
+            if (owned.Contains(cluster.Name))
+            {
+                records.Add(ClusterOwners.Own(image, cluster, create.Tenant, ForeignOn(cluster.Name)));
             }
 
             if (cluster.Name != image.PlacementOf(region, create.Tenant))
@@ -118,6 +131,11 @@ public static class TenantPlacements
                 {
                     return Refuse(FederationError.Conflict, $"{copy.Cluster} has the copies of tenant {copy.Tenant}, but {why}");
                 }
+            }
+
+            if (LeastLoaded(others) is null)
+            {
+                return Refuse(FederationError.Conflict, ClusterOwners.NoCluster(image, lost.Region));
             }
 
             if (LeastLoaded(others.Where(other => why is null || other.Kind != ClusterKind.ApacheKafka)) is not { } cluster)
@@ -183,11 +201,4 @@ public static class TenantPlacements
         : topic.Home == lost.Region && !topic.Mirrors.IsEmpty
             ? $"it cannot copy {topic.ClusterName} back from its mirrors: first run `fed failover --region {lost.Region} --cluster {lost.Name} --accept-loss`"
         : null;
-
-    private static string? WhyNotImported(FederationImage image, FederatedCluster cluster) =>
-        cluster.IsDefault ? $"{cluster.Name} is the default cluster of its region, which cannot be imported"
-        : cluster.Owner is { } owner ? $"cluster {cluster.Name} was already imported as tenant {owner}"
-        : On(image, cluster).FirstOrDefault() is { } other ? $"cluster {cluster.Name} has the tenant {other.Id}, and an imported cluster belongs to one tenant"
-        : image.ClustersOf(cluster.Region).Any(another => another.TakesTenants && another.Name != cluster.Name) ? null
-        : $"{cluster.Name} is the only cluster of {cluster.Region} that takes new tenants";
 }

@@ -74,6 +74,12 @@ public sealed record FederatedCluster(string Name, RegionId Region, int Incarnat
     /// <summary>For an imported cluster: the only tenant that it takes. Its topics and groups have no prefix there. Null for other clusters.</summary>
     public string? Owner { get; init; }
 
+    /// <summary>The <see cref="Owner"/> was imported from another cluster, and has this one for its topics in a further region.</summary>
+    public bool IsForMirrors { get; init; }
+
+    /// <summary>What is not the <see cref="Owner"/>'s; null for nothing.</summary>
+    public Clusters.ForeignNames? Foreign { get; init; }
+
     public ClusterLoad Load { get; init; } = ClusterLoad.Unknown;
 
     /// <summary>How many tenants it has, without deleted ones. They are counted only while the region has several clusters.</summary>
@@ -90,7 +96,8 @@ public sealed record FederatedCluster(string Name, RegionId Region, int Incarnat
 
     /// <summary>Whether connections that were made for this entry also serve another one.</summary>
     public bool IsReachedAs(FederatedCluster other) =>
-        (Name, Slot, Credentials, Owner) == (other.Name, other.Slot, other.Credentials, other.Owner) && Addresses.SequenceEqual(other.Addresses);
+        (Name, Slot, Credentials, Owner) == (other.Name, other.Slot, other.Credentials, other.Owner)
+        && Foreign?.Version == other.Foreign?.Version && Addresses.SequenceEqual(other.Addresses);
 
     /// <summary>Adds to a decision that this cluster has lost data.</summary>
     internal Decision<FederationRecord, FederationReply> HasLostData(Decision<FederationRecord, FederationReply> decision) =>

@@ -25,6 +25,10 @@ public abstract partial record FederationCommand
         public bool IsUpdate { get; init; }
     }
 
+    /// <summary>Gives an imported tenant a cluster of another region, on which its topics and groups have no prefix.</summary>
+    /// <param name="Foreign">What the cluster has already.</param>
+    public sealed record AddMirrorCluster(string Cluster, string Tenant, Clusters.ForeignNames Foreign) : OfCluster(Cluster);
+
     /// <summary>Gives a cluster no new tenants, or with false, gives it new tenants again.</summary>
     public sealed record DrainCluster(string Cluster, bool IsDraining = true) : OfCluster(Cluster);
 

@@ -36,13 +36,21 @@ public abstract partial record FederationCommand
         /// <summary>The clusters on which it is to live, at most one of each region. In the other regions, it gets the least loaded one.</summary>
         public IReadOnlyList<string> Clusters { get; init; } = [];
 
-        /// <summary>A further cluster without tenants that becomes this tenant's own, see <see cref="FederatedCluster.Owner"/>; null for none.</summary>
+        /// <summary>A cluster without tenants whose <see cref="FederatedCluster.Owner"/> it becomes; null for none.</summary>
         public string? Imports { get; init; }
+
+        /// <summary>With <see cref="Imports"/>: its own clusters in other regions.</summary>
+        internal IReadOnlyList<AddMirrorCluster> MirrorClusters { get; init; } = [];
     }
 
     /// <summary>Adds a tenant that is a whole, existing cluster, together with its ACLs and quotas. <see cref="Importing.ImportRules"/> decides it.</summary>
     /// <param name="Cluster">See <see cref="CreateTenant.Imports"/>.</param>
-    public sealed record ImportTenant(string Tenant, string Cluster, IReadOnlyList<Acl> Acls, IReadOnlyList<SetQuotas> Quotas) : FederationCommand;
+    public sealed record ImportTenant(string Tenant, string Cluster, IReadOnlyList<Acl> Acls, IReadOnlyList<SetQuotas> Quotas)
+        : FederationCommand
+    {
+        /// <summary>The tenant's own clusters in other regions.</summary>
+        public IReadOnlyList<AddMirrorCluster> MirrorClusters { get; init; } = [];
+    }
 
     /// <summary>Changes a tenant's regions or plan. Clients are disconnected in regions that the tenant may no longer use. Changing the plan does not change the limits.</summary>
     public sealed record ChangeTenant(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);

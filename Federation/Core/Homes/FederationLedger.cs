@@ -145,7 +145,8 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             FederationRecord.OfTenantMove move => TenantMoveRules.Apply(image, move),
             FederationRecord.TopicCreated created => image.WithTopic(TopicOf(created)),
             FederationRecord.HomeMade made => WithHome(image, made),
-            FederationRecord.TopicLeaving leaving => Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)),
+            FederationRecord.TopicLeaving leaving =>
+                Importing.ImportRules.Keep(Without(image, QualifiedName.Of(leaving.Tenant, leaving.Name)), leaving),
             FederationRecord.TopicDeleted deleted => Removal.DeletedTopic.Remember(image, QualifiedName.Of(deleted.Tenant, deleted.Name)),
             FederationRecord.OfTenant tenant => TenantRules.Apply(image, tenant),
             FederationRecord.TenantsUsed used => UseRules.Apply(image, used),
@@ -353,6 +354,11 @@ public sealed class FederationLedger : IImageLedger<FederationCommand, Federatio
             if ((image.Tenants.Find(create.Tenant)?.WhyNotSwept(new(region)) ?? LeftoverRules.WhyTaken(image, new(region), QualifiedName.Of(create.Tenant, create.Name))) is { } notSwept)
             {
                 return notSwept;
+            }
+
+            if (ClusterOwners.WhyNoTopic(image, new(region), new(create.Tenant), create.Name) is { } owned)
+            {
+                return owned;
             }
         }
 

@@ -26,7 +26,15 @@ public abstract partial record FederationRecord
     public sealed record ClusterStateChanged(string Cluster, string Region, ClusterState State) : OfCluster(Cluster, Region);
 
     /// <summary>A cluster belongs to one tenant. See <see cref="FederatedCluster.Owner"/>.</summary>
-    public sealed record ClusterImported(string Cluster, string Region, string Tenant) : OfCluster(Cluster, Region);
+    public sealed record ClusterImported(string Cluster, string Region, string Tenant) : OfCluster(Cluster, Region)
+    {
+        /// <inheritdoc cref="FederatedCluster.IsForMirrors"/>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+        public bool IsForMirrors { get; init; }
+
+        /// <summary>See <see cref="FederatedCluster.Foreign"/>. A default cluster and a mirror cluster always have a value.</summary>
+        public Clusters.ForeignNames? Foreign { get; init; }
+    }
 
     /// <summary>An imported cluster belongs to no tenant any more. It still has its topics, so it gets no new tenants.</summary>
     public sealed record ClusterReleased(string Cluster, string Region) : OfCluster(Cluster, Region);

@@ -34,7 +34,11 @@ public abstract partial record FederationRecord
     public sealed record TenantChanged(string Tenant, IReadOnlyList<string> Regions, string? Plan) : OfTenant(Tenant);
 
     /// <summary>A tenant was suspended, made read-only, resumed or deleted.</summary>
-    public sealed record TenantStateChanged(string Tenant, TenantState State) : OfTenant(Tenant);
+    public sealed record TenantStateChanged(string Tenant, TenantState State) : OfTenant(Tenant)
+    {
+        /// <summary>For a deletion: the regions that remove nothing, because their cluster is released; null for none.</summary>
+        public IReadOnlyList<string>? KeptIn { get; init; }
+    }
 
     /// <summary>A region has removed a deleted tenant's topics and groups from its cluster: this many.</summary>
     public sealed record TenantRemoved(string Tenant, string Region, int Topics, int Groups) : OfTenant(Tenant);

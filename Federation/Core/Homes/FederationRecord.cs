@@ -27,7 +27,11 @@ public abstract partial record FederationRecord
     public sealed record PartitionsAdded(string Tenant, string Name, int Partitions) : FederationRecord;
 
     /// <summary>A federated topic was deleted by its tenant, and the regions are removing it from their clusters.</summary>
-    public sealed record TopicLeaving(string Tenant, string Name) : FederationRecord;
+    public sealed record TopicLeaving(string Tenant, string Name) : FederationRecord
+    {
+        /// <summary>The regions that keep the topic, because their cluster is released; null for none.</summary>
+        public IReadOnlyList<string>? KeptIn { get; init; }
+    }
 
     /// <summary>A deleted topic is removed from all clusters, and its name is free.</summary>
     public sealed record TopicDeleted(string Tenant, string Name) : FederationRecord;

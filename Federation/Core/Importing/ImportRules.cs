@@ -13,13 +13,23 @@ namespace Federation.Core.Importing;
 public static class ImportRules
 {
     /// <summary>The cluster from which a tenant was imported, also if it has moved since; null if there is none.</summary>
-    public static FederatedCluster? OriginOf(FederationImage image, string tenant) => image.Clusters.Values.FirstOrDefault(cluster => cluster.Owner == tenant);
+    public static FederatedCluster? OriginOf(FederationImage image, string tenant) =>
+        OwnedBy(image, tenant).FirstOrDefault(static cluster => !cluster.IsForMirrors);
+
+    /// <summary>The cluster from which a tenant was imported, and its mirror clusters.</summary>
+    public static IEnumerable<FederatedCluster> OwnedBy(FederationImage image, string tenant) =>
+        image.Clusters.Values.Where(cluster => cluster.Owner == tenant);
 
     /// <summary>The name that an operator needs for a topic or group at a cluster's own brokers. On an imported cluster, the qualified name may be that of another topic.</summary>
     public static string NameOn(FederationImage image, string cluster, string qualified)
     {
         // Names like those of the cluster's internal topics keep their prefix.
         var (tenant, name) = QualifiedName.Parse(qualified);
+        if (image.FindCluster(cluster)?.Foreign is { } foreign && (foreign.Topics.Contains(name) || foreign.Groups.Contains(name)))
+        {
+            return qualified;
+        }
+
         return image.FindCluster(cluster)?.Owner == tenant && name != FederatedTopic.SchemaLogName && !name.StartsWith("__", StringComparison.Ordinal) ? name : qualified;
     }
 
@@ -35,7 +45,11 @@ public static class ImportRules
     /// <summary>Creates the tenant, its ACLs and its quotas in one decision. So no client finds the tenant without them, wherever an import is interrupted.</summary>
     internal static Decision<FederationRecord, FederationReply> Decide(FederationImage image, FederationCommand.ImportTenant import, Now now)
     {
-        var created = TenantRules.Decide(image, new FederationCommand.CreateTenant(import.Tenant, [], Plan: null) { Imports = import.Cluster }, now);
+        var create = new FederationCommand.CreateTenant(import.Tenant, [], Plan: null)
+        {
+            Imports = import.Cluster, MirrorClusters = import.MirrorClusters,
+        };
+        var created = TenantRules.Decide(image, create, now);
         if (created.Records is not [FederationRecord.TenantCreated account, ..])
         {
             return created;
@@ -75,8 +89,9 @@ public static class ImportRules
         {
             return image.OldCopyOn(cluster, tenant.Name) is null ? null
                 : $"tenant {tenant} has moved to cluster {present}, and {cluster.Name} lacks its records since then. To undo the import, "
-                    + $"first run `fed tenant move {tenant} --to-cluster {cluster.Name} --replace`. "
-                    + $"To delete these records, first run `fed cluster remove {cluster.Name}`, which changes nothing on that cluster";
+                    + $"first run `fed tenant move {tenant} --to-cluster {cluster.Name} --replace`. To delete these records, first run "
+                    + (cluster.IsDefault ? $"`fed tenant clean-up {tenant} --cluster {cluster.Name}`, which deletes the old copy too"
+                        : $"`fed cluster remove {cluster.Name}`, which changes nothing on that cluster");
         }
 
         var mirrored = image.TopicsOf(tenant)
@@ -93,17 +108,55 @@ public static class ImportRules
     /// </summary>
     internal static IEnumerable<FederationRecord> Release(FederationImage image, TenantId tenant)
     {
-        if (OriginOf(image, tenant.Name) is not { Region: var region } cluster)
+        foreach (var cluster in OwnedBy(image, tenant.Name).Where(cluster => !StaysOn(image, cluster, tenant)))
         {
-            yield break;
-        }
+            if (image.PlacementOf(cluster.Region, tenant.Name) == cluster.Name)
+            {
+                var other = TenantPlacements.LeastLoaded(image.ClustersOf(cluster.Region))!;
+                yield return new FederationRecord.TenantPlaced(other.Name, cluster.Region.Name, tenant.Name);
+            }
 
-        if (image.PlacementOf(region, tenant.Name) == cluster.Name)
-        {
-            var other = TenantPlacements.LeastLoaded(image.ClustersOf(region)) ?? image.ClusterOf(region);
-            yield return new FederationRecord.TenantPlaced(other.Name, region.Name, tenant.Name);
+            yield return new FederationRecord.ClusterReleased(cluster.Name, cluster.Region.Name);
         }
-
-        yield return new FederationRecord.ClusterReleased(cluster.Name, region.Name);
     }
+
+    /// <summary>
+    /// The regions in which no cluster can take a tenant for its deletion; null for none. They count as having removed it from the start.
+    /// </summary>
+    internal static IReadOnlyList<string>? KeptIn(FederationImage image, TenantId tenant)
+    {
+        // A ledger from a backup repeats a deletion when the cluster has no owner any more.
+        var isRepeated = image.Tenants.Find(tenant.Name) is { IsSweepHeld: true };
+        var regions = image.Clusters.Values
+            .Where(cluster => (isRepeated || cluster.Owner == tenant.Name) && StaysOn(image, cluster, tenant))
+            .Select(static cluster => cluster.Region.Name).ToList();
+        return regions.Count > 0 ? regions : null;
+    }
+
+    /// <summary>The records that follow the deletion, for the regions of <see cref="KeptIn"/>.</summary>
+    internal static IEnumerable<FederationRecord> ReleaseKept(FederationImage image, TenantId tenant) =>
+        OwnedBy(image, tenant.Name).Where(cluster => StaysOn(image, cluster, tenant))
+            .Select(static cluster => new FederationRecord.ClusterReleased(cluster.Name, cluster.Region.Name));
+
+    /// <summary>The image in which the regions that keep a deleted topic have nothing to remove.</summary>
+    internal static FederationImage Keep(FederationImage image, FederationRecord.TopicLeaving leaving)
+    {
+        var name = QualifiedName.Of(leaving.Tenant, leaving.Name);
+        if (leaving.KeptIn is not { } kept || !image.Leaving.TryGetValue(name, out var topic))
+        {
+            return image;
+        }
+
+        topic = topic with { RemovedFrom = [.. kept.Select(static region => new RegionId(region))] };
+        var isDone = topic.Mirrors.Add(topic.Home).All(region => topic.RemovedFrom.Contains(region));
+        return image with
+        {
+            Leaving = isDone ? image.Leaving.Remove(name) : image.Leaving.SetItem(name, topic),
+            Leftovers = image.Leftovers.RemoveAll(left => left.Name == name && kept.Contains(left.Region.Name)),
+        };
+    }
+
+    private static bool StaysOn(FederationImage image, FederatedCluster cluster, TenantId tenant) =>
+        image.PlacementOf(cluster.Region, tenant.Name) == cluster.Name
+        && TenantPlacements.LeastLoaded(image.ClustersOf(cluster.Region)) is null;
 }

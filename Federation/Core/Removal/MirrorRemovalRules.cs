@@ -55,7 +55,8 @@ internal static class MirrorRemovalRules
     /// <summary>Why a region cannot get a mirror of a topic now; null if it can.</summary>
     public static string? WhyNotAdded(FederationImage image, FederatedTopic topic, RegionId region) =>
         topic.FormerMirrorIn(region) is { State: FormerMirrorState.Deleting } ? $"{region} is deleting its removed mirror of topic {topic.Name}; try again afterwards"
-        : image.Tenants.Find(topic.Tenant.Name)?.WhyNotSwept(region) ?? LeftoverRules.WhyTaken(image, region, topic.ClusterName);
+        : image.Tenants.Find(topic.Tenant.Name)?.WhyNotSwept(region) ?? LeftoverRules.WhyTaken(image, region, topic.ClusterName)
+            ?? Clusters.ClusterOwners.WhyNoTopic(image, region, topic.Tenant, topic.Name);
 
     /// <summary>
     /// A deletion is accepted only if the topic has had the same home since the region compared its replica. It always gets a record: a leader that was replaced and does not know it

@@ -18,7 +18,9 @@ internal sealed class GatewayClusters : IAsyncDisposable
         Members = options.Clusters ?? new(options.Region, options.Directory, options.Cluster, options.Secret) { Logger = options.Logger };
         _workers = new(Members, member =>
         {
-            var cluster = new UpstreamCluster(member.IsDefault ? options : options with { Cluster = member.Address, RegionSlot = member.Slot, FurtherCluster = member.Name }, metrics);
+            var own = member is { IsDefault: true, Address.Names: null } ? options : options with { Cluster = member.Address };
+            var cluster = new UpstreamCluster(
+                member.IsDefault ? own : own with { RegionSlot = member.Slot, FurtherCluster = member.Name }, metrics);
             if (_isStarted)
             {
                 cluster.Start();

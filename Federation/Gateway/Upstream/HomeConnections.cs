@@ -6,7 +6,6 @@ using Federation.Core.Homes;
 using Federation.Core.Regions;
 using Kernel.Ids;
 using Microsoft.Extensions.Logging;
-using Protocol.Transport.Clusters;
 
 namespace Federation.Gateway.Upstream;
 
@@ -88,11 +87,8 @@ internal sealed class HomeConnections(GatewayOptions options, GatewayMetrics met
         var link = options.LinkOf is null ? null : new HomeLink(region, options) { Cluster = further };
 
         // The region's link signs in at the brokers, but translates no names.
-        ClusterAddress address = further is not null && link is null ? members.AddressOrNone(entry) : options.Cluster with
-        {
-            Bootstrap = new PresentAddresses(() => options.ClusterOf(region)),
-            ImportedTenant = entry.Owner is { } owner ? new TenantId(owner) : null,
-        };
+        var address = further is not null && link is null ? members.AddressOrNone(entry)
+            : MemberClusters.WithNames(options.Cluster with { Bootstrap = new PresentAddresses(() => options.ClusterOf(region)) }, entry);
         var timeout = new RoundTrip(options.MaxRoundTrip).Scale(options.UpstreamTimeout);
         var cluster = new UpstreamCluster(
             options with { Region = region, Cluster = address, Link = link, FurtherCluster = further, UpstreamTimeout = timeout }, metrics);
@@ -102,7 +98,8 @@ internal sealed class HomeConnections(GatewayOptions options, GatewayMetrics met
 
     private sealed record Connected(FederatedCluster Entry, UpstreamCluster Cluster, HomeLink? Link)
     {
-        public bool IsCurrentIn(FederationImage image) => Entry.IsDefault || (image.Clusters.TryGetValue(Entry.Name, out var now) && Entry.IsReachedAs(now));
+        public bool IsCurrentIn(FederationImage image) =>
+            image.Clusters.TryGetValue(Entry.Name, out var now) ? Entry.IsReachedAs(now) : Entry is { IsDefault: true, Owner: null };
 
         public async Task CloseAsync()
         {

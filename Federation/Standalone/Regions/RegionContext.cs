@@ -106,7 +106,7 @@ public sealed record RegionContext(RegionOptions Options, int Slot, FederationCo
     };
 
     /// <summary>How to reach the cluster that the region's configuration names, or that of <see cref="For(MemberCluster)"/>.</summary>
-    public ClusterAddress Cluster { get => field ?? Clusters.Default.Address; private init; }
+    public ClusterAddress Cluster { get => field ?? Clusters.Configured; private init; }
 
     /// <summary>The name of <see cref="Cluster"/>.</summary>
     public string ClusterName { get => field ?? Region.Name; private init; }

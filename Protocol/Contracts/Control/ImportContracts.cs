@@ -9,8 +9,11 @@ public sealed record ImportTenantBody
     /// <summary>The new tenant.</summary>
     public string? Name { get; init; }
 
-    /// <summary>A further cluster without tenants.</summary>
+    /// <summary>A cluster without tenants. A region's default cluster has the region's name.</summary>
     public string? Cluster { get; init; }
+
+    /// <summary>Clusters of other regions on which the tenant's names have no prefix either. The tenant gets nothing of theirs.</summary>
+    public string[]? MirrorClusters { get; init; }
 
     /// <summary>The cluster's region. If it is in another one, the request is refused. Absent: any.</summary>
     public string? Region { get; init; }

@@ -93,6 +93,9 @@ public sealed record TenantRemovalResource
     /// <summary>The cluster that was imported as this tenant, and keeps all its topics and groups; absent if there is none.</summary>
     public string? Released { get; init; }
 
+    /// <summary>The mirror clusters of an imported tenant, which keep its topics too; absent if it had none.</summary>
+    public string[]? ReleasedMirrorClusters { get; init; }
+
     /// <summary>Regions that have not removed everything yet. They finish without another request.</summary>
     public required string[] Pending { get; init; }
 }

@@ -32,6 +32,10 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
     /// <summary>The same cluster, with only this bootstrap broker.</summary>
     public ClusterAddress At(DnsEndPoint broker) => this with { Bootstrap = [broker] };
 
+    /// <summary>The same imported cluster, on which these topics and groups are not the tenant's.</summary>
+    public ClusterAddress Without(IEnumerable<string> topics, IEnumerable<string> groups) =>
+        Names is null ? this : this with { Names = new(Names.Tenant) { Foreign = ([.. topics], [.. groups]) } };
+
     /// <summary>The options of a <see cref="FrameClient"/> for one of the cluster's brokers.</summary>
     public FrameClientOptions OptionsFor(string clientId) => new() { ClientId = clientId, Access = Access, Names = Names };
 
@@ -40,7 +44,8 @@ public sealed record ClusterAddress(IReadOnlyList<DnsEndPoint> Bootstrap)
         new(broker.Host, broker.Port, clientId, hasFixedVersions, answerLimit, time) { Cluster = this };
 
     public bool Equals(ClusterAddress? other) =>
-        other is not null && Bootstrap.SequenceEqual(other.Bootstrap) && Access == other.Access && ImportedTenant == other.ImportedTenant;
+        other is not null && Bootstrap.SequenceEqual(other.Bootstrap) && Access == other.Access && ImportedTenant == other.ImportedTenant
+        && Names?.Foreign == other.Names?.Foreign;
 
     public override int GetHashCode() => HashCode.Combine(Bootstrap.Count > 0 ? Bootstrap[0] : null, Access, ImportedTenant);
 

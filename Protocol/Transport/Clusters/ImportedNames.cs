@@ -19,6 +19,9 @@ public sealed class ImportedNames(TenantId tenant)
     /// <summary>The beginning of the tenant's qualified names.</summary>
     internal string Prefix { get; } = QualifiedName.PrefixOf(tenant);
 
+    /// <summary>Further reserved names: the topics and groups of the cluster that are not the tenant's; null for none.</summary>
+    internal (HashSet<string> Topics, HashSet<string> Groups)? Foreign { get; init; }
+
     /// <summary>Whether brokers or their tools own the topic with this name on a cluster. Kafka does not mark these as internal.</summary>
     public static bool IsOfBrokers(ReadOnlySpan<char> name) =>
         name is "__remote_log_metadata" or "__CruiseControlMetrics" or "_confluent-tier-state" or "_confluent-metrics"
@@ -49,6 +52,11 @@ public sealed class ImportedNames(TenantId tenant)
         while (name.StartsWith(Prefix, StringComparison.Ordinal))
         {
             name = name[Prefix.Length..];
+        }
+
+        if (Foreign is var (topics, groups) && (isTopic ? topics : groups).GetAlternateLookup<ReadOnlySpan<char>>().Contains(name))
+        {
+            return true;
         }
 
         // Brokers must refuse the names "", "." and "..". The cluster may have a topic "_schemas" of another schema registry, to which ours must not write.

@@ -113,6 +113,61 @@ public sealed class ImportRulesTests
         Assert.Contains(TenantExport.Of(Image, "legacy").Notes, static note => note.Contains("fed tenant import legacy --cluster old", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void An_imported_default_cluster_keeps_the_log_of_the_registry_and_takes_nothing_else()
+    {
+        var settings = new Dictionary<string, string>();
+        _ledger.Do(new CreateTopic("demo", "orders", 1, "us", [], settings));
+        Refused(Import with { Cluster = "us" }, "has the topic orders of tenant demo");
+        _ledger.Do(Import with { Cluster = "eu" });
+        _ledger.Do(new CreateTopic("demo", "_schemas", 1, "eu", ["us"], settings));
+        Refused(new CreateTopic("demo", "payments", 1, "eu", [], settings), "takes no topic of tenant demo");
+        Refused(new AddMirror("demo", "orders", "eu"), "takes no topic of tenant demo");
+        Refused(new CreateTenant("acme", [], null), "none of eu takes new tenants");
+        _ledger.Do(new DrainCluster("old", IsDraining: false));
+        _ledger.Do(new CreateTenant("acme", [], null));
+        Assert.Equal("old", Image.PlacementOf(Eu, "acme"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_region_without_another_cluster_never_has_anything_to_delete_for_a_released_tenant(bool hasMirrorCluster)
+    {
+        var import = Import with { Cluster = "eu", MirrorClusters = hasMirrorCluster ? [new("us", "legacy", ForeignNames.None)] : [] };
+        _ledger.Do(PeerCodec.Read(PeerCodec.Write(import, "us")));
+        _ledger.Do(new CreateTopic("legacy", "orders", 1, "eu", ["us"], new Dictionary<string, string>()));
+        Step(new DeleteTenant("legacy", WithTopics: true), () =>
+        {
+            Assert.All(Image.Leaving.Values, static topic => Assert.Contains(Eu, topic.RemovedFrom));
+            Assert.False(Image.Tenants.Find("legacy")!.IsSweepDue(Eu));
+        });
+        Assert.Equal((hasMirrorCluster, !hasMirrorCluster), (Image.Leaving.IsEmpty, Image.Tenants.Find("legacy")!.IsSweepDue(new("us"))));
+        Refused(new CreateTenant("acme", [], null), "`fed cluster drain eu --cancel`");
+        _ledger.Do(new RemoveCluster("old"));
+        _ledger.Do(import with { Tenant = "other" });
+    }
+
+    [Fact]
+    public void A_mirror_cluster_has_plain_names_except_those_that_it_had_before()
+    {
+        var add = new AddMirrorCluster("us", "legacy", new(["audit"], ["readers"]));
+        Refused(add, "no cluster was imported");
+        Refused(Import with { MirrorClusters = [add with { Cluster = "old" }] }, "is in another region");
+        Refused(Import with { MirrorClusters = [add with { Cluster = "eu" }] }, "both in eu");
+        _ledger.Do(Import);
+        Refused(add with { Cluster = "eu" }, "already has the cluster old");
+        Refused(add with { Foreign = new([.. Enumerable.Repeat(new string('a', 200), 3000)], []) }, "too many topics");
+        Step(PeerCodec.Read(PeerCodec.Write(add, "us")), () => Assert.Equal("legacy", Image.Clusters["us"].Owner));
+        Assert.Empty(_ledger.Decide(add, default).Records);
+
+        var names = Federation.Clusters.MemberClusters.WithNames(new([]), Image.Clusters["us"]).Names!;
+        string[] qualified = ["legacy.orders", "legacy.audit", "legacy.readers"];
+        Assert.Equal(["orders", "legacy.audit", "readers"], qualified.Select(names.TopicToCluster));
+        Assert.Equal(["orders", "audit", "legacy.readers"], qualified.Select(names.GroupToCluster));
+        Assert.Equal(("audit", "demo._schemas"), (names.TopicToFederation("audit"), names.TopicToCluster("demo._schemas")));
+    }
+
     /// <summary>Applies the records of a command as they are stored, and checks the state after each one.</summary>
     private void Step(FederationCommand command, Action check)
     {

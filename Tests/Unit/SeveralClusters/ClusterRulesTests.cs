@@ -182,10 +182,10 @@ public sealed class ClusterRulesTests
     public void An_imported_cluster_takes_no_other_tenant()
     {
         _ledger.Do(Add("old") with { IsDraining = true });
-        Refused(new CreateTenant("legacy", [], null) { Imports = "eu" }, "cannot be imported");
         _ledger.Do(new CreateTenant("legacy", [], null) { Imports = "old" });
         Assert.Equal(("legacy", "old"), (Image.Clusters["old"].Owner, Image.PlacementOf(Eu, "legacy")));
         Assert.Equal(["eu", "eu"], Create("a", "b"));
+        Refused(new CreateTenant("c", [], null) { Imports = "eu" }, "has the tenant a");
         Refused(new PlaceTenant("a", "old"), "takes no other tenant");
         Refused(new CreateTenant("c", [], null) { Imports = "old" }, "already imported");
         _ledger.Do(new PlaceTenant("legacy", "eu", From: "old"));

@@ -38,6 +38,7 @@ internal static class TenantRemoval
         }
 
         var after = ledger.Image;
+        var mirrors = Core.Importing.ImportRules.OwnedBy(before, tenant).Where(static cluster => cluster.IsForMirrors).ToList();
         return new(FederationError.None, null, new TenantRemovalResource
         {
             Tenant = tenant,
@@ -48,6 +49,7 @@ internal static class TenantRemoval
             Regions = [.. after.Tenants.Find(tenant)!.Removed.Select(static region => new RegionRemovalResource(region.Key, region.Value.Topics, region.Value.Groups))],
             Released = Core.Importing.ImportRules.OriginOf(before, tenant) is { } origin
                 && before.PlacementOf(origin.Region, tenant) == origin.Name ? origin.Name : null,
+            ReleasedMirrorClusters = mirrors.Count > 0 ? [.. mirrors.Select(static cluster => cluster.Name)] : null,
             Pending = Pending(after, tenant),
         });
     }

@@ -30,7 +30,8 @@ public static class TenantRules
 
         if (command is FederationCommand.DeleteTenant && image.Tenants.Find(command.Tenant) is { IsSweepHeld: true })
         {
-            return Accept(new FederationRecord.TenantStateChanged(command.Tenant, TenantState.Deleted));
+            var keptIn = Importing.ImportRules.KeptIn(image, new(command.Tenant));
+            return Accept(new FederationRecord.TenantStateChanged(command.Tenant, TenantState.Deleted) { KeptIn = keptIn });
         }
 
         if (image.Tenants.Find(command.Tenant) is not { State: not TenantState.Deleted } account)
@@ -78,8 +79,8 @@ public static class TenantRules
             FederationRecord.TenantRemoved removed => account is null ? null
                 : account.State != TenantState.Deleted ? account with { Unswept = account.Unswept.Remove(removed.Region) }
                 : account with { Removed = account.Removed.SetItem(removed.Region, new RemovedRemains(removed.Topics, removed.Groups)) },
-            FederationRecord.TenantStateChanged { State: TenantState.Deleted } => account is null ? null
-                : new TenantAccount(account.Id) { State = TenantState.Deleted, Incarnation = account.Incarnation },
+            FederationRecord.TenantStateChanged { State: TenantState.Deleted } deleted => account is null ? null
+                : AsDeleted(account, deleted.KeptIn ?? []),
             FederationRecord.TenantStateChanged changed => account is null ? null : account with { State = changed.State },
             FederationRecord.CredentialCreated created => account is null ? null
                 : With(account, new Credential(account.Id, created.Name, created.Principal, created.Secrets) { Generation = image.Version }),
@@ -125,6 +126,10 @@ public static class TenantRules
         Onboardings = image.Onboardings.Remove(tenant),
         LastUses = image.LastUses.RemoveRange(Enum.GetValues<UseKind>().Select(kind => UseRules.KeyOf(tenant, kind))),
     };
+
+    private static TenantAccount AsDeleted(TenantAccount account, IReadOnlyList<string> keptIn) => keptIn.Aggregate(
+        new TenantAccount(account.Id) { State = TenantState.Deleted, Incarnation = account.Incarnation },
+        static (deleted, region) => deleted with { Removed = deleted.Removed.SetItem(region, new RemovedRemains(0, 0)) });
 
     private static TenantAccount With(TenantAccount account, Credential credential) =>
         account with { Credentials = account.Credentials.SetItem(credential.Name, credential) };
@@ -204,6 +209,7 @@ public static class TenantRules
     {
         var name = account.Id.Name;
         var topics = image.TopicsOf(account.Id).Select(static topic => topic.Name).ToList();
+        var keptIn = Importing.ImportRules.KeptIn(image, account.Id);
         return topics.Count > 0 && !delete.WithTopics
             ? Refuse(
                 FederationError.Conflict,
@@ -213,8 +219,9 @@ public static class TenantRules
             [
                 .. Importing.ImportRules.Release(image, account.Id),
                 .. image.ActiveActive.Values.Where(topic => topic.Tenant == account.Id).Select(topic => new FederationRecord.RegionsParted(name, topic.Name)),
-                .. topics.Select(topic => new FederationRecord.TopicLeaving(name, topic)),
-                new FederationRecord.TenantStateChanged(name, TenantState.Deleted),
+                .. topics.Select(topic => new FederationRecord.TopicLeaving(name, topic) { KeptIn = keptIn }),
+                new FederationRecord.TenantStateChanged(name, TenantState.Deleted) { KeptIn = keptIn },
+                .. Importing.ImportRules.ReleaseKept(image, account.Id),
             ]);
     }
 

@@ -26,7 +26,10 @@ internal static class ForkCommands
     public static Command BuildDiscard()
     {
         var (fork, tenant, yes) = (Fork(), Tenant(), new Option<bool>("--yes") { Description = "Do not ask" });
-        return new Command("discard", "After a failover, deletes the records that the returned region has kept") { fork, tenant, yes }.Does(async (client, parsed, format, cancel) =>
+        return new Command("discard", "After a failover, deletes the records that the returned region has kept")
+        {
+            fork, tenant, yes, NoWayBack.Option,
+        }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(fork)!;
             if (!parsed.GetValue(yes) && !TopicCommands.IsSure(name, "discard", "its records for good"))
@@ -35,6 +38,7 @@ internal static class ForkCommands
             }
 
             var path = ControlClient.OfTenant($"/v1/forks/{Uri.EscapeDataString(name)}", parsed.GetValue(tenant));
+            path = NoWayBack.AddTo(path, parsed);
             var (result, code) = await client.DeleteAsync(path, MoveJson.Default.ForkResource, cancel).ConfigureAwait(false);
             Print(result, format);
             return code;

@@ -9,7 +9,12 @@ internal static class RemovalCommands
 {
     /// <summary>`fed mirror remove`.</summary>
     public static Command BuildMirror() => OfTopic(
-        new("remove", "Removes a topic's mirror in a region. The region deletes its replica when it has found all its records in the home"), "mirrors", "the mirror there");
+        new("remove", "Removes a topic's mirror in a region. The region deletes its replica when it has found all its records in the home")
+        {
+            NoWayBack.Option,
+        },
+        "mirrors",
+        "the mirror there");
 
     /// <summary>`fed topic remove-region`.</summary>
     public static Command BuildWriter() => OfTopic(
@@ -95,6 +100,7 @@ internal static class RemovalCommands
         return command.Does(async (client, parsed, format, cancel) =>
         {
             var (path, query) = target(parsed);
+            query = NoWayBack.AddTo(query, parsed);
             if (parsed.GetValue(dryRun) || (deleted is not null && !parsed.GetValue(yes)))
             {
                 var (plan, _) = await client.GetAsync($"{path}/removal{query}", RemovalJson.Default.RemovalResource, cancel).ConfigureAwait(false);

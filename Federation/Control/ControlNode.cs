@@ -86,6 +86,8 @@ public sealed partial class ControlNode(ControlOptions options, IControlLedger l
     /// <summary>Moves tenants between clusters.</summary>
     internal TenantMoves.TenantMoveAdmin TenantMoveAdmin => field ??= new(ledger, Membership);
 
+    internal TenantMoves.WayBack WayBack => field ??= new(ledger, Membership);
+
     /// <summary>Compares mirrors with their homes.</summary>
     public Verification.MirrorVerification Verification { get; } = new(ledger, options.PeerOf, options.Clock);
 

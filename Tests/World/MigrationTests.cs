@@ -55,7 +55,7 @@ public sealed class MigrationTests : IAsyncDisposable
         Task[] writers = [.. Topics.Select(topic => Start(() => Produce(tenant.Client("eu"), topic, "rd", () => _isWriting)))];
         Task[] readers = [Start(() => Consume(tenant.Client("eu"), GroupProtocol.Classic)), Start(() => Consume(tenant.Client("eu"), GroupProtocol.Consumer))];
         await AllContinueAsync();
-        foreach (var move in (string[][])[["eu"], ["old", "--replace"]])
+        foreach (var move in (string[][])[["eu"], ["old"]])
         {
             var before = Written().Select(Key).ToHashSet();
             await MoveAsync(federation, move);

@@ -216,6 +216,11 @@ internal static class TenantCommands
         }.Does(async (client, parsed, format, cancel) =>
         {
             var name = parsed.GetValue(Name)!;
+            var plan = await client.TryGetAsync($"{PathOf(name)}/removal", TenantJson.Default.TenantRemovalPlan, cancel)
+                .ConfigureAwait(false);
+            void Warn(string text) => parsed.InvocationConfiguration.Error.WriteLine($"fed: {Records.TerminalText.Of(text)}");
+
+            Array.ForEach(plan?.Warnings ?? [], Warn);
             if (!parsed.GetValue(yes) && !await ConfirmAsync(client, name, cancel).ConfigureAwait(false))
             {
                 return ExitCode.Error;
@@ -234,6 +239,7 @@ internal static class TenantCommands
             Output.Say(removed.Pending.Length == 0
                 ? $"tenant {name} is deleted in all regions"
                 : $"tenant {name} is deleted; {string.Join(", ", removed.Pending)} will remove its data there as soon as possible. The same command shows when that is done");
+            Array.ForEach(removed.Warnings ?? [], Warn);
             foreach (var cluster in (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>())
             {
                 var isDefault = removed.Regions.Select(static region => region.Region).Concat(removed.Pending).Contains(cluster);

@@ -22,7 +22,12 @@ internal static class TenantMoveCommands
     private static readonly Option<long?> CommitWait = Time("--commit-wait", "How long consumers get no records at most, to commit before the switch and to join again after it (default: 6s)");
     private static readonly Option<long?> MaxPause = Time("--max-pause", "If the switch takes longer, writes continue on the old cluster, and the move tries again (default: 5s)");
     private static readonly Option<long?> Watch = Time("--watch", "How long the old cluster must stay unchanged while writes are held, to notice clients that bypass the gateways (default: 500ms)");
-    private static readonly Option[] Options = [Replace, KeepOld, Abort, CommitWait, MaxPause, Watch];
+    private static readonly Option<bool> ReplaceOutdated = new("--replace-outdated")
+    {
+        Description = "In a move back to Apache Kafka, delete those old topics that cannot be continued",
+    };
+
+    private static readonly Option[] Options = [Replace, ReplaceOutdated, KeepOld, Abort, CommitWait, MaxPause, Watch];
 
     /// <summary>Adds the options of moves to a command.</summary>
     public static Command WithOptions(Command command)
@@ -87,10 +92,14 @@ internal static class TenantMoveCommands
     {
         var cluster = new Option<string?>("--cluster") { Description = "The cluster that the tenant has left", CustomParser = RegionNames.Read, Required = true };
         var acceptLoss = new Option<bool>("--accept-loss") { Description = "Also if clients have written or committed there since the switch" };
-        return new Command("clean-up", "Deletes the topics and groups that a tenant's move has left on a cluster") { Name, cluster, acceptLoss }.Does(async (client, parsed, format, cancel) =>
+        return new Command("clean-up", "Deletes the topics and groups that a tenant's move has left on a cluster")
+        {
+            Name, cluster, acceptLoss, NoWayBack.Option,
+        }.Does(async (client, parsed, format, cancel) =>
         {
             var (tenant, from) = (parsed.GetValue(Name)!, parsed.GetValue(cluster)!);
             var path = $"{TenantCommands.PathOf(tenant)}/old-copies/{from}{(parsed.GetValue(acceptLoss) ? "?acceptLoss=true" : "")}";
+            path = NoWayBack.AddTo(path, parsed);
             var (list, _) = await client.DeleteAsync(path, TenantMoveJson.Default.TenantMoveList, cancel).ConfigureAwait(false);
             for (var stuck = 0; Array.Find(list.OldCopies, old => old.Cluster == from) is { } left; list = await ListAsync(client, tenant, cancel).ConfigureAwait(false))
             {
@@ -153,6 +162,7 @@ internal static class TenantMoveCommands
         var body = wanted with
         {
             Replace = parsed.GetValue(Replace), KeepOld = parsed.GetValue(KeepOld), AbortTransactions = parsed.GetValue(Abort),
+            ReplaceOutdated = parsed.GetValue(ReplaceOutdated) ? true : null,
             CommitWaitMs = parsed.GetValue(CommitWait), MaxPauseMs = parsed.GetValue(MaxPause), WatchMs = parsed.GetValue(Watch),
         };
         async Task<TenantMoveResource> PostAsync(MoveTenantBody one) =>

@@ -44,10 +44,10 @@ internal static class MoveEndpoints
         app.MapDelete("/v1/moves/{topic}/losses/{region}", (string topic, string region, string? tenant, CancellationToken cancel) =>
             CloseLossAsync(moves, tenant ?? TenantId.Development.Name, topic, region, cancel)).Produces<MoveList>().For(Scope.Tenant);
         app.MapPost("/v1/forks/{fork}/reconcile", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
-            SettleAsync(control, caller, tenant, fork, discard: false, cancel))
+            SettleAsync(control, caller, tenant, fork, discard: false, checksWayBack: false, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
-        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, CancellationToken cancel) =>
-            SettleAsync(control, caller, tenant, fork, discard: true, cancel))
+        app.MapDelete("/v1/forks/{fork}", (Caller caller, string fork, string? tenant, bool? noWayBack, CancellationToken cancel) =>
+            SettleAsync(control, caller, tenant, fork, discard: true, checksWayBack: noWayBack != true, cancel))
             .ProducesChange<ForkResource>().For(Scope.Filtered);
     }
 
@@ -72,7 +72,7 @@ internal static class MoveEndpoints
 
     /// <summary>202 while the decision is not carried out yet. Repeating the request waits again.</summary>
     private static async Task<IResult> SettleAsync(
-        ControlNode control, Caller caller, string? tenant, string fork, bool discard, CancellationToken cancel)
+        ControlNode control, Caller caller, string? tenant, string fork, bool discard, bool checksWayBack, CancellationToken cancel)
     {
         // `fed moves` prints the forks of all tenants, so their names work without the tenant.
         var forks = control.Forks;
@@ -84,6 +84,11 @@ internal static class MoveEndpoints
         }
 
         found.ForEach(known => new SelfService(control, caller, known.Tenant).CheckChange(known.Topic));
+        foreach (var known in checksWayBack ? found : [])
+        {
+            await control.WayBack.CheckForkAsync(known.Tenant, known.Topic, fork, cancel).ConfigureAwait(false);
+        }
+
         var (error, message, result) = await forks.SettleAsync(caller.Choose(owners.FirstOrDefault() ?? tenant) ?? TenantId.Development.Name, fork, discard, cancel).ConfigureAwait(false);
         return error != Core.Homes.FederationError.None ? Problems.Result(error, message)
             : Results.Json(

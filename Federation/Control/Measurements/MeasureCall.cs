@@ -32,6 +32,8 @@ namespace Federation.Control.Measurements;
 [JsonDerivedType(typeof(ReadContents), "readContents")]
 [JsonDerivedType(typeof(PlanTenantMove), "planTenantMove")]
 [JsonDerivedType(typeof(ReadTenantMoves), "readTenantMoves")]
+[JsonDerivedType(typeof(CheckOffsetLimits), "checkOffsetLimits")]
+[JsonDerivedType(typeof(UnmarkCommits), "unmarkCommits")]
 [JsonDerivedType(typeof(PlanTakeOver), "planTakeOver")]
 [JsonDerivedType(typeof(ReadSettings), "readSettings")]
 public abstract record MeasureCall
@@ -91,7 +93,18 @@ public abstract record MeasureCall
     public abstract record OfTenantMoves : MeasureCall;
 
     /// <summary>Returns <see cref="MeasureAnswer.Outlook"/>, or the problem if a cluster does not answer.</summary>
-    public sealed record PlanTenantMove(string Tenant, string Cluster) : OfTenantMoves;
+    public sealed record PlanTenantMove(string Tenant, string Cluster) : OfTenantMoves
+    {
+        /// <summary>Older versions send none, and always replace an old copy.</summary>
+        public TenantMoveOptions? Options { get; init; }
+    }
+
+    /// <summary>Returns <see cref="MeasureAnswer.Objection"/> if Apache Kafka cannot take the offsets of one of these topics.</summary>
+    public sealed record CheckOffsetLimits(string Tenant, IReadOnlyList<string> ClusterNames) : OfTenantMoves;
+
+    /// <summary>Takes the times out of copied commits. Returns <see cref="MeasureAnswer.Objection"/> if groups keep them.</summary>
+    /// <param name="Version">A version of the ledger in which the cluster is released.</param>
+    public sealed record UnmarkCommits(string Cluster, long Version) : OfTenantMoves;
 
     /// <summary>Returns <see cref="MeasureAnswer.Moves"/> and <see cref="MeasureAnswer.OldCopies"/>.</summary>
     public sealed record ReadTenantMoves : OfTenantMoves;
@@ -129,6 +142,9 @@ public sealed record MeasureAnswer
     public RegionSettings? Settings { get; init; }
 
     public MoveOutlook? Outlook { get; init; }
+
+    /// <summary>What a check has found; null for nothing.</summary>
+    public string? Objection { get; init; }
 
     public IReadOnlyList<MoveProgress> Moves { get; init; } = [];
 

@@ -53,6 +53,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.BundleSet => Bundles,
         FederationRecord.TransactionAwaited or FederationRecord.HomeFenced { RaisesStart: true } => Guarantees,
         FederationRecord.GroupChanged => Groups,
+        FederationRecord.TenantMoveBegun { Options.Continues: true } => Guarantees,
         FederationRecord.CopyTakenOver or FederationRecord.SettingsChanged { Defaults: not null } => Guarantees,
         FederationRecord.KafkaReplicaNoted or FederationRecord.ForkKept { IsInPlace: true } => SeveralClusters,
         FederationRecord.OfCluster or FederationRecord.OfTenantMove => SeveralClusters,

@@ -20,12 +20,14 @@ internal static class RemovalEndpoints
     public static void Map(WebApplication app, RegionHttpOptions options)
     {
         var (control, development) = (options.Control, TenantId.Development.Name);
-        app.MapMethods(Mirror + Plan, Reads.Methods, (string name, string region, string? tenant, CancellationToken cancel) =>
-            RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Tenant);
-        app.MapDelete(Mirror, (Caller caller, string name, string region, string? tenant, CancellationToken cancel) =>
+        app.MapMethods(Mirror + Plan, Reads.Methods, (
+            string name, string region, string? tenant, bool? noWayBack, CancellationToken cancel) =>
+            RemoveMirrorAsync(new(tenant ?? development, name, region), isPlan: true, noWayBack, cancel))
+            .Produces<RemovalResource>().For(Scope.Tenant);
+        app.MapDelete(Mirror, (Caller caller, string name, string region, string? tenant, bool? noWayBack, CancellationToken cancel) =>
         {
             new SelfService(control, caller, tenant ?? development).CheckChange(name);
-            return RemoveAsync(new FederationCommand.RemoveMirror(tenant ?? development, name, region), isPlan: false, cancel);
+            return RemoveMirrorAsync(new(tenant ?? development, name, region), isPlan: false, noWayBack, cancel);
         }).ProducesChange<RemovalResource>().For(Scope.Tenant);
         app.MapMethods(Writer + Plan, Reads.Methods, (string name, string region, string? tenant, CancellationToken cancel) =>
             RemoveAsync(new FederationCommand.RemoveWriter(tenant ?? development, name, region), isPlan: true, cancel)).Produces<RemovalResource>().For(Scope.Tenant);
@@ -52,6 +54,16 @@ internal static class RemovalEndpoints
 
         FederationCommand.RemoveTenantRegion OfTenant(string tenant, string region, bool? acceptLoss) =>
             new(tenant, region, null, acceptLoss == true) { KeepsSchemaLog = options.HasSchemasEverywhere(tenant) };
+
+        async Task<IResult> RemoveMirrorAsync(FederationCommand.RemoveMirror remove, bool isPlan, bool? noWayBack, CancellationToken cancel)
+        {
+            foreach (var topic in noWayBack == true ? [] : RemovalSteps.TopicsOf(control.Tenants.Ledger.Image, remove))
+            {
+                await control.WayBack.CheckMirrorAsync(topic, remove.Region, cancel).ConfigureAwait(false);
+            }
+
+            return await RemoveAsync(remove, isPlan, cancel).ConfigureAwait(false);
+        }
 
         async Task<IResult> RemoveAsync(FederationCommand.OfRemoval command, bool isPlan, CancellationToken cancel)
         {

@@ -48,7 +48,10 @@ internal sealed class TenantCalls : IAsyncDisposable
         {
             return call switch
             {
-                ReadGroups read => await ReadAsync(read, cancel).ConfigureAwait(false),
+                ReadGroups read => await ReadGroupsAsync(name => QualifiedName.IsOf(name, read.Tenant), cancel).ConfigureAwait(false),
+                ReadNamedGroups read => await ReadGroupsAsync(read.IsWanted, cancel).ConfigureAwait(false),
+                RemoveMembers(var left) =>
+                    await ChangeAsync(left.Name, group => RemoveMembersAsync(group, left, cancel), cancel).ConfigureAwait(false),
                 SetOffsets set => await ChangeAsync(
                     set.Group, group => group.SetOffsetsAsync(set.IsShare, set.Offsets.Select(static at => new PartitionOffset(at.Key, at.Value.Offset) { Metadata = at.Value.Metadata }), cancel), cancel)
                     .ConfigureAwait(false),
@@ -88,6 +91,12 @@ internal sealed class TenantCalls : IAsyncDisposable
         return await calls.DeleteAsync(cancel).ConfigureAwait(false) is var error && error == ErrorCode.GroupIdNotFound ? ErrorCode.None : error;
     }
 
+    private static async Task<ErrorCode> RemoveMembersAsync(GroupCoordinatorCalls calls, GroupSample group, CancellationToken cancel)
+    {
+        await calls.RemoveAsync(group.Members, cancel).ConfigureAwait(false);
+        return ErrorCode.None;
+    }
+
     /// <summary>A new cluster creates its coordinators at their first use.</summary>
     private static bool IsTemporary(ErrorCode error) =>
         error is ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.ConcurrentTransactions;
@@ -117,10 +126,10 @@ internal sealed class TenantCalls : IAsyncDisposable
         Require((short)error, what);
     }
 
-    private async Task<object> ReadAsync(ReadGroups read, CancellationToken cancel)
+    private async Task<object> ReadGroupsAsync(Func<string, bool> isWanted, CancellationToken cancel)
     {
         var layout = await LayoutAsync(["__consumer_offsets"], cancel).ConfigureAwait(false);
-        var (groups, unreadable) = await ClusterGroups.ReadAsync(_client, layout.Brokers, name => QualifiedName.IsOf(name, read.Tenant), cancel).ConfigureAwait(false);
+        var (groups, unreadable) = await ClusterGroups.ReadAsync(_client, layout.Brokers, isWanted, cancel).ConfigureAwait(false);
         return unreadable.FirstOrDefault(static group => group.Value != ErrorCode.GroupIdNotFound) is { Key: not null } first
             ? throw new IOException($"group {first.Key} cannot be read: {first.Value}") : groups;
     }

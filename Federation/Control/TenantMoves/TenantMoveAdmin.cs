@@ -39,6 +39,7 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
         var options = new TenantMoveOptions(body.CommitWaitMs ?? usual.CommitWaitMs, body.MaxPauseMs ?? usual.MaxPauseMs, body.WatchMs ?? usual.WatchMs)
         {
             AbortsTransactions = body.AbortTransactions, KeepsOld = body.KeepOld, Replaces = body.Replace,
+            ReplacesOutdated = body.ReplaceOutdated is true,
         };
         var to = body switch
         {
@@ -64,7 +65,8 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
             return Describe(running, answer: null) with { Notes = ["this move has begun before, and keeps the options that it got then"] };
         }
 
-        var answer = await regions.TryAskAsync(region, new MeasureCall.PlanTenantMove(tenant, to), cancel).ConfigureAwait(false);
+        var question = new MeasureCall.PlanTenantMove(tenant, to) { Options = options };
+        var answer = await regions.TryAskAsync(region, question, cancel).ConfigureAwait(false);
         if (answer.Outlook is not { Refusal: null } outlook)
         {
             throw answer.Outlook is { Refusal: { } why } ? RefusedException.Conflict(why) : RefusedException.Unavailable($"{region} cannot check the move: {answer.Problem}");
@@ -77,7 +79,8 @@ internal sealed class TenantMoveAdmin(IControlLedger ledger, ClusterMembership r
             move = Describe(ledger.Image.MovesOf(region, tenant)!, answer: null);
         }
 
-        var replaced = image.OldCopyOn(image.FindCluster(to)!, tenant) is { } old ? $"the {old.Topics.Count} topic(s) that the tenant has left on {to} are deleted first" : null;
+        var replaced = image.OldCopyOn(image.FindCluster(to)!, tenant) is { } old && !old.IsContinuedBy(options)
+            ? $"the {old.Topics.Count} topic(s) that the tenant has left on {to} are deleted first" : null;
         var left = outlook.SourceKind == ClusterKind.ApacheKafka || body.KeepOld ? $"stay on {move.From} until `fed tenant clean-up {tenant} --cluster {move.From}`" : $"are deleted from {move.From}";
         return move with { Topics = outlook.Topics, Records = outlook.Records, Notes = [.. outlook.Notes.Append(replaced).OfType<string>(), $"after the switch, the old topics and groups {left}"] };
     }

@@ -19,8 +19,16 @@ internal static class TenantMoveEndpoints
             .Produces<TenantMoveResource>(StatusCodes.Status201Created).Produces<TenantMoveResource>().For(Scope.Federation);
         app.MapDelete("/v1/tenants/{tenant}/moves", async (string tenant, string? cluster, CancellationToken cancel) =>
             Results.Json(await moves.CancelAsync(tenant, cluster, cancel).ConfigureAwait(false), json.TenantMoveResource)).Produces<TenantMoveResource>().For(Scope.Federation);
-        app.MapDelete("/v1/tenants/{tenant}/old-copies/{cluster}", async (string tenant, string cluster, bool? acceptLoss, CancellationToken cancel) =>
-            Results.Json(await moves.CleanUpAsync(tenant, cluster, acceptLoss == true, cancel).ConfigureAwait(false), json.TenantMoveList))
-            .Produces<TenantMoveList>().For(Scope.Federation);
+        app.MapDelete("/v1/tenants/{tenant}/old-copies/{cluster}", async (
+            string tenant, string cluster, bool? acceptLoss, bool? noWayBack, CancellationToken cancel) =>
+        {
+            if (noWayBack != true)
+            {
+                await options.Control.WayBack.CheckOldCopyAsync(tenant, cluster, cancel).ConfigureAwait(false);
+            }
+
+            var list = await moves.CleanUpAsync(tenant, cluster, acceptLoss == true, cancel).ConfigureAwait(false);
+            return Results.Json(list, json.TenantMoveList);
+        }).Produces<TenantMoveList>().For(Scope.Federation);
     }
 }

@@ -4,6 +4,7 @@ using Federation.Control.Ledger;
 using Federation.Control.Measurements;
 using Federation.Control.Moves;
 using Federation.Control.Regions;
+using Federation.Core.ApacheKafka;
 using Federation.Core.Health;
 using Federation.Core.Homes;
 using Federation.Core.Mirroring;
@@ -106,10 +107,23 @@ public sealed class TenantMoveHost : IAsyncDisposable
     {
         switch (call)
         {
-            case MeasureCall.PlanTenantMove(var tenant, var cluster):
-                var plan = new MovePlan(machine, new(tenant), cluster);
+            case MeasureCall.PlanTenantMove(var tenant, var cluster) asked:
+                var plan = new MovePlan(machine, new(tenant), cluster) { Options = asked.Options ?? new() { Replaces = true } };
                 yield return RegionCall.All.One(plan.Run());
                 result(new() { Outlook = plan.Outlook });
+                break;
+            case MeasureCall.CheckOffsetLimits(var tenant, var names):
+                var own = machine.Image.PlacementOf(_region.Region, tenant);
+                var check = OffsetLimits.Ask(machine, new(tenant), own, names, why => result(new() { Objection = why }));
+                yield return RegionCall.All.One(check);
+                break;
+            case MeasureCall.UnmarkCommits(var cluster, var version):
+                // Links store further commits until they know of the release.
+                List<string> left = [];
+                yield return new RegionCall.AwaitLedger(version);
+                yield return RegionCall.All.One(CommitMarks.RemoveAll(left)) with { Cluster = cluster };
+                var refusal = $"Kafka refuses commits for {MovePlan.Named(left)}, as it does while a group has members";
+                result(new() { Objection = left.Count == 0 ? null : refusal });
                 break;
             case MeasureCall.PlanTakeOver(var tenant, var cluster):
                 var from = machine.Image.PlacementOf(_region.Region, tenant);

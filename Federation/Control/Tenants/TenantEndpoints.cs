@@ -35,9 +35,21 @@ internal static class TenantEndpoints
         Map("suspend", static tenant => new FederationCommand.SuspendTenant(tenant)).AddEndpointFilter(control.Access);
         Map("resume", static tenant => new FederationCommand.ResumeTenant(tenant));
         Map("refuse-writes", static tenant => new FederationCommand.RefuseWrites(tenant)).AddEndpointFilter(control.Access);
+        app.MapMethods("/v1/tenants/{tenant}/removal", Reads.Methods, (string tenant) => tenants.Find(tenant) is null ? NoTenant(tenant)
+            : Results.Json(new TenantRemovalPlan(control.WayBack.WarningsBeforeLeaving(tenant)), TenantJson.Default.TenantRemovalPlan))
+            .Produces<TenantRemovalPlan>().For(Scope.Federation);
         app.MapDelete("/v1/tenants/{tenant}", async (string tenant, string? topics, CancellationToken cancel) =>
         {
             var outcome = await TenantRemoval.RunAsync(tenants.Ledger, tenant, topics == "delete", tenants.Clock, cancel).ConfigureAwait(false);
+            if (outcome.Value is { } removed)
+            {
+                var released = (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>();
+                var left = await Task.WhenAll(released.Select(one => control.WayBack.UnmarkCommitsAsync(one, cancel)))
+                    .ConfigureAwait(false);
+                string[] warnings = [.. left.OfType<string>()];
+                outcome = outcome with { Value = removed with { Warnings = warnings.Length > 0 ? warnings : null } };
+            }
+
             return Answer(outcome, TenantJson.Default.TenantRemovalResource, outcome.Value?.Pending.Length > 0 ? StatusCodes.Status202Accepted : StatusCodes.Status200OK);
         }).ProducesChange<TenantRemovalResource>().For(Scope.Federation);
 

@@ -1,4 +1,5 @@
 using Protocol.Wire.Messages;
+using Protocol.Wire.Records;
 using Producer = Protocol.Wire.Messages.DescribeProducersResponse.TopicResponse.PartitionResponse.ProducerState;
 
 namespace Federation.Core.ApacheKafka;
@@ -30,6 +31,18 @@ public readonly record struct GapMarkers(int Generation, int Count, int Epoch)
 
     /// <summary>Whether a link has written the batches with this producer id.</summary>
     public static bool IsOfLink(long producerId) => producerId >>> 32 == RecordsProducerId >>> 32;
+
+    /// <summary>How many markers a partition has got up to this one; null for a batch that is no marker of a link.</summary>
+    internal static long? NumberOf(ReadOnlySpan<byte> batch)
+    {
+        var header = new RecordBatchHeader(batch);
+        if (!header.IsControl || !IsOfLink(header.ProducerId) || !TransactionMarker.TryRead(batch, out var marker))
+        {
+            return null;
+        }
+
+        return ((header.ProducerId - RecordsProducerId - 1) * MarkersPerId) + ((header.ProducerEpoch + marker.CoordinatorEpoch) / Attempts);
+    }
 
     /// <summary>The state that a partition's producers show.</summary>
     public static GapMarkers Of(IEnumerable<Producer> producers) =>

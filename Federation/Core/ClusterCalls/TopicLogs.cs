@@ -2,6 +2,7 @@ using System.Net;
 using Federation.Core.ApacheKafka;
 using Federation.Core.LogCopies;
 using Federation.Core.RegionControl;
+using Federation.Core.Verification;
 using Protocol.Wire;
 using Protocol.Wire.Codec;
 using Protocol.Wire.Messages;
@@ -43,6 +44,29 @@ internal sealed class TopicLogs(RegionMachine machine, string name)
         {
             yield return All.One(ReadOffset(partition, LogPlace.Start, start => result(([], Math.Max(start, offset)))));
         }
+    }
+
+    /// <summary>
+    /// Returns the digests of the first committed records in a range of stable offsets, and the offset before which they are complete.
+    /// Fails if these records were deleted.
+    /// </summary>
+    public IEnumerable<RegionCall> ReadDigests(int partition, long from, long to, Action<IReadOnlyList<RecordDigest>, long> result)
+    {
+        var digest = new LogDigestBuilder(new(name, partition, from, to, MaxReadBytes) { ListsRecords = true, WithHeaders = true }, 0, to);
+        while (!digest.IsDone)
+        {
+            FetchedPartition fetched = null!;
+            yield return All.One(Fetch(partition, digest.Next, MaxReadBytes / 4, ReadCommitted, answer => fetched = answer));
+            if (fetched.ErrorCode != 0 || (fetched.Records.LengthBytes == 0 && fetched.LastStableOffset < to))
+            {
+                yield return new Fail($"partition {partition} of {name} no longer has offset {digest.Next}");
+            }
+
+            digest.Add(fetched.Records.Memory.Span, new(fetched.AbortedTransactions));
+        }
+
+        var records = digest.Build().Records;
+        result(records ?? throw new IOException($"{name}-{partition} has an unreadable batch before offset {digest.Next}"), digest.Next);
     }
 
     /// <summary>A reader of a partition's offsets.</summary>

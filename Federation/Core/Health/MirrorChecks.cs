@@ -94,6 +94,8 @@ public static class MirrorChecks
 
     private static string Rebuild(FederationImage image, string clusterName, string region, FederatedTopic? topic) =>
         $"Do not use `fed topic delete`: {region} may have the only copy of some records. `fed mirror verify {Arguments(topic)}` shows from which offsets on. "
+        + (topic?.IsOnKafka(new(region)) != true ? ""
+            : $"Keep the mirror if `fed mirror remove {Arguments(topic)} --region {region} --dry-run` says that Kafka cannot get it back. ")
         + $"First save these records with a consumer in {region}. {DeleteLocally(image, clusterName, region)}";
 
     // Kafka's tool takes a regular expression. With plain dots, it would also delete orders-eu for orders.eu.

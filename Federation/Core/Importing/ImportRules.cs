@@ -89,7 +89,7 @@ public static class ImportRules
         {
             return image.OldCopyOn(cluster, tenant.Name) is null ? null
                 : $"tenant {tenant} has moved to cluster {present}, and {cluster.Name} lacks its records since then. To undo the import, "
-                    + $"first run `fed tenant move {tenant} --to-cluster {cluster.Name} --replace`. To delete these records, first run "
+                    + $"first run `fed tenant move {tenant} --to-cluster {cluster.Name}`. To delete these records, first run "
                     + (cluster.IsDefault ? $"`fed tenant clean-up {tenant} --cluster {cluster.Name}`, which deletes the old copy too"
                         : $"`fed cluster remove {cluster.Name}`, which changes nothing on that cluster");
         }

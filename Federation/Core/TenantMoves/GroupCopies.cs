@@ -72,7 +72,8 @@ internal sealed class GroupCopies(MoveRun run)
             // A group with offsets for other topics is not the move's.
             var isOutdated = copy is not null && copy.Offsets.Keys.All(partition => topics.ContainsKey(partition.Topic))
                 && (!copy.Offsets.Keys.All(offsets.ContainsKey) || (offsets.Count > 0 && isShare != (copy.Type == GroupType.Share)));
-            var missing = offsets.Where(offset => isOutdated || !Has(copy, group!, offset.Key)).ToDictionary();
+            var missing = offsets.Where(offset => isOutdated || !Has(copy, group!, offset.Key))
+                .ToDictionary(static offset => offset.Key, at => IsMirrored(at.Key) ? at.Value : CommitMarks.Without(at.Value));
             RegionCall?[] calls = [isOutdated ? new DeleteGroup(copy!) : null, missing.Count > 0 ? new SetOffsets(name, isShare, missing) : null];
             if (calls.OfType<RegionCall>().ToList() is { Count: > 0 } some)
             {
@@ -118,8 +119,11 @@ internal sealed class GroupCopies(MoveRun run)
     private bool IsMirrored(TopicPartition partition) =>
         run.Machine.Image.Topics.GetValueOrDefault(partition.Topic) is { Mirrors.IsEmpty: false };
 
-    private bool Has(GroupSample? copy, GroupSample group, TopicPartition partition) =>
-        IsStored(copy, partition, group.Offsets[partition]) || (IsMirrored(partition) && _imported.Follows(copy, group, partition));
+    /// <summary>Only other regions need the time in the metadata of a copied commit.</summary>
+    private bool Has(GroupSample? copy, GroupSample group, TopicPartition partition) => IsMirrored(partition)
+        ? IsStored(copy, partition, group.Offsets[partition]) || _imported.Follows(copy, group, partition)
+        : IsStored(copy, partition, group.Offsets[partition])
+            && (!CommitMarks.Has(copy!.Offsets[partition]) || CommitMarks.Has(group.Offsets[partition]));
 
     private static bool IsStored(GroupSample? copy, TopicPartition partition, SampledOffset wanted) => copy is not null && copy.Offsets.TryGetValue(partition, out var stored)
         && stored.Offset == wanted.Offset && ImportedCommits.Read(stored.Metadata ?? "").Metadata == ImportedCommits.Read(wanted.Metadata ?? "").Metadata;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Federation.Core.ApacheKafka;
-using Federation.Core.ClusterCalls;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Federation.Core.Importing;
@@ -24,18 +23,23 @@ public sealed record MoveOutlook(ClusterKind SourceKind, ClusterKind TargetKind,
 /// <summary>The procedure that asks both clusters whether a tenant can move. It changes nothing, and fails if one does not answer. Create one for each question. Pure.</summary>
 public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
 {
-    private const int MaxNamed = 3;
-    private const int LogsAtOnce = 8;
-    private const int GapReadBytes = 16 * 1024;
+    /// <summary>See <see cref="TimeSearch"/>.</summary>
+    internal const string TimeWarning = "Where copied records have gaps from transactions or compaction, Kafka itself answers a search "
+        + "for a time before the copy with too early an offset. Only gateways correct that";
 
-    // Another region waits 10 s for the plan.
-    private static readonly TimeSpan GapSearchTimeout = TimeSpan.FromSeconds(5);
+    private const int MaxNamed = 3;
 
     private readonly List<string> _notes = [];
     private string? _refusal;
 
     /// <summary>Valid once the procedure has ended.</summary>
     public MoveOutlook Outlook { get; private set; } = null!;
+
+    /// <summary>They decide what becomes of an old copy on the target.</summary>
+    internal TenantMoveOptions Options { get; init; } = new() { Replaces = true };
+
+    private OldCopy? Continued =>
+        machine.Image.OldCopyOn(machine.Image.FindCluster(to)!, tenant.Name) is { } old && old.IsContinuedBy(Options) ? old : null;
 
     private RegionId Region => machine.Image.FindCluster(to)?.Region ?? throw new IOException($"cluster {to} is not known here");
 
@@ -102,7 +106,8 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
         var others = target.Topics.Values.Where(topic => old?.Topics.GetValueOrDefault(topic.Name)?.SourceId != topic.Id).Select(static topic => topic.Name).ToList();
         return others.Count > 0 ? $"{to} has topics of tenant {tenant} that no move has left there: {NamedOn(machine.Image, to, others)}. "
                 + "A move never replaces them: save their records, and delete them on that cluster"
-            : old is { AcceptsLoss: false } && OldCopies.WhyWritten(machine.Image, tenant, old, target) is { } written ? written
+            : old is { AcceptsLoss: false } && Continued is null
+                && OldCopies.WhyWritten(machine.Image, tenant, old, target) is { } written ? written
             : topics.Count > TenantMoveLimits.MaxTopics ? $"a tenant that moves has at most {TenantMoveLimits.MaxTopics} topics"
             : topics.FirstOrDefault(static topic => topic.Name.Length > Limits.MaxTopicNameChars) is { } named
                 ? $"with the tenant's prefix, the name of {named.Name} is longer than {Limits.MaxTopicNameChars} characters"
@@ -112,28 +117,34 @@ public sealed class MovePlan(RegionMachine machine, TenantId tenant, string to)
     /// <summary>A move to Kafka must not begin, and delete an old copy, if it cannot end. A move from there warns of that.</summary>
     private IEnumerable<RegionCall> CheckOffsets(ClusterTopics source, bool isToKafka)
     {
-        var logs = source.Topics.Values.SelectMany(static topic => topic.Logs.Select((log, i) => (Topic: topic, Index: i, Log: log)));
-        var why = logs.Where(static one => one.Log.Start > Limits.MaxKafkaLogStart)
-            .Select(static one => $"{one.Topic.Name}: {GapSupport.WhyTooHigh(one.Index, one.Log.Start)}").FirstOrDefault();
-        var deadline = machine.Now + GapSearchTimeout;
-        var compacted = logs.Where(static one => one.Topic.IsCompacted).Select(one => Search(one.Topic.Name, one.Index, one.Log));
-        var searches = new All(compacted, LogsAtOnce) { Cluster = From, MayFail = true };
+        var (deadline, old) = (machine.Now + OffsetLimits.Timeout, Continued);
+        var (limits, target) = (new OffsetLimits(machine, IsInTime), new ClusterTopics(tenant, to, ClusterKind.ApacheKafka));
+        bool IsInTime() => machine.Now < deadline;
+
+        yield return All.Calls(old is null ? [] : [target.Read(withSettings: true)]);
+        target.RequireLeaders();
+        var searches = limits.Check(source.Topics.Values, target.Topics.GetValueOrDefault) with { Cluster = From, MayFail = true };
         yield return searches;
-        _refusal ??= isToKafka ? why : null;
-        Note(why is not null && !isToKafka, $"the tenant cannot move back to Apache Kafka with {why}");
+        var why = limits.WhyExceeded;
+        var hasOldCopy = machine.Image.OldCopyOn(machine.Image.FindCluster(to)!, tenant.Name)?.IsContinuedBy(new()) == true;
+        var advice = hasOldCopy && old is null ? ". Or move without --replace, which continues the old topics" : "";
+        _refusal ??= isToKafka && why is not null ? why + advice : null;
+        Note(why is not null && !isToKafka, $"the tenant can move back to Apache Kafka only by continuing its old copy, because of {why}");
         Note(why is null && searches.Failure is not null,
             $"it is not checked that Apache Kafka can take all compacted topics: {searches.Failure?.Message}");
+        Note(isToKafka, $"records are copied to {to}. {TimeWarning}");
+        yield return All.One(old is null ? [] : CheckOldCopy(old, source, target, IsInTime));
+    }
 
-        IEnumerable<RegionCall> Search(string topic, int partition, SampledLog log)
-        {
-            var logs = new TopicLogs(machine, topic);
-            IEnumerable<RegionCall> Read(long offset, Action<(byte[], long)> result) =>
-                machine.Now < deadline ? logs.Read(partition, offset, result, GapReadBytes) : [new Fail("that takes too long")];
-
-            var search = new GapSearch(Read, log.Start, log.Stable);
-            yield return All.One(why is null ? search.Run() : []);
-            why ??= search.GapEnd is { } offset ? $"{topic}: {GapSupport.WhyTooLong(partition, offset)}" : null;
-        }
+    private IEnumerable<RegionCall> CheckOldCopy(OldCopy old, ClusterTopics source, ClusterTopics target, Func<bool> isInTime)
+    {
+        var (review, copies) = (new OldTopicReview(machine, tenant, From, old, isInTime), target.Topics.Values.Where(old.Has).ToList());
+        var (comparison, groups) = (review.Run(source, copies) with { MayFail = true }, new ReadGroups(tenant) { Cluster = to });
+        yield return All.Calls([comparison, groups]);
+        _refusal ??= review.WhyRefused(Options.ReplacesOutdated) ?? OldTopicReview.WhyGroupsInUse(machine, old, target, groups.Result);
+        _notes.Add($"{copies.Count - review.Outdated.Count} old topic(s) on {to} are continued, so only their later records are copied");
+        Note(review.Outdated.Count > 0, $"{review.Outdated.Count} old topic(s) on {to} are deleted: {review.DescribeOutdated()}");
+        Note(comparison.Failure is not null, $"the move compares the old topics before it changes them: {comparison.Failure?.Message}");
     }
 
     private IEnumerable<RegionCall> CheckTopics(ClusterTopics source, ClusterTopics target)

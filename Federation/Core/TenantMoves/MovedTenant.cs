@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Federation.Core.Homes;
 using Kernel.Ids;
 
@@ -20,6 +21,9 @@ public sealed record MovedTenant(TenantId Tenant, RegionId Region)
 
     /// <summary>Its key in <see cref="FederationImage.MovedTenants"/>.</summary>
     public static string KeyOf(RegionId region, string tenant) => $"{region}/{tenant}";
+
+    /// <summary>The old copy to which the running move appends; null if there is none.</summary>
+    internal OldCopy? ContinuedCopy() => Move is { Options.Continues: true } ? OldCopies.FirstOrDefault(o => o.Cluster == Move.To) : null;
 }
 
 /// <summary>What gateways need to let the clients of a tenant continue on the cluster to which it has moved. Immutable.</summary>
@@ -30,6 +34,13 @@ public sealed record Arrival(int EpochShift, bool IsOnKafka, ImmutableSortedDict
 {
     /// <summary>That of a tenant that has never moved.</summary>
     public static readonly Arrival None = new(0, IsOnKafka: false, ImmutableSortedDictionary.Create<string, MovedId>(StringComparer.Ordinal));
+
+    /// <summary>An earlier move has gone to Apache Kafka.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WasOnKafka { get; init; }
+
+    /// <summary>Like <see cref="FederatedTopic.IsRebuilt"/>, for all topics of the tenant in the region.</summary>
+    internal bool IsRebuilt() => IsOnKafka || WasOnKafka;
 }
 
 /// <summary>A transactional id after a move.</summary>
@@ -52,6 +63,12 @@ public sealed record OldCopy(long Number, string Cluster, ClusterKind Kind, Immu
 
     /// <summary>The region deletes it even then.</summary>
     public bool AcceptsLoss { get; init; }
+
+    /// <summary>Whether a topic of its cluster belongs to it, and is no later one with the same name.</summary>
+    internal bool Has(SampledTopic topic) => Topics.GetValueOrDefault(topic.Name)?.SourceId == topic.Id;
+
+    /// <summary>Whether a move to its cluster appends to it, instead of deleting it first.</summary>
+    internal bool IsContinuedBy(TenantMoveOptions options) => Kind == ClusterKind.ApacheKafka && !IsGivenUp && !options.Replaces;
 }
 
 /// <summary>Finds moves in the ledger. Pure.</summary>

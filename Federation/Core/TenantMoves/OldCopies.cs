@@ -61,6 +61,10 @@ public sealed class OldCopies
         ? group.Offsets.Keys.All(partition => old.Topics.TryGetValue(partition.Topic, out var moved) && (present.Topics.GetValueOrDefault(partition.Topic)?.Id ?? moved.SourceId) == moved.SourceId)
         : old.Groups.ContainsKey(group.Name) && (old.Kind != ClusterKind.ApacheKafka || group.Members.All(static member => member.Assigned is not null));
 
+    /// <summary>Whether a consumer has used a group of the old copy since the switch.</summary>
+    internal static bool HasCommitted(GroupSample group, OldCopy old, FederationImage image) => GroupCopies.CommitsHere(group, image)
+        && (old.Groups.TryGetValue(group.Name, out var sum) ? GroupCopies.SumOf(group) > sum : group.Members.Count > 0);
+
     /// <summary>The procedure that deletes a topic, and no later one with its name.</summary>
     internal static IEnumerable<RegionCall> Delete(string cluster, SampledTopic topic)
     {
@@ -91,15 +95,28 @@ public sealed class OldCopies
     private IEnumerable<RegionCall> Run(TenantId tenant, long number)
     {
         OldCopy? Find() => _machine.Image.MovesOf(_machine.Region, tenant.Name)?.OldCopies.FirstOrDefault(old => old.Number == number);
+        bool IsContinued() => _machine.Image.MovesOf(_machine.Region, tenant.Name)?.ContinuedCopy()?.Number == number;
 
         var (fenced, pause) = (new HashSet<Guid>(), RetryAfter);
         while (Find() is { } old)
         {
+            if (IsContinued())
+            {
+                // The move appends to the topics, and checks them itself.
+                _problems = _problems.Remove(number);
+                yield return new Pause(null) { Until = _ => !IsContinued() };
+                continue;
+            }
+
             var (use, last) = ((string?)null, new LastCopy(_machine, tenant, old.Cluster, old.Topics, old));
             var isOwn = _machine.Image.PlacementOf(_machine.Region, tenant.Name) == old.Cluster;
             var work = isOwn ? TakeOver.Complete(_machine, tenant, old) : Check(tenant, old, last, fenced, why => use = why);
             var check = All.One(work) with { Cluster = old.Cluster, MayFail = true };
             yield return check;
+            if (IsContinued())
+            {
+                continue;
+            }
 
             // A cluster that is only kept may have been switched off.
             var stuck = (old.IsGivenUp || isOwn) && check.Failure is { } failure
@@ -122,7 +139,7 @@ public sealed class OldCopies
                 _problems = _problems.Remove(number);
             }
 
-            yield return new Pause(pause) { Until = _ => !ReferenceEquals(Find(), old) };
+            yield return new Pause(pause) { Until = _ => !ReferenceEquals(Find(), old) || IsContinued() };
             pause = old.IsGivenUp && use is null ? RetryAfter : 2 * pause < LongestPause ? 2 * pause : LongestPause;
         }
 
@@ -143,7 +160,7 @@ public sealed class OldCopies
         var (present, groups) = (new ClusterTopics(tenant, old.Cluster, old.Kind), new ReadGroups(tenant));
         yield return All.Calls([present.Read(), groups]);
         present.RequireLeaders();
-        var copies = present.Topics.Values.Where(topic => old.Topics.GetValueOrDefault(topic.Name)?.SourceId == topic.Id).ToList();
+        var copies = present.Topics.Values.Where(old.Has).ToList();
         yield return All.One(last.Check(present, copies));
         if (last.WhyKept is not null)
         {
@@ -151,8 +168,7 @@ public sealed class OldCopies
         }
 
         var left = groups.Result.Where(group => IsLeft(group, old, present)).ToList();
-        var readers = left.Where(group => GroupCopies.CommitsHere(group, _machine.Image)
-            && (old.Groups.TryGetValue(group.Name, out var sum) ? GroupCopies.SumOf(group) > sum : group.Members.Count > 0)).Select(static group => group.Name).ToList();
+        var readers = left.Where(group => HasCommitted(group, old, _machine.Image)).Select(static group => group.Name).ToList();
         var use = WhyWritten(_machine.Image, tenant, old, present) ?? (readers.Count == 0 ? null
             : $"a member of group {MovePlan.NamedOn(_machine.Image, old.Cluster, readers)} has committed offsets on {old.Cluster} since tenant {tenant} has left it, and gets no new records there. "
                 + $"Connect it to the gateways, and run `{HowToDelete(tenant, old)} --accept-loss`");

@@ -58,12 +58,12 @@ internal static class TakeOverRules
             Phase = TenantMovePhase.Rejoining,
             Reason = $"the tenant has taken over what {taken.Cluster} had. Records and commits that only {from.Name} had are missing",
         };
-        var entries = old?.Topics ?? move?.Topics ?? done.Topics;
+        var entries = (old?.Topics ?? done.Topics).SetItems(move?.Topics ?? done.Topics);
         foreach (var entry in entries.Values)
         {
             if (image.Topics.GetValueOrDefault(entry.Name) is { } topic && topic.HomeId == entry.Id && topic.IsIn(region))
             {
-                var id = old is null ? entry.KafkaId : entry.SourceId;
+                var id = move?.Topics.ContainsKey(entry.Name) == true ? entry.KafkaId : entry.SourceId;
                 var replica = isKafka && id is not null ? new KafkaReplica(region, id.Value, entry.IsFilling) : null;
                 var isRebuilt = topic.IsRebuilt || isKafka || topic.IsOnKafka(region);
                 image = image.WithTopic(topic.WithKafkaReplica(region, replica) with { IsRebuilt = isRebuilt });
@@ -75,7 +75,10 @@ internal static class TakeOverRules
         {
             Move = null,
             Last = done,
-            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + TenantUnit.SpareEpochs), isKafka, Arrival.None.Ids),
+            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + TenantUnit.SpareEpochs), isKafka, Arrival.None.Ids)
+            {
+                WasOnKafka = known.Arrival.IsRebuilt(),
+            },
             OldCopies = known.OldCopies.RemoveAll(copy => copy.Cluster == taken.Cluster).Add(own),
         });
     }

@@ -25,6 +25,12 @@ public static partial class TenantCall
     /// <summary>Reads all groups of a tenant, with their members and offsets. Fails if some may be missing.</summary>
     public sealed record ReadGroups(TenantId Tenant) : RegionCall.Of<IReadOnlyList<GroupSample>>;
 
+    /// <summary>Like <see cref="ReadGroups"/>, for the groups with certain names.</summary>
+    internal sealed record ReadNamedGroups(Func<string, bool> IsWanted) : RegionCall.Of<IReadOnlyList<GroupSample>>;
+
+    /// <summary>Removes a group's members. Those that still run join again.</summary>
+    internal sealed record RemoveMembers(GroupSample Group) : RegionCall.Of<object?>;
+
     /// <summary>Sets offsets of a group that has no members, or does not exist.</summary>
     public sealed record SetOffsets(string Group, bool IsShare, IReadOnlyDictionary<TopicPartition, SampledOffset> Offsets) : RegionCall.Of<object?>;
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using Federation.Core.Homes;
 
 namespace Federation.Core.TenantMoves;
@@ -45,6 +46,14 @@ public sealed record TenantMoveOptions(long CommitWaitMs = 6_000, long MaxPauseM
 
     /// <summary>The old copy that an earlier move has left on the target is deleted first.</summary>
     public bool Replaces { get; init; }
+
+    /// <summary>The move appends to the old copy on Apache Kafka. The ledger sets this when the move begins.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Continues { get; init; }
+
+    /// <summary>Those topics of the old copy that cannot be continued are deleted.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ReplacesOutdated { get; init; }
 }
 
 /// <summary>A tenant's move from one cluster of a region to another one. Immutable.</summary>
@@ -105,8 +114,18 @@ public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long Fencin
     /// <summary>The sum of the source's end offsets when gateways last held the writes.</summary>
     public long EndSum { get; init; }
 
+    /// <summary>In an old copy: set while a move back may change the topic.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public BorrowedTopic? Borrowed { get; init; }
+
     internal bool IsSameAs(MovedTopic other) => (SourceId, Id, FencingEpoch, IsMirror) == (other.SourceId, other.Id, other.FencingEpoch, other.IsMirror);
 }
+
+/// <summary>An old topic as it was before a move back began to append to it.</summary>
+/// <param name="Settings">Its own settings.</param>
+/// <param name="LeftOut">Those of them that the tenant's present cluster does not accept. The topic keeps them.</param>
+/// <param name="Ends">The end offset of each partition.</param>
+public sealed record BorrowedTopic(IReadOnlyDictionary<string, string> Settings, IReadOnlyList<string> LeftOut, IReadOnlyList<long> Ends);
 
 /// <summary>What a region adds to a move with one command. <see cref="TenantMoveLimits"/> limits the lists.</summary>
 /// <param name="RemovedTopics">The topics whose copies were deleted.</param>
@@ -114,6 +133,10 @@ public sealed record MovedTopic(string Name, Guid SourceId, Guid Id, long Fencin
 public sealed record MoveNotes(IReadOnlyList<MovedTopic> Topics, IReadOnlyList<string> RemovedTopics, IReadOnlyList<MovedGroup> Groups, IReadOnlyList<MovedId> Ids, int EpochShift)
 {
     internal static readonly MoveNotes None = new([], [], [], [], 0);
+
+    /// <summary>The topics and groups replace those of the old copy that the move continues, and are not added to the move.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AreOfOldCopy { get; init; }
 }
 
 /// <summary>A group, by its qualified name, with the sum of its committed offsets.</summary>

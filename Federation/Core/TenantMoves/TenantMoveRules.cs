@@ -34,12 +34,17 @@ public static class TenantMoveRules
             return FederationReply.Refused(FederationError.Invalid, $"the waits of a move are at most {TenantMoveLimits.MaxWaitMs / 1000} s, and its pause is longer than 0 s");
         }
 
+        if (options is { Replaces: true, ReplacesOutdated: true })
+        {
+            return FederationReply.Refused(FederationError.Invalid, "a move replaces either all old topics, or only the outdated ones");
+        }
+
         var why = image.MoveOf(target.Region, tenant) switch
         {
             { Phase: Cancelling } cancelled => $"the copies of the cancelled move of tenant {tenant} are still being deleted from {cancelled.To}; try again later",
             { } running => running.To == cluster ? null : $"tenant {tenant} is moving to {running.To}; wait for that, or run `fed tenant move {tenant} --cancel`",
             _ when image.PlacementOf(target.Region, tenant) == cluster => $"tenant {tenant} is already on cluster {cluster}",
-            _ when image.OldCopyOn(target, tenant) is { IsGivenUp: false } old && !options.Replaces =>
+            _ when image.OldCopyOn(target, tenant) is { IsGivenUp: false } old && !options.Replaces && !old.IsContinuedBy(options) =>
                 $"{cluster} still has the {old.Topics.Count} topic(s) that tenant {tenant} has left there. With --replace, they and their groups are deleted and copied again",
             _ => MoveConflicts.WhyNotMovable(image, target.Region, new(tenant), target.Kind),
         };
@@ -61,6 +66,9 @@ public static class TenantMoveRules
         FederationCommand.DeleteOldCopy(var tenant, var name, _) when image.FindCluster(name) is { } own
             && image.PlacementOf(own.Region, tenant) == name && image.OldCopyOn(own, tenant) is not null =>
             Refuse(FederationError.Conflict, $"tenant {tenant} is on cluster {name}, and uses these topics"),
+        FederationCommand.DeleteOldCopy(var tenant, var name, _) when image.FindCluster(name) is { } target
+            && image.MovesOf(target.Region, tenant)?.ContinuedCopy()?.Cluster == name =>
+            Refuse(FederationError.Conflict, $"tenant {tenant} is moving back to cluster {name}, and continues these topics"),
         FederationCommand.DeleteOldCopy delete => image.FindCluster(delete.Cluster) is not { } cluster ? Refuse(FederationError.NotFound, Unknown(image, delete.Cluster))
             : image.OldCopyOn(cluster, delete.Tenant) is not { } old ? Refuse(FederationError.NotFound, $"tenant {delete.Tenant} has left nothing on cluster {cluster.Name}")
             : Accept(new FederationRecord.OldCopyGivenUp(delete.Tenant, cluster.Region.Name, old.Number, delete.AcceptsLoss)),
@@ -78,6 +86,10 @@ public static class TenantMoveRules
             (FederationRecord.TenantMoveBegun begun, null) => With(image, known with
             {
                 Move = new(image.Version, image.PlacementOf(region, record.Tenant), begun.To, begun.SourceKind, begun.TargetKind, begun.Options),
+            }),
+            (FederationRecord.TenantMoveNoted { Notes.AreOfOldCopy: true } noted, { } move) => With(image, known with
+            {
+                OldCopies = [.. known.OldCopies.Select(copy => copy.Cluster == move.To ? Apply(copy, noted.Notes) : copy)],
             }),
             (FederationRecord.TenantMoveNoted noted, { } move) => With(image, known with { Move = Apply(move, noted.Notes) }),
             (FederationRecord.TenantMoveAdvanced { Phase: Rejoining } switched, { } move) => Switch(image, known, Apply(move, switched, image.Version)),
@@ -118,9 +130,18 @@ public static class TenantMoveRules
         }
 
         var target = image.FindCluster(begin.Cluster)!;
-        var begun = new FederationRecord.TenantMoveBegun(begin.Tenant, target.Region.Name, target.Name, begin.SourceKind, begin.TargetKind, begin.Options, now.WallMs);
-        return image.MoveOf(target.Region, begin.Tenant) is not null ? Accept()
-            : image.OldCopyOn(target, begin.Tenant) is { IsGivenUp: false } old ? Accept(new FederationRecord.OldCopyGivenUp(begin.Tenant, begun.Region, old.Number, AcceptsLoss: false), begun)
+        if (image.MoveOf(target.Region, begin.Tenant) is not null)
+        {
+            return Accept();
+        }
+
+        var old = image.OldCopyOn(target, begin.Tenant);
+        var continues = old?.IsContinuedBy(begin.Options) == true;
+        var options = begin.Options with { Continues = continues, ReplacesOutdated = continues && begin.Options.ReplacesOutdated };
+        var begun = new FederationRecord.TenantMoveBegun(
+            begin.Tenant, target.Region.Name, target.Name, begin.SourceKind, begin.TargetKind, options, now.WallMs);
+        return old is { IsGivenUp: false } && !continues
+            ? Accept(new FederationRecord.OldCopyGivenUp(begin.Tenant, begun.Region, old.Number, AcceptsLoss: false), begun)
             : Accept(begun);
     }
 
@@ -163,6 +184,12 @@ public static class TenantMoveRules
         && notes.Ids.All(static id => id.Name.Length <= Limits.MaxTransactionalIdChars && id.Formers.Count <= TenantMoveLimits.MaxFormerProducers)
         && Apply(move, notes) is { Topics.Count: <= TenantMoveLimits.MaxTopics, Groups.Count: <= TenantMoveLimits.MaxGroups, Ids.Count: <= TenantMoveLimits.MaxIds };
 
+    private static OldCopy Apply(OldCopy old, MoveNotes notes) => old with
+    {
+        Topics = old.Topics.SetItems(notes.Topics.Select(static topic => KeyValuePair.Create(topic.Name, topic))),
+        Groups = old.Groups.SetItems(notes.Groups.Select(static group => KeyValuePair.Create(group.Name, group.OffsetSum))),
+    };
+
     private static TenantMove Apply(TenantMove move, MoveNotes notes) => move with
     {
         Topics = move.Topics.RemoveRange(notes.RemovedTopics).SetItems(notes.Topics.Select(static topic => KeyValuePair.Create(topic.Name, topic))),
@@ -196,11 +223,15 @@ public static class TenantMoveRules
         }
 
         var old = new OldCopy(move.Number, move.From, move.SourceKind, move.Topics, move.Groups) { IsGivenUp = move.SourceKind == ClusterKind.Federation && !move.Options.KeepsOld };
+        var others = known.OldCopies.RemoveAll(copy => copy.Cluster == move.To);
         return With(TenantPlacements.Apply(image, new(move.To, region.Name, known.Tenant.Name)), known with
         {
             Move = WithoutNotes(move),
-            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + move.EpochShift), isKafka, move.Ids),
-            OldCopies = old is { Topics.IsEmpty: true, Groups.IsEmpty: true } ? known.OldCopies : known.OldCopies.Add(old),
+            Arrival = new((int)Math.Min(int.MaxValue, (long)known.Arrival.EpochShift + move.EpochShift), isKafka, move.Ids)
+            {
+                WasOnKafka = known.Arrival.IsRebuilt(),
+            },
+            OldCopies = old is { Topics.IsEmpty: true, Groups.IsEmpty: true } ? others : others.Add(old),
         });
     }
 

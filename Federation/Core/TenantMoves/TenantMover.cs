@@ -95,7 +95,7 @@ public sealed class TenantMover
     private IEnumerable<RegionCall> Prepare(MoveRun run)
     {
         var target = _machine.Image.FindCluster(run.To)!;
-        if (_machine.Image.OldCopyOn(target, run.Tenant.Name) is not null)
+        if (!run.Options.Continues && _machine.Image.OldCopyOn(target, run.Tenant.Name) is not null)
         {
             yield return new Pause(10 * RetryAfter) { Until = image => image.OldCopyOn(target, run.Tenant.Name) is null || run.Present?.Phase != Preparing };
             yield return All.Calls(_machine.Image.OldCopyOn(target, run.Tenant.Name) is null ? [] : [new Fail($"the old copy on {run.To} is not deleted yet")]);
@@ -112,9 +112,12 @@ public sealed class TenantMover
             yield return (present = run.Target()).Read();
         }
 
-        yield return present.Topics.Count == 0 ? run.GoTo(Copying)
-            : new Fail($"{run.To} has topics of tenant {run.Tenant} that this move has not created: {MovePlan.NamedOn(_machine.Image, run.To, present.Topics.Keys)}. "
-                + "Save their records, and delete them on that cluster");
+        var back = new MoveBack(run);
+        var others = present.Topics.Values.Where(topic => !back.IsOld(topic)).Select(static topic => topic.Name).ToList();
+        yield return others.Count == 0 ? All.One(back.RemoveFormerMembers(present))
+            : new Fail($"{run.To} has topics of tenant {run.Tenant} that this move has not created: "
+                + $"{MovePlan.NamedOn(_machine.Image, run.To, others)}. Save their records, and delete them on that cluster");
+        yield return run.GoTo(Copying);
     }
 
     private IEnumerable<RegionCall> Attempt(MoveWork work)

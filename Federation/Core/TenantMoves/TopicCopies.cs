@@ -18,6 +18,8 @@ internal sealed class TopicCopies(MoveRun run, long number)
 {
     private const int TopicsAtOnce = 8;
 
+    private readonly MoveBack _back = new(run);
+
     // The mirror looks at a topic's partitions and settings again when it gets another object for it.
     private Dictionary<string, (MovedTopic Entry, SampledTopic Sample, FederatedTopic Topic)> _copied = [];
     private List<FederatedTopic> _topics = [];
@@ -53,7 +55,10 @@ internal sealed class TopicCopies(MoveRun run, long number)
             yield return run.Note(MoveNotes.None with { RemovedTopics = [.. outdated.Select(static topic => topic.Name)] });
         }
 
-        if (wanted.Values.Where(topic => !run.Move.Topics.ContainsKey(topic.Name)).ToList() is { Count: > 0 } added)
+        yield return All.One(_back.Borrow(source, target, wanted));
+        var added = wanted.Values
+            .Where(topic => !run.Move.Topics.ContainsKey(topic.Name) && !_back.IsOld(target.Topics.GetValueOrDefault(topic.Name))).ToList();
+        if (added.Count > 0)
         {
             yield return added.Find(topic => target.Topics.GetValueOrDefault(topic.Name) is { } other && !unwanted.Contains(other)) is { } taken
                 ? new Fail($"{run.To} has another topic {MovePlan.NamedOn(run.Machine.Image, run.To, [taken.Name])}, which is left unchanged. Save its records, and delete it on that cluster")
@@ -76,9 +81,10 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     public StopCopying Stop() => new(Name);
 
-    /// <summary>Deletes all copies, and before them, their groups.</summary>
+    /// <summary>Deletes all copies that the move has created, and before them, their groups.</summary>
     public IEnumerable<RegionCall> DeleteAll(GroupCopies groups)
     {
+        yield return All.One(_back.ReturnAll());
         var target = run.Target();
         yield return target.Read();
         yield return All.One(Delete(target, [.. target.Topics.Values.Where(IsOwn)], groups.DeleteAll()));
@@ -127,6 +133,14 @@ internal sealed class TopicCopies(MoveRun run, long number)
             topic = topic with { Configs = KafkaSettings.Restore(topic.Configs, MirroredConfigs.Of(known)) };
         }
 
+        if (_back.Find(topic.ClusterName) is { } before)
+        {
+            // The move away has turned the cluster's defaults into settings of the topic.
+            var defaults = topic.Configs.Intersect(_trial!.Settings).Select(static setting => setting.Key);
+            var added = defaults.Intersect(ClusterTopics.KeptDefaults).Except(before.Settings.Keys);
+            topic = topic with { Configs = topic.Configs.RemoveRange(added) };
+        }
+
         return target.Topics[topic.ClusterName].Settings.SequenceEqual(topic.Configs) ? [] : Settle(topic);
     }), 2 * TopicsAtOnce) { Cluster = run.To };
 
@@ -155,11 +169,12 @@ internal sealed class TopicCopies(MoveRun run, long number)
 
     /// <summary>Only the federation creates topics on its own brokers. On Apache Kafka, a copy whose id the ledger has not got yet has never had a record.</summary>
     private bool IsOwn(SampledTopic copy) => !run.IsToKafka
-        || (run.Move.Topics.TryGetValue(copy.Name, out var entry) && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
+        || (!_back.IsOld(copy) && run.Move.Topics.TryGetValue(copy.Name, out var entry)
+            && (entry.KafkaId is { } id ? id == copy.Id : copy is { IsComplete: true, EndSum: 0 }));
 
     /// <summary>Mirrors have the defaults of their homes, so the topics of one cluster can have different ones.</summary>
-    private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) =>
-        MovePlan.DefaultsToKeep(sample, _trial!);
+    private ImmutableSortedDictionary<string, string> DefaultsOf(SampledTopic sample) => MovePlan.DefaultsToKeep(sample, _trial!)
+        .SetItems(_back.Find(sample.Name) is { } before ? before.Settings.Where(setting => before.LeftOut.Contains(setting.Key)) : []);
 
     private bool IsReady(MovedTopic topic) => !run.IsToKafka || topic is { KafkaId: not null, IsFilling: false };
 

@@ -65,6 +65,10 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     /// <summary>The part as it is sent, with the topic ids of the broker's cluster.</summary>
     protected virtual TRequest WithIdsOf(GatewayRequest r, UpstreamBroker broker, TRequest part) => part;
 
+    /// <summary>Sends a part, and returns the broker's answer.</summary>
+    protected virtual ValueTask<UpstreamReply<TResponse>?> AskLeaderAsync(GatewayRequest r, UpstreamBroker broker, TRequest part) =>
+        r.AskAsync<TResponse>(broker, part);
+
     /// <summary>Removes the addresses of real brokers from a merged answer, which has the cluster's names.</summary>
     protected virtual void Clean(GatewayRequest r, TResponse response)
     {
@@ -250,7 +254,7 @@ internal abstract class LeaderApi<TRequest, TResponse, TTopic, TPartition, TTopi
     }
 
     private ValueTask<UpstreamReply<TResponse>?> SendAsync(GatewayRequest r, UpstreamBroker? broker, TRequest part) =>
-        Sends(r, broker, part) && broker is not null ? r.AskAsync<TResponse>(broker, WithIdsOf(r, broker, part)) : default;
+        Sends(r, broker, part) && broker is not null ? AskLeaderAsync(r, broker, WithIdsOf(r, broker, part)) : default;
 
     private async ValueTask<Answer> ServePartsAsync(GatewayRequest r, List<(UpstreamBroker? Broker, TRequest Request)> parts, List<TTopicAnswer>? refused)
     {

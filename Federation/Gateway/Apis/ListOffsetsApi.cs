@@ -37,6 +37,10 @@ internal sealed class ListOffsetsApi : LeaderApi<ListOffsetsRequest, ListOffsets
         return true;
     }
 
+    protected override ValueTask<UpstreamReply<ListOffsetsResponse>?> AskLeaderAsync(
+        GatewayRequest r, UpstreamBroker broker, ListOffsetsRequest part) =>
+        TimeSearches.AreNeeded(r, part) ? new TimeSearches(r, broker, part).AskAsync() : base.AskLeaderAsync(r, broker, part);
+
     protected override void Clean(GatewayRequest r, ListOffsetsResponse response)
     {
         foreach (var topic in response.Topics.Where(topic => r.ForwardedTo?.Find(topic.Name, Guid.Empty) is not null))

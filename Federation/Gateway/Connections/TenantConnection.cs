@@ -145,7 +145,11 @@ internal sealed class TenantConnection(
     public LookUps LookUps { get; } = new();
 
     /// <summary>The order of the connection's record batches. Lock it for each call.</summary>
-    public ProduceOrder Writes => field ??= new() { PlainNameOf = View.Names.PlainNameOf, IsRebuilt = (name, id) => Homes.IsRebuilt(name, id) };
+    public ProduceOrder Writes => field ??= new()
+    {
+        PlainNameOf = View.Names.PlainNameOf,
+        IsRebuilt = (name, id) => Moves.Arrival.IsRebuilt() || Homes.IsRebuilt(name, id),
+    };
 
     /// <summary>The state of the connection's fetches.</summary>
     public FetchState Fetches { get; } = new(tenant.Fetches);

@@ -76,6 +76,9 @@ public sealed record TenantClientList(TenantClientsResource[] Clients, string[] 
 /// <param name="Software">The library; empty if the clients do not name it.</param>
 public sealed record TenantClientsResource(string Region, string[] Principals, string Software, string Version, int Connections);
 
+/// <summary>Answer of `GET /v1/tenants/{tenant}/removal`: what an operator should know before deleting the tenant.</summary>
+public sealed record TenantRemovalPlan(string[] Warnings);
+
 /// <summary>Answer of `DELETE /v1/tenants/{tenant}`: what was removed.</summary>
 public sealed record TenantRemovalResource
 {
@@ -95,6 +98,9 @@ public sealed record TenantRemovalResource
 
     /// <summary>The mirror clusters of an imported tenant, which keep its topics too; absent if it had none.</summary>
     public string[]? ReleasedMirrorClusters { get; init; }
+
+    /// <summary>What the federation could not undo on the released clusters; absent for nothing.</summary>
+    public string[]? Warnings { get; init; }
 
     /// <summary>Regions that have not removed everything yet. They finish without another request.</summary>
     public required string[] Pending { get; init; }
@@ -204,6 +210,7 @@ public sealed record AclList(AclBody[] Acls)
 [JsonSerializable(typeof(TenantList))]
 [JsonSerializable(typeof(TenantClientList))]
 [JsonSerializable(typeof(TenantRemovalResource))]
+[JsonSerializable(typeof(TenantRemovalPlan))]
 [JsonSerializable(typeof(CreateCredentialBody))]
 [JsonSerializable(typeof(RotateCredentialBody))]
 [JsonSerializable(typeof(CredentialResource[]))]

@@ -21,6 +21,9 @@ public sealed record MoveTenantBody
     /// <summary>First delete the old copy that an earlier move has left on the target.</summary>
     public bool Replace { get; init; }
 
+    /// <summary>Delete only those topics of an old copy on Apache Kafka that cannot be continued.</summary>
+    public bool? ReplaceOutdated { get; init; }
+
     /// <summary>Keep the old copy on Federation's brokers. One on Apache Kafka is always kept.</summary>
     public bool KeepOld { get; init; }
 

@@ -59,7 +59,7 @@ internal static class RouteRights
         [
             "GET /metrics", "GET /v1/brokers", "GET /v1/cluster", "GET /v1/clusters", "GET /v1/control", "GET /v1/mirrors/limits",
             "GET /v1/mirrors/processes", "GET /v1/moves/plan", "GET /v1/nodes", "GET /v1/regions/{region}/removal",
-            "GET /v1/tenant-moves", "GET /v1/tenants/{tenant}/regions/{region}/removal",
+            "GET /v1/tenant-moves", "GET /v1/tenants/{tenant}/regions/{region}/removal", "GET /v1/tenants/{tenant}/removal",
         ],
         [Right.ChangeFederation] =
         [

@@ -119,6 +119,7 @@ internal sealed class KafkaModel : IKafkaSender<object>
         ? new() { ErrorCode = (short)ErrorCode.UnknownTopicOrPartition }
         : new()
         {
+            ResourceName = name,
             Configs =
             [
                 .. Settings.Select(setting => new DescribeConfigsResponse.DescribeConfigsResult.DescribeConfigsResourceResult

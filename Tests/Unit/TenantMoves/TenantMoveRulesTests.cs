@@ -48,10 +48,29 @@ public sealed class TenantMoveRulesTests
         Assert.Contains("move it back", Try(new FederationCommand.CancelTenantMove("acme", Eu)), StringComparison.Ordinal);
         Assert.Null(Try(Advance(null)));
         Assert.False(Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).IsGivenUp);
-        Assert.Contains("--replace", Try(Begin("eu")), StringComparison.Ordinal);
         Assert.Null(Try(Begin("eu") with { Options = new() { Replaces = true } }));
         Assert.True(Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).IsGivenUp);
         Assert.True(RepairRules.AfterRestore(_image).MovesOf(Eu, "acme") is { Move: null, OldCopies.IsEmpty: true });
+    }
+
+    [Fact]
+    public void A_move_back_keeps_the_old_copy_from_being_deleted_and_takes_it_at_the_switch()
+    {
+        Switch();
+        Assert.Null(Try(Advance(null)));
+        Assert.Null(Try(Begin("eu")));
+        Assert.Contains("is moving back", Try(new FederationCommand.DeleteOldCopy("acme", "eu", true)), StringComparison.Ordinal);
+        var borrowed = Notes.Topics[0] with { Borrowed = new(new Dictionary<string, string> { ["segment.ms"] = "5" }, [], [7]) };
+        Assert.Null(Try(Advance(Preparing) with { Notes = Notes with { Topics = [borrowed], AreOfOldCopy = true } }));
+
+        var (codec, bytes) = (new ControlCodec(), new ArrayBufferWriter<byte>());
+        codec.WriteImage(bytes, _image);
+        var stored = codec.ReadImage(bytes.WrittenSpan).MovesOf(Eu, "acme")!;
+        Assert.Empty(stored.Move!.Topics);
+        Assert.False(stored.ContinuedCopy()!.IsGivenUp);
+        Assert.Equal("5", stored.ContinuedCopy()!.Topics["acme.orders"].Borrowed!.Settings["segment.ms"]);
+        Switch();
+        Assert.Equal("eu-2", Assert.Single(_image.MovesOf(Eu, "acme")!.OldCopies).Cluster);
     }
 
     [Fact]

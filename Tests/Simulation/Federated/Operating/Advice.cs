@@ -118,6 +118,12 @@ internal sealed class Advice(World world, Fed fed, Applications applications, Re
             return await fed.RunAsync("tenant move demo --cancel --no-wait", finding.Region!) == 0;
         }
 
+        // The old copy then has the finding old-copy-in-use.
+        if (finding.Code == "tenant-move-stuck" && finding.Evidence.Contains("a client has written ", StringComparison.Ordinal))
+        {
+            return await fed.RunAsync("tenant move demo --cancel --no-wait", finding.Region!) == 0;
+        }
+
         if (finding.Evidence.Split(" with a Kafka client at a broker of ") is [_, var cluster])
         {
             // Unless the copies are needed, says the finding. The audit shows whether they were.

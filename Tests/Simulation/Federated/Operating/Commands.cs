@@ -96,6 +96,7 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
         Command.MoveTopic =>
             applications.MoveWithGroupAsync(() => fed.RunAsync(ArgumentsOf(command), region), round),
         Command.CancelMove => CancelAsync(region),
+        Command.MoveTenant => MoveTenantAsync(FreeClusters().First(), region),
         Command.RemoveRegion => removals.RemoveRegionAsync(round, region),
         Command.DeleteRecords => removals.DeleteRecordsAsync(round),
         Command.DeleteTopic => removals.ReplaceTopicAsync(region),
@@ -111,13 +112,31 @@ internal sealed class Commands(World world, Round round, Fed fed, Applications a
             + (round.Has(Fault.DirectWrites) ? "" : Sometimes("--accept-loss")),
         Command.DrainRegion => $"region drain {world.HomeOf(_orders)} {Sometimes("--accept-wait")}",
         Command.Failover => $"failover --region {world.Random.Pick(TroubledHomes())} --accept-loss",
-        Command.MoveTenant => $"tenant move demo --to-cluster {FreeClusters().First().Name} --replace --no-wait {Sometimes("--keep-old")}",
         Command.RemoveMirror => $"mirror remove orders --region {MirrorOf(_orders)} --yes",
         Command.AddMirror => $"topic alter orders --mirror {world.Plan.Regions.Except(world.RegionsOf(_orders)).First()}",
         Command.ChangeFailover =>
             $"topic alter orders --failover {(world.Find(_orders)!.Failover == FailoverMode.Auto ? "manual" : "auto")}",
         _ => $"topic alter orders --partitions {world.Find(_orders)!.Partitions + 1}",
     };
+
+    /// <summary>Most moves back to Apache Kafka continue the old copy, and some of these are cancelled.</summary>
+    private async Task<int> MoveTenantAsync(ClusterPlan to, string region)
+    {
+        var continues = to.IsKafka && OldCopies().Contains(to.Name) && world.Random.Chance(0.8);
+        var options = $"{(continues ? "--replace-outdated" : "--replace")} --no-wait {Sometimes("--keep-old")}";
+        var code = await fed.RunAsync($"tenant move demo --to-cluster {to.Name} {options}", region);
+        if (continues && code == 0)
+        {
+            world.Story.Count("moves back that continue the old copy");
+            if (world.Random.Chance(0.3))
+            {
+                await Task.Delay(world.Random.Next(3_000));
+                await fed.RunAsync("tenant move demo --cancel --no-wait", region);
+            }
+        }
+
+        return code;
+    }
 
     private async Task<int> CancelAsync(string region)
     {

@@ -230,6 +230,9 @@ internal sealed class OffsetsLog(ClusterAddress cluster, string clientId, KafkaC
     private static bool IsNew(GroupCommit commit, long appendedMs, ReadPosition position) =>
         commit.IsRemoval || commit.CommittedMs >= Math.Min(appendedMs, position.ReadUntilMs) - MaxCommitDelayMs;
 
+    /// <summary>The cluster as it was known when this reader was created.</summary>
+    public ClusterAddress Cluster => cluster;
+
     /// <summary>Connections translate the names of an imported cluster, but not those inside records.</summary>
     private GroupCommit Qualified(GroupCommit commit) =>
         cluster.Names is { } names ? commit with { Group = names.GroupToFederation(commit.Group), Topic = names.TopicToFederation(commit.Topic) } : commit;

@@ -113,6 +113,12 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
             (var commits, isCurrent) = await log.ReadAsync().ConfigureAwait(false);
             await (commits.Count == 0 ? soonest : Task.CompletedTask).ConfigureAwait(false);
             commits.AddRange(shares.TakeChanged(log.Brokers));
+            if (options.AddressOf(route.Source) != log.Cluster)
+            {
+                // After an import, these commits are for other names. The destination asks for them again.
+                throw new IOException("it has got another owner, address or credential");
+            }
+
             var wanted = GroupCommit.Remaining(commits).Where(commit => IsShared(commit.Topic, route) && !InternalGroups.Contains(commit.Group));
             await WriteAsync(stream, log, wanted, cancel).ConfigureAwait(false);
 
@@ -209,6 +215,10 @@ internal sealed class OffsetsService(MirrorOptions options) : GroupOffsets.Group
     {
         var message = NewMessage(log);
         var bytes = 0;
+
+        // A group that is hidden from the cluster's owner may read its topics.
+        var prefix = log.Cluster.ImportedTenant is { } owner ? QualifiedName.PrefixOf(owner) : "";
+        commits = commits.Where(commit => commit.Group.StartsWith(prefix, StringComparison.Ordinal));
         foreach (var commit in CommitRules.ForPresentTopics(commits, options.View.Image).Select(OffsetsMessages.ToMessage))
         {
             message.Commits_.Add(commit);

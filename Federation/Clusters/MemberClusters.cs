@@ -1,3 +1,4 @@
+using Federation.Clusters.Tokens;
 using Federation.Core.Clusters;
 using Federation.Core.Homes;
 using Kernel.Ids;
@@ -97,8 +98,11 @@ public sealed class MemberClusters
             : credentials.IsEncrypted ? TlsClient.FromPem(credentials.Authority, credentials.Certificate, credentials.Key) : null;
         var address = new ClusterAddress([.. cluster.Addresses.Select(BootstrapAddress.Parse).OfType<System.Net.DnsEndPoint>()])
         {
-            Access = credentials == ClusterCredentials.None ? null
-                : new() { Tls = tls, User = credentials.User, Password = credentials.Password ?? "", Mechanism = credentials.Mechanism ?? BrokerAccess.ScramSha512 },
+            Access = credentials == ClusterCredentials.None ? null : new BrokerAccess
+            {
+                Tls = tls, User = credentials.User, Password = credentials.Password ?? "",
+                Mechanism = credentials.Mechanism ?? BrokerAccess.ScramSha512,
+            }.With(credentials.Tokens),
         };
         return WithNames(address, cluster);
     }

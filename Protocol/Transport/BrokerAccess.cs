@@ -37,6 +37,9 @@ public sealed record BrokerAccess
     /// <summary>One of the SASL mechanisms of this type.</summary>
     public string Mechanism { get; init; } = ScramSha512;
 
+    /// <summary>For OAUTHBEARER: replaces the password. <see cref="User"/> then only names the client in messages.</summary>
+    public BearerTokens? Tokens { get; init; }
+
     /// <summary>
     /// Signs in, or again on a connection that is signed in (KIP-368). Returns how long the session is valid; null: without a limit. Throws
     /// <see cref="IOException"/> with the reason when the server refuses.
@@ -44,12 +47,29 @@ public sealed record BrokerAccess
     /// <param name="handshake">Sends the request and returns the answer.</param>
     /// <param name="authenticate">Sends the request and returns the answer, whose bytes stay valid.</param>
     internal async Task<TimeSpan?> SignInAsync(
-        Func<SaslHandshakeRequest, Task<SaslHandshakeResponse>> handshake, Func<SaslAuthenticateRequest, Task<SaslAuthenticateResponse>> authenticate)
+        Func<SaslHandshakeRequest, Task<SaslHandshakeResponse>> handshake,
+        Func<SaslAuthenticateRequest, Task<SaslAuthenticateResponse>> authenticate,
+        CancellationToken cancel)
     {
+        var bearer = Tokens is null ? null : await Tokens.FirstMessageAsync(cancel).ConfigureAwait(false);
         var offered = await handshake(new() { Mechanism = Mechanism }).ConfigureAwait(false);
         if (offered.ErrorCode != 0)
         {
             throw Clusters.BrokerFailure.Denied($"the server does not accept {Mechanism}{(offered.Mechanisms.Count == 0 ? "" : $", only {string.Join(", ", offered.Mechanisms)}")}");
+        }
+
+        if (bearer is not null)
+        {
+            // Kafka reports an invalid token as a challenge. The answer to it would only close the connection.
+            var verdict = await authenticate(new() { AuthBytes = bearer }).ConfigureAwait(false);
+            if (verdict is { ErrorCode: 0, AuthBytes.IsEmpty: true })
+            {
+                return Lifetime(verdict);
+            }
+
+            Tokens!.NoteRefused(bearer);
+            var reason = verdict.ErrorCode == 0 ? Encoding.UTF8.GetString(verdict.AuthBytes.Span) : verdict.ErrorMessage;
+            throw Clusters.BrokerFailure.Denied($"the server refuses the token of {User}: {reason ?? $"{(ErrorCode)verdict.ErrorCode}"}");
         }
 
         if (Mechanism == Plain)
@@ -76,7 +96,8 @@ public sealed record BrokerAccess
     /// <summary>Signs in over a stream. Returns how long the session is valid; null: without a limit. Throws <see cref="IOException"/> when the server refuses.</summary>
     public Task<TimeSpan?> SignInAsync(FrameStream calls, CancellationToken cancel) => SignInAsync(
         request => calls.CallAsync<SaslHandshakeRequest, SaslHandshakeResponse>(request, FrameStream.SaslVersion, cancel),
-        request => calls.CallAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(request, FrameStream.SaslVersion, cancel));
+        request => calls.CallAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(request, FrameStream.SaslVersion, cancel),
+        cancel);
 
     /// <summary>Without the password, which a record would print.</summary>
     public override string ToString() => $"{(Tls is null ? "no TLS" : "TLS")}, user {User ?? "none"}";

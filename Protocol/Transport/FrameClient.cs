@@ -257,10 +257,13 @@ public sealed class FrameClient : IAsyncDisposable
                 return;
             }
 
-            _connection.Hold();
             try
             {
                 using var limit = new CancellationTokenSource(SignInLimit);
+
+                // Requests continue while the next token is issued.
+                await (access.Tokens?.FirstMessageAsync(limit.Token) ?? Task.CompletedTask).ConfigureAwait(false);
+                _connection.Hold();
                 next = await SignInAsync(access, limit.Token).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or WireFormatException or OperationCanceledException)
@@ -286,7 +289,8 @@ public sealed class FrameClient : IAsyncDisposable
             using var reply = await CallAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(request, FrameStream.SaslVersion, cancel).ConfigureAwait(false);
             reply.Message.AuthBytes = reply.Message.AuthBytes.ToArray();
             return reply.Message;
-        });
+        },
+        cancel);
 }
 
 /// <summary>An answer that has been read, and the frame that its slices lie in.</summary>

@@ -145,7 +145,8 @@ internal sealed class SignedInStream(Stream server, BrokerAccess access, TimeSpa
         limit.CancelAfter(FrameClient.SignInLimit);
         _signInAtMs = EndOf(await access.SignInAsync(
             request => AskAsync<SaslHandshakeRequest, SaslHandshakeResponse>(request, limit.Token),
-            request => AskAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(request, limit.Token)).ConfigureAwait(false));
+            request => AskAsync<SaslAuthenticateRequest, SaslAuthenticateResponse>(request, limit.Token),
+            limit.Token).ConfigureAwait(false));
     }
 
     private async Task<TResponse> AskAsync<TRequest, TResponse>(TRequest request, CancellationToken cancel)

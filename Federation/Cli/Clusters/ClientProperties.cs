@@ -13,10 +13,24 @@ namespace Federation.Cli.Clusters;
 /// </summary>
 internal sealed partial class ClientProperties
 {
+    /// <summary>Precedes the name of an option in sasl.jaas.config.</summary>
+    public const string Jaas = "sasl.jaas.config: ";
+
     private readonly Dictionary<string, string> _values;
     private readonly HashSet<string> _used = ["ssl.truststore.type", "ssl.keystore.type", "ssl.truststore.password", "ssl.keystore.password", "ssl.key.password"];
 
-    private ClientProperties(Dictionary<string, string> values) => _values = values;
+    /// <summary>The options in sasl.jaas.config become settings of their own, so that unused ones are reported too.</summary>
+    private ClientProperties(Dictionary<string, string> values)
+    {
+        _values = values;
+        foreach (var groups in JaasOption().Matches(values.GetValueOrDefault("sasl.jaas.config", "")).Select(static one => one.Groups))
+        {
+            values[Jaas + groups[1].Value] = Escaped().Replace($"{groups[2]}{groups[3]}{groups[4]}", "$1");
+        }
+    }
+
+    /// <summary>The names of all settings.</summary>
+    public IEnumerable<string> Names => _values.Keys;
 
     /// <summary>Throws <see cref="CliException"/> if the file, or one that it names, cannot be used.</summary>
     /// <param name="warn">Gets the settings for TLS and SASL that have no effect.</param>
@@ -54,7 +68,7 @@ internal sealed partial class ClientProperties
     private static string TextOf(byte[] bytes) => Encoding.UTF8.GetString(bytes).TrimStart('\uFEFF');
 
     /// <summary>Writes the PEM blocks with some labels again, with line breaks. Values in a properties file have lost theirs.</summary>
-    private static string? Blocks(string? pem, string label)
+    public static string? Blocks(string? pem, string label)
     {
         var blocks = PemBlock().Matches(pem ?? "").Where(block => block.Groups[1].Value.EndsWith(label, StringComparison.Ordinal))
             .Select(static block => $"-----BEGIN {block.Groups[1]}-----\n{block.Groups[2].Value.Trim()}\n-----END {block.Groups[1]}-----\n");
@@ -70,7 +84,7 @@ internal sealed partial class ClientProperties
     [GeneratedRegex("-----BEGIN ([A-Z ]+)-----([^-]*)-----END [A-Z ]+-----", RegexOptions.NonBacktracking)]
     private static partial Regex PemBlock();
 
-    [GeneratedRegex("""(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))""", RegexOptions.NonBacktracking)]
+    [GeneratedRegex("""([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))""", RegexOptions.NonBacktracking)]
     private static partial Regex JaasOption();
 
     [GeneratedRegex(@"\\(.)", RegexOptions.NonBacktracking)]
@@ -82,15 +96,7 @@ internal sealed partial class ClientProperties
         var body = new AddClusterBody { SecurityProtocol = protocol, Bootstrap = Addresses(Value("bootstrap.servers")) };
         if (protocol?.StartsWith("SASL", StringComparison.Ordinal) == true)
         {
-            var jaas = Value("sasl.jaas.config") ?? "";
-            string? Option(string name) => JaasOption().Matches(jaas).LastOrDefault(option => option.Groups[1].Value == name) is { } found
-                ? Escaped().Replace($"{found.Groups[2]}{found.Groups[3]}{found.Groups[4]}", "$1") : null;
-            body = body with
-            {
-                SaslMechanism = Value("sasl.mechanism") ?? Value("sasl.mechanisms"),
-                Username = Value("sasl.username") ?? Option("username"),
-                Password = Value("sasl.password") ?? Option("password"),
-            };
+            body = SaslProperties.Read(this, body);
         }
 
         if (protocol?.EndsWith("SSL", StringComparison.Ordinal) != true)
@@ -111,14 +117,15 @@ internal sealed partial class ClientProperties
         return body with { Authority = Blocks(authority, "CERTIFICATE"), Certificate = certificate, Key = key };
     }
 
-    private string? Value(string name)
+    /// <summary>A setting, which then counts as used; null if it is missing or empty.</summary>
+    public string? Value(string name)
     {
         _used.Add(name);
         return _values.GetValueOrDefault(name) is { Length: > 0 } value ? value : null;
     }
 
     /// <summary>The file that a setting names, as PEM; null without the setting. In a PKCS #12 file, the certificate with a key comes first.</summary>
-    private string? Store(string setting, string? passwordSetting)
+    public string? Store(string setting, string? passwordSetting)
     {
         if (Value(setting) is not { } path)
         {

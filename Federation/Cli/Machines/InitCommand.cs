@@ -14,6 +14,18 @@ internal static class InitCommand
 
     private static readonly Option<string?> Witness = new("--witness") { Description = "For two regions: the host of a small machine in a third place, which gives them a third vote" };
 
+    private static readonly Option<string[]> Kafka = new("--kafka")
+    {
+        Description = "A region that uses Apache Kafka and runs no brokers of its own, as REGION=HOST:PORT,HOST:PORT; repeatable",
+        DefaultValueFactory = _ => [],
+    };
+
+    private static readonly Option<string[]> CommandConfig = new("--command-config")
+    {
+        Description = "A Kafka client's properties file with the settings for TLS and SASL at that cluster, as REGION=FILE; repeatable",
+        DefaultValueFactory = _ => [],
+    };
+
     private static readonly Option<string> Out = new("--out") { Description = "A new or empty folder for all files", DefaultValueFactory = _ => "machines" };
 
     private static readonly Option<string> Operator = new("--operator") { Description = "The name of the first operator, who is an admin", DefaultValueFactory = _ => "admin" };
@@ -31,7 +43,7 @@ internal static class InitCommand
     public static Command Build() =>
         new Command("init", "Writes configurations, certificates, an operator's token and systemd units for the machines of a new federation")
         {
-            Regions, Witness, Out, Operator, Also, Days, PortOffset,
+            Regions, Witness, Kafka, CommandConfig, Out, Operator, Also, Days, PortOffset,
         }.Runs(static (parsed, _) => Task.FromResult(Run(parsed)));
 
     private static int Run(ParseResult parsed)
@@ -51,10 +63,13 @@ internal static class InitCommand
         // Before the questions, so that no answer is in vain, and after them, because they take time.
         InitFolder.CheckEmpty(folder);
         var layout = LayoutOf(parsed);
+        var kafka = KafkaSection.Read(
+            layout, parsed.GetValue(Kafka)!, parsed.GetValue(CommandConfig)!,
+            warning => parsed.InvocationConfiguration.Error.WriteLine($"fed: {warning}"));
         InitFolder.CheckEmpty(folder);
         try
         {
-            parsed.InvocationConfiguration.Output.Write(new InitFolder(folder, layout, offset).Write(name, valid, also));
+            parsed.InvocationConfiguration.Output.Write(new InitFolder(folder, layout, offset, kafka).Write(name, valid, also));
             return ExitCode.Ok;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)

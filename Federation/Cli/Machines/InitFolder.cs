@@ -4,7 +4,8 @@ namespace Federation.Cli.Machines;
 
 /// <summary>The folder that `fed init` writes: the authority, the operator's token, and a folder for each machine.</summary>
 /// <param name="portOffset">Is added to all ports.</param>
-internal sealed class InitFolder(string folder, FederationLayout layout, int portOffset)
+/// <param name="kafka">For each region on Apache Kafka.</param>
+internal sealed class InitFolder(string folder, FederationLayout layout, int portOffset, Dictionary<string, KafkaSection> kafka)
 {
     // These names have a dot, which the names of the machines' folders cannot have.
     private const string TokenFile = "operator.token";
@@ -38,8 +39,14 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
             CreatePrivate(own);
             until = authority.Issue(own, machine.Host, valid, also);
 
+            var cluster = kafka.GetValueOrDefault(machine.Region.Name);
+            foreach (var (name, text) in cluster?.Files ?? [])
+            {
+                SecretFile.Write(Path.Combine(own, name), text);
+            }
+
             // The operator may add the password of Redis.
-            SecretFile.Write(Path.Combine(own, FileName), new MachineConfig(layout, machine, portOffset).ToString());
+            SecretFile.Write(Path.Combine(own, FileName), new MachineConfig(layout, machine, portOffset, cluster).ToString());
             if (machine.HasAllRoles)
             {
                 SecretFile.Write(Path.Combine(own, OperatorsFile), OperatorCommand.LineOf(operatorName, "admin", token));
@@ -75,6 +82,10 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
     {
         var width = layout.Machines.Max(static machine => machine.Name.Length);
         var machines = layout.Machines.Select(machine => $"  {machine.Name.PadRight(width)}  {machine.Host}{(layout.ControlNodes.Contains(machine) ? ", control node" : "")}");
+        int[] brokers = kafka.Count < layout.Regions.Count ? [BrokerPort] : [];
+        var tenant = kafka.Count == 0 ? "fed tenant create acme --topic orders"
+            : $"fed tenant import acme --cluster {string.Join(" --mirror-cluster ", kafka.Keys)} --dry-run\n"
+                + "   If no application uses Kafka yet, instead: fed tenant create acme --topic orders";
         var start = FederationLayout.LoopbackOf(layout.Machines[0].Host) is null
             ? $"""
                 1. Install Federation on each machine: the top of {UnitFile} has the
@@ -86,7 +97,7 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
                      {Ports(TenantsPort, HttpsPort)} to clients and to all machines of the federation
                      {Ports(GrpcPort)} to clients
                      {Ports(LinkPort, PeersPort)} to all machines of the federation
-                     {Ports(BrokerPort, RegistryPort, ApiPort, QuotaPort)} to the machines of the same region
+                     {Ports([.. brokers, RegistryPort, ApiPort, QuotaPort])} to the machines of the same region
                 """
             : """
                 1. Start each machine in its folder, in any order:
@@ -103,7 +114,7 @@ internal sealed class InitFolder(string folder, FederationLayout layout, int por
             2. Check the federation, and add a tenant:
                  . {Quoted(VariablesFile)}
                  fed status
-                 fed tenant create acme --topic orders
+                 {tenant}
             {redis}
             Keep {DevelopmentAuthority.KeyFile} and {TokenFile} secret, and copy them to no machine.
             The certificates are valid until {until:yyyy-MM-dd}. To renew one, run

@@ -4,7 +4,8 @@ namespace Federation.Cli.Machines;
 
 /// <summary>The configuration of a machine of a new federation. Other machines can connect only to listeners with TLS. Pure.</summary>
 /// <param name="portOffset">Is added to all ports.</param>
-internal sealed class MachineConfig(FederationLayout layout, PlannedMachine machine, int portOffset)
+/// <param name="kafka">Null if the region has brokers of its own.</param>
+internal sealed class MachineConfig(FederationLayout layout, PlannedMachine machine, int portOffset, KafkaSection? kafka)
 {
     public const string FileName = "region.yaml";
     public const string OperatorsFile = "operators";
@@ -38,8 +39,8 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
     public override string ToString()
     {
         string[] sections = machine.IsWitness ? [Machine(), Control()]
-            : machine.HasAllRoles ? [Machine(), Broker(), Gateway(), Quota(), Control(), Services()]
-            : [Machine(), Broker(), Gateway(), Quota()];
+            : machine.HasAllRoles ? [Machine(), Cluster(), Gateway(), Quota(), Control(), Services()]
+            : [Machine(), Cluster(), Gateway(), Quota()];
         return string.Join("\n\n", sections).ReplaceLineEndings("\n") + "\n";
     }
 
@@ -50,7 +51,7 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         # Machine {{machine.Name}}. `fed run --check` finds mistakes; docs/reference/settings.md explains the settings.
         region: "{{machine.Region.Name}}"
         node: "{{machine.Name}}"
-        roles: [{{(machine.IsWitness ? "witness" : machine.HasAllRoles ? "broker, controller, gateway, control, link, registry, http, quota" : "broker, gateway, quota")}}]
+        roles: [{{(machine.IsWitness ? "witness" : Roles())}}]
 
         # How other machines reach this one, and on which of its addresses it listens.
         host: "{{machine.Host}}"
@@ -66,6 +67,15 @@ internal sealed class MachineConfig(FederationLayout layout, PlannedMachine mach
         control-nodes:
         {{string.Join('\n', layout.ControlNodes.Select(node => $"  \"{node.Name}\": \"{node.At(PeersPort + portOffset)}\""))}}
         """;
+
+    private string Roles()
+    {
+        var (broker, others) = machine.HasAllRoles ? ("broker, controller", "gateway, control, link, registry, http, quota")
+            : ("broker", "gateway, quota");
+        return kafka is null ? $"{broker}, {others}" : others;
+    }
+
+    private string Cluster() => kafka?.ToString() ?? Broker();
 
     private string Broker()
     {

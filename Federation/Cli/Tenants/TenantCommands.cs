@@ -227,9 +227,11 @@ internal static class TenantCommands
             }
 
             var (removed, code) = await client.DeleteAsync($"{PathOf(name)}?topics=delete", TenantJson.Default.TenantRemovalResource, cancel).ConfigureAwait(false);
+            var released = (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>().ToList();
+            var except = released.Count == 0 ? "" : $", except on {string.Join(", ", released)}";
             Output.Print(removed, TenantJson.Default.TenantRemovalResource, format, ["REMOVED", "HOW MANY", "WHICH"],
             [
-                [removed.Released is null ? "federated topics" : $"federated topics, except on {removed.Released}", $"{removed.Topics.Length}", string.Join(", ", removed.Topics)],
+                [$"federated topics{except}", $"{removed.Topics.Length}", string.Join(", ", removed.Topics)],
                 .. removed.Regions.Select(static r => new[] { $"other topics in {r.Region}", $"{r.Topics}", "" }),
                 .. removed.Regions.Select(static r => new[] { $"consumer groups in {r.Region}", $"{r.Groups}", "" }),
                 ["credentials", $"{removed.Credentials.Length}", string.Join(", ", removed.Credentials)],
@@ -240,7 +242,7 @@ internal static class TenantCommands
                 ? $"tenant {name} is deleted in all regions"
                 : $"tenant {name} is deleted; {string.Join(", ", removed.Pending)} will remove its data there as soon as possible. The same command shows when that is done");
             Array.ForEach(removed.Warnings ?? [], Warn);
-            foreach (var cluster in (removed.ReleasedMirrorClusters ?? []).Prepend(removed.Released).OfType<string>())
+            foreach (var cluster in released)
             {
                 var isDefault = removed.Regions.Select(static region => region.Region).Concat(removed.Pending).Contains(cluster);
                 parsed.InvocationConfiguration.Error.WriteLine(

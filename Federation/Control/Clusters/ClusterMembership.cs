@@ -163,7 +163,7 @@ internal sealed class ClusterMembership(IControlLedger ledger, ControlOptions op
             throw RefusedException.Of(refusal);
         }
 
-        var credentials = ClusterSecurity.Read(body)
+        var credentials = ClusterSecurity.Read(body with { Bootstrap = [.. addresses] })
             ?? (started.Exists(static node => node.Addresses.ContainsKey(RegionAddresses.OnlyForMachines)) ? new ClusterCredentials { IsForMachines = true } : null);
         return new(name, new(region), Incarnation: 0) { Addresses = [.. addresses], Credentials = credentials is null ? known?.Credentials : credentials.Encrypt(secret.Span, name) };
     }

@@ -11,13 +11,15 @@ namespace Federation.Control.Importing;
 internal sealed class MirrorClusterPlan
 {
     /// <summary>Throws <see cref="RefusedException"/> if the cluster has names that would become the tenant's.</summary>
-    public MirrorClusterPlan(FederatedCluster cluster, string tenant, ClusterContents contents)
+    /// <param name="isNew">Whether the tenant does not exist yet. Then a schema log with its name is left from another one.</param>
+    public MirrorClusterPlan(FederatedCluster cluster, string tenant, bool isNew, ClusterContents contents)
     {
         var present = new ForeignNames(
             [.. contents.Topics.Where(static topic => !topic.IsReserved).Select(static topic => topic.Name)],
             [.. contents.Groups.Where(static group => !group.IsReserved).Select(static group => group.Name)]);
         var prefix = QualifiedName.PrefixOf(new TenantId(tenant));
-        var taken = present.Topics.Concat(present.Groups).FirstOrDefault(name => name.StartsWith(prefix, StringComparison.Ordinal));
+        var topics = isNew ? contents.Topics.Select(static topic => topic.Name) : present.Topics;
+        var taken = topics.Concat(present.Groups).FirstOrDefault(name => name.StartsWith(prefix, StringComparison.Ordinal));
         if (cluster.Owner is null && taken is not null)
         {
             throw RefusedException.Conflict(

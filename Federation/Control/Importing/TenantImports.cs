@@ -33,7 +33,7 @@ internal sealed class TenantImports(IControlLedger ledger, ControlOptions option
         var mirrors = new List<MirrorClusterPlan>();
         foreach (var other in (body.MirrorClusters ?? []).Distinct().Select(name => image.FindCluster(name)!))
         {
-            mirrors.Add(new(other, tenant, await ReadAsync(other, tenant, ids, cancel).ConfigureAwait(false)));
+            mirrors.Add(new(other, tenant, isNew: present is null, await ReadAsync(other, tenant, ids, cancel).ConfigureAwait(false)));
         }
 
         var plan = ImportPlan.Of(tenant, cluster.Name, contents, settings, present);

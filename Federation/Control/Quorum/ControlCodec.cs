@@ -48,6 +48,7 @@ internal sealed class ControlCodec : ILedgerCodec<FederationRecord, FederationIm
         FederationRecord.LinkProcessesChanged or FederationRecord.LinkLimitSet => SeveralClusters,
         FederationRecord.RolesClaimed => Standbys,
         FederationRecord.OfEvents => Events,
+        FederationRecord.ClusterAdded added when Core.Clusters.ClusterCredentials.HasTokens(added.Credentials) => Guarantees,
         FederationRecord.ClusterImported { Foreign: not null } => Guarantees,
         FederationRecord.TopicLeaving { KeptIn: not null } or FederationRecord.TenantStateChanged { KeptIn: not null } => Guarantees,
         FederationRecord.BundleSet => Bundles,

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Kernel;
 
 namespace Federation.Core.Clusters;
 
@@ -10,6 +11,10 @@ public sealed record ClusterCredentials
     public static readonly ClusterCredentials None = new();
 
     private const byte Format = 1;
+
+    /// <summary>Only for credentials with <see cref="Tokens"/>, which earlier releases cannot use.</summary>
+    private const byte TokenFormat = 2;
+
     private const int NonceBytes = 12;
     private const int TagBytes = 16;
     private const int HeaderBytes = 1 + NonceBytes + TagBytes;
@@ -36,8 +41,19 @@ public sealed record ClusterCredentials
 
     public string? Password { get; init; }
 
+    /// <summary>Where tokens come from; null for a mechanism without them.</summary>
+    public TokenSettings? Tokens { get; init; }
+
     /// <summary>The value of Kafka's security.protocol.</summary>
-    public string SecurityProtocol => (User is null ? "" : "SASL_") + (IsEncrypted || IsForMachines ? "SSL" : "PLAINTEXT");
+    public string SecurityProtocol =>
+        (User is null && Tokens is null ? "" : "SASL_") + (IsEncrypted || IsForMachines ? "SSL" : "PLAINTEXT");
+
+    /// <summary>Whether a text of <see cref="Encrypt"/> has <see cref="Tokens"/>. That needs no secret.</summary>
+    public static bool HasTokens(string? text)
+    {
+        Span<byte> first = stackalloc byte[3];
+        return text?.Length >= 4 && Convert.TryFromBase64Chars(text.AsSpan(0, 4), first, out _) && first[0] == TokenFormat;
+    }
 
     /// <summary>Reads what <see cref="Encrypt"/> has returned. Throws <see cref="InvalidDataException"/> if it is damaged, or for another secret or cluster.</summary>
     public static ClusterCredentials Decrypt(string? text, ReadOnlySpan<byte> secret, string cluster)
@@ -50,7 +66,7 @@ public sealed record ClusterCredentials
         try
         {
             var bytes = Convert.FromBase64String(text);
-            if (bytes is not [Format, ..] || bytes.Length < HeaderBytes)
+            if (bytes is not [Format or TokenFormat, ..] || bytes.Length < HeaderBytes)
             {
                 throw new FormatException("they have an unknown format");
             }
@@ -60,11 +76,18 @@ public sealed record ClusterCredentials
             cipher.Decrypt(bytes.AsSpan(1, NonceBytes), bytes.AsSpan(HeaderBytes), bytes.AsSpan(1 + NonceBytes, TagBytes), plain);
             using var reader = new BinaryReader(new MemoryStream(plain));
             string? Text() => reader.ReadBoolean() ? reader.ReadString() : null;
-            return new()
+            var credentials = new ClusterCredentials
             {
                 IsEncrypted = reader.ReadBoolean(), IsForMachines = reader.ReadBoolean(),
                 Authority = Text(), Certificate = Text(), Key = Text(), Mechanism = Text(), User = Text(), Password = Text(),
             };
+            var tokens = new Dictionary<string, string>();
+            while (reader.BaseStream.Position < plain.Length)
+            {
+                tokens[reader.ReadString()] = reader.ReadString();
+            }
+
+            return tokens.Count == 0 ? credentials : credentials with { Tokens = TokenSettings.Read(tokens.GetValueOrDefault) };
         }
         catch (Exception e) when (e is FormatException or CryptographicException or IOException)
         {
@@ -95,9 +118,15 @@ public sealed record ClusterCredentials
             }
         }
 
+        foreach (var (name, value) in Tokens?.ToDictionary() ?? [])
+        {
+            writer.Write(name);
+            writer.Write(value);
+        }
+
         var plain = stream.ToArray();
         var bytes = new byte[HeaderBytes + plain.Length];
-        bytes[0] = Format;
+        bytes[0] = Tokens is null ? Format : TokenFormat;
         HMACSHA256.HashData(KeyOf(secret, cluster, "nonce"), plain).AsSpan(0, NonceBytes).CopyTo(bytes.AsSpan(1));
         using var cipher = new AesGcm(KeyOf(secret, cluster, "key"), TagBytes);
         cipher.Encrypt(bytes.AsSpan(1, NonceBytes), plain, bytes.AsSpan(HeaderBytes), bytes.AsSpan(1 + NonceBytes, TagBytes));

@@ -86,6 +86,9 @@ internal sealed class TenantConnection(
     /// <summary>The tenant's moves between clusters. They are read after <see cref="Cluster"/>, so they are not older.</summary>
     public ConnectionMoves Moves { get; } = new(services.Options, tenant.Names.Tenant.Name);
 
+    /// <summary>The only tenant of <see cref="Cluster"/>, which is read first; null if that is not imported.</summary>
+    private string? Owner { get; } = services.Clusters.Members.Of(tenant.Names.Tenant.Name).Address.ImportedTenant?.Name;
+
     public StalledProducer Producer { get; } = new(services.Options.Clock.Provider, services.CloseMoved);
 
     /// <summary>The clusters of other regions, for writes to topics whose home is there.</summary>
@@ -180,6 +183,12 @@ internal sealed class TenantConnection(
         {
             Metrics.Request(ApiKey.ApiVersions, frame.Bytes.Length);
             return VersionsAnswer.WriteAsync(services, Cluster, tenant.View, signsIn, header, frame, body, closed, Refuse, software => Software = software);
+        }
+
+        if (Owner is { } owner && owner != TenantName)
+        {
+            frame.Dispose();
+            return new(Refuse($"tenant {TenantName} has no cluster here: the region's default cluster was imported as tenant {owner}"));
         }
 
         if (Cluster.Apis is not { } apis)

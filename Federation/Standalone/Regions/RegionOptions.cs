@@ -2,6 +2,7 @@ using System.Net;
 using Broker.Node;
 using Broker.Node.Tiering;
 using Broker.Stores;
+using Federation.Clusters.Tokens;
 using Federation.Control.Events;
 using Federation.Control.Peers;
 using Federation.Core.Regions;
@@ -164,10 +165,15 @@ public sealed record TieringRole(StoreLocation Store)
 /// <param name="User">The user name; null if the brokers ask for none.</param>
 public sealed record ClusterAccess(bool IsEncrypted, TlsCertificateFiles? Certificate, string? Authority, string? User, string Password, string Mechanism)
 {
+    /// <summary>Where tokens come from; null for a mechanism without them.</summary>
+    public Kernel.TokenSettings? Tokens { get; init; }
+
     /// <summary>Reads the files. Throws <see cref="InvalidDataException"/> if they cannot be used.</summary>
     /// <param name="log">For errors in changed files; null for no log.</param>
-    public BrokerAccess Open(ILogger? log) =>
-        new() { Tls = IsEncrypted ? new TlsClient(Certificate, Authority, log) : null, User = User, Password = Password, Mechanism = Mechanism };
+    public BrokerAccess Open(ILogger? log) => new BrokerAccess
+    {
+        Tls = IsEncrypted ? new TlsClient(Certificate, Authority, log) : null, User = User, Password = Password, Mechanism = Mechanism,
+    }.With(Tokens);
 
     /// <summary>Without the password, which a record would print.</summary>
     public override string ToString() => $"{(IsEncrypted ? "TLS" : "no TLS")}, user {User ?? "none"}";

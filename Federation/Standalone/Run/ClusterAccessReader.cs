@@ -1,5 +1,6 @@
 using Federation.Control.Peers;
 using Federation.Standalone.Regions;
+using Kernel;
 using Protocol.Transport;
 
 namespace Federation.Standalone.Run;
@@ -12,7 +13,7 @@ internal static class ClusterAccessReader
     /// <param name="machine">The machine's certificate; null if it has none.</param>
     public static ClusterAccess? Read(ConfigNode cluster, bool runsBroker, TlsFiles? machine)
     {
-        var (isEncrypted, hasUser, isForMachines) = cluster.Choice(
+        var (isEncrypted, hasSasl, isForMachines) = cluster.Choice(
             "security", (false, false, false),
             ("open", (false, false, false)), ("tls", (true, false, false)), ("sasl", (true, true, false)), ("sasl-plaintext", (false, true, false)),
             ("mtls", (false, false, true)));
@@ -20,13 +21,21 @@ internal static class ClusterAccessReader
         var (user, password) = (cluster.Text("user"), cluster.Secret("password"));
         var mechanism = cluster.Choice(
             "mechanism", BrokerAccess.ScramSha512,
-            (BrokerAccess.ScramSha512, BrokerAccess.ScramSha512), (BrokerAccess.ScramSha256, BrokerAccess.ScramSha256), (BrokerAccess.Plain, BrokerAccess.Plain));
+            (BrokerAccess.ScramSha512, BrokerAccess.ScramSha512), (BrokerAccess.ScramSha256, BrokerAccess.ScramSha256),
+            (BrokerAccess.Plain, BrokerAccess.Plain), (TokenSettings.OAuthBearer, TokenSettings.OAuthBearer),
+            (TokenSettings.MskIam, TokenSettings.MskIam));
+        var hasUser = hasSasl && mechanism != TokenSettings.MskIam;
+        var tokens = ReadTokens(cluster, hasSasl ? mechanism : null, isEncrypted);
         foreach (var (name, value, isUsed) in new[]
         {
             ("certificate", certificate, isEncrypted), ("key", key, isEncrypted), ("authority", authority, isEncrypted), ("user", user, hasUser), ("password", password, hasUser),
         })
         {
-            if (value is not null && !isUsed)
+            if (value is not null && !isUsed && hasSasl && name is "user" or "password")
+            {
+                cluster.Mistake(name, $"has no effect with {mechanism}, which uses the machine's AWS credentials; remove the line");
+            }
+            else if (value is not null && !isUsed)
             {
                 cluster.Mistake(name, $"has no effect without `security: {(name is "user" or "password" ? "sasl" : "tls")}`; add that, or remove the line");
             }
@@ -42,7 +51,7 @@ internal static class ClusterAccessReader
             return null;
         }
 
-        if (!isEncrypted && !hasUser && !isForMachines)
+        if (!isEncrypted && !hasSasl && !isForMachines)
         {
             return null;
         }
@@ -67,7 +76,7 @@ internal static class ClusterAccessReader
         try
         {
             _ = access.Open(log: null);
-            return access;
+            return access with { Tokens = tokens };
         }
         catch (InvalidDataException e)
         {
@@ -79,4 +88,19 @@ internal static class ClusterAccessReader
     /// <summary>The access to brokers that accept only machines of the federation.</summary>
     public static ClusterAccess OfMachine(TlsFiles machine) =>
         new(IsEncrypted: true, new(machine.Certificate, machine.Key), machine.Authority, User: null, Password: "", BrokerAccess.ScramSha512);
+
+    /// <param name="mechanism">Null without SASL.</param>
+    private static TokenSettings? ReadTokens(ConfigNode cluster, string? mechanism, bool isEncrypted)
+    {
+        string? authority = null;
+        cluster.ExistingFile(TokenSettings.AuthorityName, path => TlsClient.FromPem(authority = File.ReadAllText(path)));
+        var tokens = TokenSettings.Read(name => name == TokenSettings.AuthorityName ? authority : cluster.Text(name))
+            .For(mechanism, mechanism == TokenSettings.MskIam ? cluster.List("bootstrap") : null);
+        if (tokens.FindMistake(mechanism, isEncrypted) is var (setting, reason))
+        {
+            cluster.Mistake(setting, reason);
+        }
+
+        return mechanism is TokenSettings.OAuthBearer or TokenSettings.MskIam ? tokens : null;
+    }
 }

@@ -123,12 +123,18 @@ public sealed record AddClusterBody
     /// <summary>PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL. Absent: PLAINTEXT, or with <see cref="Update"/>, the present settings.</summary>
     public string? SecurityProtocol { get; init; }
 
-    /// <summary>PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512.</summary>
+    /// <summary>PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or AWS_MSK_IAM.</summary>
     public string? SaslMechanism { get; init; }
 
     public string? Username { get; init; }
 
     public string? Password { get; init; }
+
+    /// <summary>
+    /// For OAUTHBEARER, whose client id and secret are the user name and the password: token-endpoint, token-authority as PEM, scope and
+    /// extensions. For AWS_MSK_IAM: aws-region, aws-role and aws-profile.
+    /// </summary>
+    public Dictionary<string, string>? Tokens { get; init; }
 
     /// <summary>The CA certificates as PEM. Absent: those that the operating system trusts.</summary>
     public string? Authority { get; init; }

@@ -74,7 +74,40 @@ public sealed class InitCommandTests : IDisposable
         Assert.Contains("unset FED_TOKEN", await File.ReadAllLinesAsync(Path.Combine(Folder, "operator.env")));
     }
 
+    [Fact]
+    public async Task A_region_on_Apache_Kafka_gets_the_settings_of_a_client_and_no_broker()
+    {
+        var (eu, us) = (Path.Combine(_temporary.FullName, "eu.properties"), Path.Combine(_temporary.FullName, "us.properties"));
+        Assert.Equal(0, (await Fed.RunAsync(["cert", "--out", _temporary.FullName, "kafka"])).Code);
+        await File.WriteAllTextAsync(us, "security.protocol=SASL_SSL\nsasl.mechanism=AWS_MSK_IAM");
+        await File.WriteAllTextAsync(eu, $"""
+            bootstrap.servers=k1:9093,[fd00::1]:9093
+            security.protocol=SASL_SSL
+            ssl.ca.location={_temporary}/authority.pem
+            https.ca.location={_temporary}/authority.pem
+            sasl.mechanism=OAUTHBEARER
+            sasl.oauthbearer.token.endpoint.url=https://login.example/token
+            sasl.oauthbearer.client.id=null
+            sasl.oauthbearer.client.secret=it's: #"ä"
+            """);
+        var made = await InitAsync(
+            "--region", "eu=a,b,c,d", "--region", "us=e", "--region", "ap=f", "--command-config", $"eu={eu}",
+            "--command-config", $"us={us}", "--kafka", "us=b-1.x.c2.kafka.us-east-1.amazonaws.com:9098");
+        Assert.True(made.Code == 0, made.Errors);
+
+        var machines = Directory.GetDirectories(Folder).Select(Check).ToDictionary(static one => one.Node!, static one => one.Regions[0]);
+        Assert.Equal("ap", Assert.Single(machines, static machine => machine.Value.Brokers.Count > 0).Key);
+        var access = machines["eu-4"].Access!;
+        Assert.Equal(("null", "it's: #\"ä\"", "kafka-authority.pem"), (access.User, access.Password, Path.GetFileName(access.Authority)));
+        Assert.NotNull(access.Tokens!.Authority);
+        Assert.Equal("us-east-1", machines["us"].Access!.Tokens!.AwsRegion);
+    }
+
     [Theory]
+    [InlineData("--region eu=a --kafka k", "name its brokers")]
+    [InlineData("--region eu=a --kafka us=k:1", "write REGION=")]
+    [InlineData("--region eu=a --kafka eu=k:1 --kafka eu=k:2", "at most once")]
+    [InlineData("--region eu=a --command-config missing.properties", "missing.properties")]
     [InlineData("--region eu", "write the name and the hosts")]
     [InlineData("--region eu=", "not 0")]
     [InlineData("--region eu=a,b", "two would stop")]

@@ -34,6 +34,15 @@ public sealed class HelmChartTests : IDisposable
     }
 
     [Fact]
+    public async Task The_example_of_Apache_Kafka_runs_no_broker()
+    {
+        var release = await HelmRelease.RenderAsync(await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, "eu-west", "kafka.yaml")));
+        var region = (await release.CheckAsync(2, _folder)).Regions[0];
+        Assert.Empty(region.Brokers);
+        Assert.Equal(("kafka-1.example", "password", 2), (region.Cluster[0].Host, region.Access!.Password, region.Gateways[0].Number));
+    }
+
+    [Fact]
     public async Task The_example_of_tiered_storage_names_a_bucket_and_its_credential()
     {
         var release = await HelmRelease.RenderAsync(await File.ReadAllTextAsync(Path.Combine(HelmRelease.Folder, "eu-west", "tiering.yaml")));
@@ -157,6 +166,9 @@ public sealed class HelmChartTests : IDisposable
     [InlineData("controlNodes: [{region: eu}, {region: us, votes: 2}]", "gives eu most of the votes")]
     [InlineData("{controlNodes: [{region: eu}], peers: {domain: eu.example}}", "the same as in peers.domain")]
     [InlineData("image: {repository: 'registry.example:5000/federation:1.0'}", "write the tag in image.tag")]
+    [InlineData("config: {kafka: {bootstrap: ['a:1'], password: hunter2}}", "FED_KAFKA_PASSWORD")]
+    [InlineData("config: {kafka: {bootstrap: ['a:1']}, broker: {rack: a}}", "excludes config.broker")]
+    [InlineData("config: {kafka: {user: a}}", "bootstrap")]
     [InlineData("witness: true", "must name the witness eu")]
     [InlineData("redis: {enabled: false}", "name the Redis")]
     [InlineData("{redis: {enabled: false}, config: {quota: {store: 'redis://a:b@redis.example'}}}", "has a password")]

@@ -4,6 +4,7 @@ using Federation.Cli;
 using Federation.Cli.Clusters;
 using Federation.Control.Clusters;
 using Federation.Control.Groups;
+using Federation.Core.Clusters;
 using Federation.Standalone.Run;
 using Protocol.Contracts.Control;
 
@@ -27,6 +28,52 @@ public sealed class ClusterSettingsTests : IDisposable
         Assert.Equal(("SASL_PLAINTEXT", "PLAIN", "fed", "a='b;"), (credentials.SecurityProtocol, credentials.Mechanism, credentials.User, credentials.Password));
         Assert.Equal(["a:1", "b:2"], body.Bootstrap!);
         Assert.EndsWith("ssl.protocol has no effect", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("@token.endpoint.url=https://idp/t\nsasl.jaas.config=M required clientId='fed' clientSecret=\"s\" scope='a b' "
+        + "extension_logicalCluster='lkc' extension_pool=p;")]
+    [InlineData("@method=oidc\n@token.endpoint.url=https://idp/t\n@client.id=fed\n@client.secret=s\n@scope=a b\n"
+        + "@extensions=logicalCluster=lkc,pool=p")]
+    [InlineData("@token.endpoint.url=https://idp/t\n@client.credentials.client.id=fed\n@client.credentials.client.secret=s\n@scope=a b\n"
+        + "sasl.jaas.config=M required extension_logicalCluster=lkc extension_pool=p;")]
+    [InlineData("sasl.jaas.config=M required oauth.token.endpoint.uri='https://idp/t' oauth.client.id=fed oauth.client.secret=s "
+        + "oauth.scope='a b' extension_logicalCluster=lkc extension_pool=p;")]
+    public void Client_credentials_reach_the_ledger_from_the_files_of_all_clients(string text)
+    {
+        text = $"security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n{text}"
+            .Replace("@", "sasl.oauthbearer.", StringComparison.Ordinal);
+        var stored = ClusterSecurity.Read(Read(text))!.Encrypt([1], "old");
+        var credentials = ClusterCredentials.Decrypt(stored, [1], "old");
+        Assert.Equal(("fed", "s", true), (credentials.User, credentials.Password, ClusterCredentials.HasTokens(stored)));
+        Assert.Equal(new() { Endpoint = "https://idp/t", Scope = "a b", Extensions = "logicalCluster=lkc,pool=p" }, credentials.Tokens);
+        Assert.Empty(_warnings);
+    }
+
+    [Theory]
+    [InlineData("AWS_MSK_IAM")]
+    [InlineData("OAUTHBEARER\nsasl.login.callback.handler.class=software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler")]
+    public void A_file_for_MSK_names_the_role_and_its_brokers_name_the_region(string mechanism)
+    {
+        var body = Read($"security.protocol=SASL_SSL\nsasl.mechanism={mechanism}\nsasl.jaas.config=M required awsRoleArn='arn:r' other=1;");
+        var credentials = ClusterSecurity.Read(body with { Bootstrap = ["boot-x.c1.kafka-serverless.eu-west-1.amazonaws.com:9098"] })!;
+        Assert.Equal(new() { AwsRegion = "eu-west-1", AwsRole = "arn:r" }, credentials.Tokens);
+        Assert.EndsWith("other has no effect", Assert.Single(_warnings), StringComparison.Ordinal);
+        Assert.Contains("aws-region", Assert.Throws<RefusedException>(() => ClusterSecurity.Read(body)).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("sasl, mechanism: OAUTHBEARER, user: a, password: b, token-endpoint: 'file:///token'", "URL for tokens")]
+    [InlineData("sasl, mechanism: OAUTHBEARER, user: a, password: b, token-endpoint: 'https://idp', extensions: auth=x", "is not auth")]
+    [InlineData("sasl, user: a, password: b, scope: c", "the mechanism OAUTHBEARER")]
+    [InlineData("sasl, mechanism: AWS_MSK_IAM, aws-region: eu-west-1, user: a", "AWS credentials")]
+    [InlineData("sasl-plaintext, mechanism: AWS_MSK_IAM, aws-region: eu-west-1", "needs TLS")]
+    public void A_region_file_with_wrong_settings_for_tokens_is_refused(string settings, string reason)
+    {
+        var text = $"region: eu\ncluster: kafka\nkafka: {{bootstrap: ['k:1'], security: {settings}}}";
+        var (options, mistakes) = RegionFile.Read(ConfigFile.Parse("region.yaml", text, new Dictionary<string, string>()));
+        Assert.Null(options);
+        Assert.Contains(reason, $"{Assert.Single(mistakes)}", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -66,6 +113,8 @@ public sealed class ClusterSettingsTests : IDisposable
         [
             "security.protocol=", "SSL", "SASL_SSL", "sasl.jaas.config=", "username=", "\"", "'", "\\", "\\u00", "\n", "\n", "\r", " ", "=", "#", "ssl.ca.pem=", "ssl.key.pem=",
             "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----", "AAAA", "bootstrap.servers=", "://", ",",
+            "\nsasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=awsRegion=", "\nsasl.oauthbearer.token.endpoint.url=https://", " extension_",
+            "\nsasl.mechanism=OAUTHBEARER\nsasl.jaas.config=clientId=a clientSecret=b ",
         ];
         var random = new Random(39);
         for (var i = 0; i < 500; i++)

@@ -24,6 +24,7 @@ image:
   pullPolicy: IfNotPresent
 
 # Settings of docs/reference/settings.md, which are merged into the pods' configuration. A change restarts the pods one after another.
+# With `kafka: {bootstrap: ["kafka-1:9093"]}`, the region uses Apache Kafka, and its pods run no broker.
 config: {}
 
 # Secret settings, by the names of their variables: {FED_EVENTS_RABBITMQ: {name: SECRET, key: KEY}}

@@ -47,7 +47,9 @@ containers:
       - {name: control, containerPort: 18082}
       {{- if not .Values.witness }}
       - {name: link, containerPort: 18080}
+      {{- if not .Values.config.kafka }}
       - {name: broker, containerPort: 19092}
+      {{- end }}
       - {name: kafka, containerPort: 9093}
       - {name: https, containerPort: 8443}
       - {name: grpc, containerPort: 8084}

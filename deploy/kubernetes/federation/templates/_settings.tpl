@@ -20,12 +20,16 @@ region: {{ $region }}-1
 roles: [witness]
 {{- else }}
 region: {{ $region | quote }}
+{{- if .Values.config.kafka }}
+cluster: kafka
+{{- else }}
 broker:
   controllers:
     {{- range $n := list 1 2 3 }}
     - {{ $n }}@{{ $region }}-{{ $n }}.{{ include "federation.podDomain" $ }}:19092
     {{- end }}
   listeners: {internal: {security: mtls}}
+{{- end }}
 control:
   # All pods are alike: the ledger says which one is the active control node.
   standby: true
@@ -67,11 +71,13 @@ gateway:
 - {name: FED_CONTROL_LISTENERS_PEERS_ADVERTISE, value: {{ quote $peer }}}
 {{- if not .Values.witness }}
 - {name: FED_NODE, value: "$(POD_NAME)"}
+{{- if not .Values.config.kafka }}
 - {name: FED_BROKER_ID, value: "$(POD_INDEX)"}
+{{- end }}
 - {name: FED_GATEWAY_NUMBER, value: "$(POD_INDEX)"}
 - {name: FED_LINK_LISTENERS_LINK_ADVERTISE, value: {{ quote $peer }}}
 - {name: FED_GATEWAY_LISTENERS_INTERNAL_ADVERTISE_INSIDE, value: {{ quote $peer }}}
-{{- if not (dig "broker" "rack" "" .Values.config) }}
+{{- if not (or .Values.config.kafka (dig "broker" "rack" "" .Values.config)) }}
 {{- /* Only some clusters copy the zone from the node to the pod. Otherwise the variable is empty, and counts as not set. */}}
 - {name: FED_BROKER_RACK, valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}}
 {{- end }}

@@ -54,6 +54,12 @@
 {{- if dig "broker" "tiering" "folder" "" .Values.config }}
 {{- fail "config.broker.tiering.folder needs a volume that all pods share, and the chart has none: use a bucket" }}
 {{- end }}
+{{- if and .Values.config.kafka (or .Values.config.broker .Values.witness) }}
+{{- fail "config.kafka is for a region without brokers of its own: it excludes config.broker and witness" }}
+{{- end }}
+{{- if dig "kafka" "password" "" .Values.config }}
+{{- fail "config.kafka.password would be in a ConfigMap: use secretVariables.FED_KAFKA_PASSWORD" }}
+{{- end }}
 {{- if dig "events" "rabbitmq" "" .Values.config }}
 {{- fail "config.events.rabbitmq is a secret, which would be in a ConfigMap: use secretVariables.FED_EVENTS_RABBITMQ" }}
 {{- end }}
